@@ -121,7 +121,7 @@ final class ServiceResponder: Sendable {
                 answer = try await CallingWorkload.$id.withValue(peer.identity) {
                     try await admitted(request, context, terms)
                 }
-                reply.addHeaders(to: &answer)
+                reply.editHeaders(of: &answer)
             } else {
                 if TargetSpelling.hasEscapes(request.head.path ?? "") { request = try spelling.respelled(request) }
                 answer = try await admitted(request, context, terms)

@@ -89,8 +89,8 @@ public final class Gateway: Service {
         return address
     }
 
-    /// Serves until graceful shutdown or cancellation. A graceful shutdown lets requests in flight complete, for at
-    /// most `drainTimeout`; a cancellation aborts them.
+    /// Serves until graceful shutdown or cancellation. A graceful shutdown waits for `shutdownDelay`, and then lets
+    /// requests in flight complete, for at most `drainTimeout`; a cancellation aborts them.
     ///
     /// - Throws: `GatewayError` for an invalid setting, when it cannot listen, or when it is run a second time.
     public func run() async throws {
@@ -143,9 +143,14 @@ public final class Gateway: Service {
             async let _ = core.acme.run(for: self)
             async let _ = core.canaries.run(for: self)
             try? await gracefulShutdown()
+            core.health.beginDraining()
+            let delay: Duration = settings.shutdownDelay
+            if delay > .zero, !Task.isCancelled {
+                core.logger.info("stopping: /readyz fails, and the listeners close after the shutdown delay")
+                try? await Task.sleep(for: delay)
+            }
         }
         reminder.cancel()
-        core.health.beginDraining()
         configuration.withLock { $0.group = nil }
         // An update that is under way still needs the event loops.
         await Task { try? await updating.withPermit {} }.value

@@ -67,8 +67,12 @@ public struct GatewaySettings: Sendable {
     /// How long a WebSocket, a tunnel or a gRPC call may be silent in both directions. `maxBodyBytes` and `bodyTimeout`
     /// do not apply to them.
     public var streamIdleTimeout: Duration = .seconds(3600)
-    /// How long to read on after rejecting a request, so that the client gets the response instead of a reset.
+    /// How long to read on after the last response, so that the client gets it instead of a reset. A client that is
+    /// still sending has up to 30 seconds, with silences of up to 5, if that is longer.
     public var lingerTimeout: Duration = .seconds(1)
+    /// How long the gateway goes on serving at a graceful shutdown while `/readyz` fails, so that load balancers can
+    /// take it out of rotation. `drainTimeout` begins afterwards.
+    public var shutdownDelay: Duration = .zero
     /// How long requests in flight have to complete at a graceful shutdown.
     public var drainTimeout: Duration = .seconds(10)
 

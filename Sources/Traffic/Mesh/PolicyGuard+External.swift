@@ -24,10 +24,11 @@ extension PolicyGuard {
             guard let provider = gate.providers[match.provider] else {
                 return .failure(deny(403, "RBAC: access denied: the provider \(match.provider) is not defined"))
             }
-            let subject = ExternalCheck.Subject(request, for: provider.check)
+            let subject = ExternalCheck.Subject(request, for: provider.check, trustedProxies: trustedProxies)
             guard let message = provider.check.message(about: subject) else {
                 return .failure(deny(403, "RBAC: access denied: an HTTP provider cannot check this request"))
             }
+            var errorResponse: ExternalResponse?
             do {
                 switch try await providers.ask(provider, message, about: subject) {
                 case .allow(let changes): grant.merge(changes)
@@ -35,6 +36,9 @@ extension PolicyGuard {
                     let status = response.status >= 400 ? response.status : 403
                     return .failure(
                         deny(status, "RBAC: access denied by the authorization service", response: response))
+                case .error(let response):
+                    errorResponse = response
+                    throw MeshError("it sent an error response with status \(response.status)")
                 }
             } catch {
                 // A caller must not get through by giving the check no time.
@@ -45,7 +49,8 @@ extension PolicyGuard {
                     .providerError, request, rule: match.rule,
                     denial: .init(status: 503, rule: match.rule, message: "\(provider.name): \(error)"))
                 if provider.check.failsOpen, !wasCutShort { continue }
-                return .failure(deny(provider.check.statusOnError, "the authorization service is unavailable"))
+                let status = provider.check.statusOnError
+                return .failure(deny(status, "the authorization service is unavailable", response: errorResponse))
             }
         }
         return .success(grant)

@@ -101,6 +101,8 @@ package final class Sidecar: Service {
         if let inbound, let port = settings.port {
             note("service", "it has not responded yet")
             stages += [inbound, Stage { try await self.announce(port) }]
+        } else if settings.deregistrationDelay > .zero {
+            stages.append(Stage { try await self.delayShutdown() })
         }
         let services = stages.map {
             ServiceGroupConfiguration.ServiceConfiguration(
@@ -161,6 +163,13 @@ package final class Sidecar: Service {
         }
         health.beginDraining()
         try await registry.deregister(instance)
+        try await Task.sleep(for: settings.deregistrationDelay)
+    }
+
+    /// Takes the place of `announce` for a service that only makes calls.
+    private func delayShutdown() async throws {
+        try await gracefulShutdown()
+        health.beginDraining()
         try await Task.sleep(for: settings.deregistrationDelay)
     }
 

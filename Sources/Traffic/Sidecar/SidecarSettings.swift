@@ -66,7 +66,7 @@ package struct SidecarSettings: Sendable {
     package var user: String?
 
     package var threads = 1
-    /// For callers to learn that the instance has left the registry.
+    /// For callers to learn that the instance has left the registry, and for probes to see `/readyz` fail.
     package var deregistrationDelay = Duration.milliseconds(500)
     /// For the requests in flight, and as much again for the service to end.
     package var drainTimeout = Duration.seconds(10)

@@ -30,6 +30,12 @@ struct AppEnvironmentTests {
         #expect(try environment(["PORT": "81", "APUS_PORT": "82"]).publicHost.port == 82)
     }
 
+    @Test func `only the public port waits for a load balancer`() throws {
+        let delayed = environment(["APUS_DEREGISTRATION_DELAY_SECONDS": "10"])
+        #expect(try delayed.publicHost.deregistrationDelay == .seconds(10))
+        #expect(try delayed.runtime(for: ["seats"]).host.deregistrationDelay == .milliseconds(100))
+    }
+
     @Test(arguments: [
         ("APUS_PORT", "many"), ("DATABASE_URL", "mysql://db"), ("BROKER_URL", "http://queue"),
         ("APUS_INTERNAL_HOST", "0.0.0.0"), ("APUS_INSTANCE", "../x"), ("APUS_DEV_TOKENS", "maybe"),

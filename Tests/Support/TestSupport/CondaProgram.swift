@@ -2,7 +2,7 @@ import Foundation
 
 /// Finds the programs that `scripts/prepare` installs from conda-forge.
 public enum CondaProgram {
-    /// Returns the path of a program in one of the environments `kubernetes`, `rabbitmq` and `clients`.
+    /// Returns the path of a program in an environment that the script names, such as `clients`.
     ///
     /// - Throws: `ForeignProgram.Failed` if it is not installed.
     public static func path(_ name: String, in environment: String) throws -> String {

@@ -223,6 +223,39 @@ struct SidecarTests {
         }
     }
 
+    @Test func `a route for one port leaves the other ports of its service alone`() async throws {
+        let redirect = "{type: RequestRedirect, requestRedirect: {hostname: routed}}"
+        let route = """
+            {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: stock},
+             spec: {parentRefs: [{kind: Service, group: '', name: stock, port: 80}],
+                    rules: [{matches: [{path: {value: /who}}], filters: [\(redirect)]}]}}
+            """
+        let service = "{apiVersion: v1, kind: Service, metadata: {name: stock}, spec: {ports: [{port: 80}]}}"
+        let virtualService = """
+            {apiVersion: networking.istio.io/v1, kind: VirtualService, metadata: {name: stock},
+             spec: {hosts: [stock], http: [{match: [{port: 80, uri: {exact: /who}}], redirect: {authority: routed}}]}}
+            """
+        try await TestMesh.run { mesh throws in
+            try await mesh.serve("stock")
+            for (index, text) in [route, route + "\n---\n" + service, virtualService].enumerated() {
+                let file = try mesh.write(text, to: "routes-\(index).yaml")
+                let order = try await mesh.join("order") { $0.routeFiles = [file] }
+                #expect(try await order.get("http://stock/who").header("location")?.contains("routed") == true)
+                #expect(try await order.get("http://stock/other").status == 404)
+                #expect(try await order.get("http://stock:9090/who").status == 200, "\(text)")
+            }
+        }
+    }
+
+    @Test func `a sidecar that only makes calls has a shutdown delay too`() async throws {
+        try await TestMesh.run { mesh throws in
+            let job = try await mesh.join("job") { $0.deregistrationDelay = .seconds(3600) }
+            await job.lifecycle.triggerGracefulShutdown()
+            try await eventually { try await job.get("/readyz", at: "admin").bodyText.contains("draining") }
+            #expect(try await job.get("http://nobody/").status == 503)
+        }
+    }
+
     @Test func `the sidecar ends with its command, which had the proxy and the socket`() async throws {
         try await TestMesh.run { mesh throws in
             let check = #"test -S "${SPIFFE_ENDPOINT_SOCKET#unix://}" && test -n "$http_proxy" && exit 7"#

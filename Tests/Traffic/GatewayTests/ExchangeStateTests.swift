@@ -200,6 +200,20 @@ import Testing
         }
     }
 
+    @Test(arguments: [true, false])
+    func `a client that goes on sending after its response has 30 seconds`(restIsShort: Bool) {
+        var state = ClientState(limits: limits, at: at(0))
+        state.bytesArrived(at: at(0))
+        state.headRead(hasBody: true, keepAlive: true, answerDue: at(50))
+        state.responded(at: at(1), restIsShort: restIsShort)
+        for second: Int64 in 1...30 {
+            #expect(state.timerFired(at: at(second)) == .none)
+            state.clientStillSends(at: at(second))
+            #expect(state.deadline == at(min(second + 5, 31)))
+        }
+        #expect(state.timerFired(at: at(31)) == .close)
+    }
+
     @Test func drainingLetsTheRequestAtHandEnd() {
         var idle = ClientState(limits: limits, at: at(0))
         #expect(idle.drain() == true)

@@ -1,3 +1,4 @@
+import ApusCoordination
 import ApusHTTP
 import TestSupport
 import TestTiers
@@ -86,6 +87,19 @@ import Testing
                 $0.listeners[1].tls?.clientCertificates = .required(authoritiesFile: bench.files.file("authority"))
             }
             try await bench.client("identities")
+        }
+    }
+
+    @Test func `a service with OpenTelemetry records a request unless its client says otherwise`() async throws {
+        let service = ForeignProgram.python(
+            "traced_service.py", [], packages: "opentelemetry", in: "Traffic/Peers/Gateway")
+        try await service.serving { ports in
+            try await Harness.run { harness throws in
+                harness.set([ServiceInstance(service: "api", id: "api", host: "127.0.0.1", port: ports[0])])
+                let unsampled = "traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-00\r\n"
+                #expect(try await harness.get("/api").bodyText == "recorded")
+                #expect(try await harness.get("/api", headers: unsampled).bodyText == "dropped")
+            }
         }
     }
 }

@@ -32,9 +32,7 @@ import Testing
             #expect(seen.header("via") == "1.1 apus")
             let time = try #require(seen.header("apus-timeout-ms").flatMap { Int($0) })
             #expect((1...10_000).contains(time))
-            let trace = try #require(seen.header("traceparent"))
-            #expect(Array(trace.utf8).withUnsafeBytes { RequestHead.isTraceparent($0) })
-            #expect(trace.hasSuffix("-00"), "nothing records it")
+            #expect(seen.header("traceparent") == nil, "the gateway records no spans, so the service decides")
             try await harness.expectQuiet()
         }
     }

@@ -33,11 +33,11 @@ struct SteadyTransferTests {
         }
     }
 
-    private func open(_ method: String, flags: UInt8, settings: [UInt8] = []) -> [UInt8] {
+    private func open(_ method: String, flags: UInt8, settings: [UInt8] = [], streams: [UInt32] = [1]) -> [UInt8] {
         let fields = ([(":method", method)] + Self.location).flatMap(RawFrames.field)
-        let frames = [
-            RawFrames.frame(4, settings), RawFrames.settingsAck, RawFrames.frame(1, flags: flags, stream: 1, fields),
-        ]
+        let frames =
+            [RawFrames.frame(4, settings), RawFrames.settingsAck]
+            + streams.map { RawFrames.frame(1, flags: flags, stream: $0, fields) }
         return RawFrames.preface + frames.joined()
     }
 
@@ -73,6 +73,24 @@ struct SteadyTransferTests {
                 RawFrames.parse(connection.received).contains { $0.type == 3 || $0.type == 0 && $0.flags == 1 }
             }
             return RawFrames.parse(connection.received).filter { $0.type == 0 }.flatMap(\.payload).count == size
+        }
+    }
+
+    @Test func `a slow HTTP2 reader does not keep the response that it does not read`() async throws {
+        try await run(.ok(String(repeating: "a", count: 20_000))) { connection, _ in
+            try await connection.send(open("GET", flags: 5, settings: [0, 4, 0, 0, 0, 0], streams: [1, 3]))
+            try await trickle(RawFrames.window(1, 100), on: connection)
+            return RawFrames.parse(connection.received).filter { $0.type == 3 }.map(\.stream) == [3]
+        }
+    }
+
+    @Test func `HTTP2 responses that wait for their turn on a slow connection are kept`() async throws {
+        try await run(.ok(String(repeating: "a", count: 70_000))) { connection, _ in
+            let streams = Array(stride(from: UInt32(1), to: 40, by: 2))
+            try await connection.send(open("GET", flags: 5, streams: streams))
+            try await trickle(RawFrames.window(0, 1000), on: connection)
+            // The first responses may have used up their own windows, too.
+            return RawFrames.parse(connection.received).count { $0.type == 3 } <= 1
         }
     }
 

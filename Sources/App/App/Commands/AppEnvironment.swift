@@ -83,6 +83,8 @@ struct AppEnvironment: Sendable {
         settings.host.tls = nil
         settings.host.rateLimit = nil
         settings.host.advertisedHost = nil
+        // The ports close one after the other, so a delay for a load balancer would be repeated for each component.
+        settings.host.deregistrationDelay = min(settings.host.deregistrationDelay, HostSettings().deregistrationDelay)
         // Their addresses would be mistaken for that of the public port.
         if self["APUS_LOG_LEVEL"] == nil { settings.hostLogLevel = .notice }
         return settings

@@ -65,6 +65,8 @@ struct SidecarCommand: AsyncParsableCommand {
         help: ArgumentHelp("The socket of the Workload API. (default: in a temporary directory)", valueName: "path"))
     var socket: String?
 
+    @Option(help: "How long to go on serving after SIGTERM, while /readyz fails. (default: 500ms with --port)")
+    var shutdownDelay: String?
     @Option(help: "The shutdown timeout for requests in flight, and again for the command.") var drain = "10s"
     @Option(help: "The number of event loop threads.") var threads = 1
     @Option(help: "debug, info, warn or error.") var logLevel = "info"
@@ -114,10 +116,12 @@ struct SidecarCommand: AsyncParsableCommand {
                 guard let port = UInt16($0) else { throw ValidationError("--http-ports: '\($0)' is not a port") }
                 return Int(port)
             })
-        guard let drain = GoDuration.parse(drain) else {
-            throw ValidationError("--drain: '\(drain)' is not a duration such as 10s")
+        settings.drainTimeout = try Self.duration(drain, of: "--drain")
+        if let shutdownDelay {
+            settings.deregistrationDelay = try Self.duration(shutdownDelay, of: "--shutdown-delay")
+        } else if port == nil {
+            settings.deregistrationDelay = .zero
         }
-        settings.drainTimeout = drain
         settings.inbound = listen ?? .init(port: transparent ? SidecarSettings.transparentInboundPort : 0)
         settings.proxy = proxy ?? .init(port: command.isEmpty ? 15_001 : 0)
         settings.admin = admin ?? settings.admin
@@ -150,6 +154,13 @@ struct SidecarCommand: AsyncParsableCommand {
             if let address = channel.localAddress?.ipAddress { return address }
         }
         throw ValidationError("no route leads to --endpoints, so the address for callers is unknown: give --advertise")
+    }
+
+    private static func duration(_ text: String, of flag: String) throws -> Duration {
+        guard let duration = GoDuration.parse(text) else {
+            throw ValidationError("\(flag): '\(text)' is not a duration such as 10s")
+        }
+        return duration
     }
 
     private static func pairs(_ texts: [String], of flag: String) throws -> [(String, String)] {

@@ -111,6 +111,14 @@ extension HTTP2Connection {
         return true
     }
 
+    /// Returns the size of a stream's queue if that waits for the stream's own window, and not just for its turn.
+    package func bytesAwaitingWindow(of stream: HTTP2Stream) -> Int? {
+        guard let slot = streams.slot(of: stream), streams[slot].sendWindow <= 0, !streams[slot].queue.isEmpty else {
+            return nil
+        }
+        return streams[slot].queue.count
+    }
+
     /// Ends the stream at once, and drops what is queued. Nothing happens when it is closed.
     public mutating func reset(_ stream: HTTP2Stream, _ code: HTTP2ErrorCode) {
         guard let slot = streams.slot(of: stream) else { return }

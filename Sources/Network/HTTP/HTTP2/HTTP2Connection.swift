@@ -65,6 +65,8 @@ public struct HTTP2Connection: ~Copyable, Sendable {
     var sendWindow = HTTP2Setting.defaultWindow
     /// Bytes in the queues of all streams: what the peer's windows keep back.
     public internal(set) var queuedBytes = 0
+    /// The bytes that have gone from those queues to the output so far. A reset drops bytes without counting them.
+    package internal(set) var dequeuedBytes: Int = 0
     /// HEADERS or DATA were written since whoever reads this has cleared it.
     package var hasSentOnStreams = false
     /// The list of slots with something to send, in turn.

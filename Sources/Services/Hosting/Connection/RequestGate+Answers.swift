@@ -41,6 +41,10 @@ extension RequestGate {
             if isDraining || reading != .paused { open.isReusable = false }
             write(head, answering: &open)
             exchange = open
+            if open.isOld, open.hasBody, !head.headerFields.contains(.contentLength) {
+                resetsOnClose = true
+                context.channel.setResetsOnClose(true)
+            }
         case .body(let bytes):
             if open.hasBody, bytes.readableBytes > 0 { output.append(bytes, chunked: open.isChunked, to: context) }
         case .end(let trailers):

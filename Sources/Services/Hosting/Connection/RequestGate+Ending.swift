@@ -1,5 +1,6 @@
 import ApusHTTP
 import NIOCore
+import NIOSSL
 
 /// The end of the connection, and the time limits that bring it about.
 extension RequestGate {
@@ -11,24 +12,42 @@ extension RequestGate {
         guard !isFinishing else { return }
         isFinishing = true
         exchange = nil
+        let isRequestComplete = reading == .paused
         reading = .discarding
         expire(in: max(limits.idleTimeout, limits.lingerTimeout), context)
         output.flush(to: context)
         context.read()
         context.writeAndFlush(wrapOutboundOut(ByteBuffer())).assumeIsolated().whenComplete { [self] _ in
+            if resetsOnClose {
+                resetsOnClose = false
+                context.channel.setResetsOnClose(false)
+            }
             guard lingers, !inputEnded else { return context.close(mode: .all, promise: nil) }
-            isLingering = true
-            expire(in: limits.lingerTimeout, context)
+            lingeringSince = .now()
+            expire(in: isRequestComplete ? limits.lingerTimeout : LingeringClose.maxSilence, context)
             context.close(mode: .output, promise: nil)
         }
+    }
+
+    /// Gives a client that sends after its response the time to finish, since it may read only then.
+    func clientStillSends(_ context: ChannelHandlerContext) {
+        guard let lingeringSince else { return }
+        let now = NIODeadline.now()
+        expire(in: LingeringClose.deadline(afterInputAt: now, respondedAt: lingeringSince) - now, context)
+    }
+
+    /// Closes immediately. TLS is bypassed where its `close_notify` would declare a partial body complete.
+    func cut(_ context: ChannelHandlerContext, promise: EventLoopPromise<Void>? = nil) {
+        let tls = resetsOnClose ? try? context.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self) : nil
+        (tls ?? context).close(mode: .all, promise: promise)
     }
 
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         // The task that serves the connection ends it when its stream ends; the client may still be reading.
         if mode == .output, exchange == nil { finish(context) }
         // Otherwise an answer broke off, or the service dies.
-        guard isFinishing else { return context.close(mode: .all, promise: promise) }
-        if mode != .output, !isLingering { expire(in: limits.lingerTimeout, context) }
+        guard isFinishing else { return cut(context, promise: promise) }
+        if mode != .output, lingeringSince == nil { expire(in: limits.lingerTimeout, context) }
         promise?.succeed()
     }
 
@@ -63,7 +82,7 @@ extension RequestGate {
             // It is not the client who is slow: the handler has not taken what there is.
             expire(in: limits.readTimeout, context)
         case .body: fail(.bodyTimeout, context)
-        case .idle, .paused, .discarding: context.close(mode: .all, promise: nil)
+        case .idle, .paused, .discarding: cut(context)
         }
     }
 }

@@ -24,7 +24,7 @@ final class RequestGate: ChannelDuplexHandler {
         let idleTimeout: TimeAmount
         /// Of requests that are sent ahead; beyond it nothing is read until it is their turn.
         let pipelinedBytes = 64 << 10
-        /// How long a client has to read a refusal while it still sends.
+        /// How long a client has to read the last response. One that still sends has the time of `LingeringClose`.
         let lingerTimeout = TimeAmount.seconds(2)
         /// How long an answer may still take when the client has ended its direction.
         let halfCloseGrace = TimeAmount.seconds(1)
@@ -98,8 +98,10 @@ final class RequestGate: ChannelDuplexHandler {
     var isDraining = false
     var inputEnded = false
     var isFinishing = false
-    /// All is written, and only the end of the input is awaited.
-    var isLingering = false
+    /// Since when all is written, and only the end of the input is awaited.
+    var lingeringSince: NIODeadline?
+    /// Whether only the end of the connection ends the response, and the kernel has not taken all of that yet.
+    var resetsOnClose: Bool = false
     /// Whether whoever takes the requests has asked for more since bytes came last.
     var isReadWanted = false
     private var isReadHeld = false
@@ -129,7 +131,7 @@ final class RequestGate: ChannelDuplexHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         isReadWanted = false
-        guard reading != .discarding else { return }
+        guard reading != .discarding else { return clientStillSends(context) }
         reader.append(unwrapInboundIn(data))
         decode(context)
     }
@@ -219,7 +221,7 @@ final class RequestGate: ChannelDuplexHandler {
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         control.clientWentAway()
         context.fireErrorCaught(ClientWentAway())
-        context.close(promise: nil)
+        cut(context)
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -237,7 +239,7 @@ final class RequestGate: ChannelDuplexHandler {
 
     private func inputClosed(_ context: ChannelHandlerContext) {
         inputEnded = true
-        if isLingering { return context.close(mode: .all, promise: nil) }
+        if lingeringSince != nil { return context.close(mode: .all, promise: nil) }
         guard let exchange else { return finish(context) }
         if reading == .paused {
             // It may have ended only its own direction, so a quick answer still goes out; but most that end have gone.

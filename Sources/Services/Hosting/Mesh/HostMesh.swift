@@ -35,14 +35,20 @@ package struct HostMesh: Sendable {
 
     /// The part of an external authorization service in the response.
     package struct Reply: Sendable {
-        package var headers: [(name: String, value: String)] = []
+        package typealias HeaderEdits = (removed: [String], added: [(name: String, value: String)])
+
+        /// Returns the changes of a response, given whether that has a header of a name.
+        package var headerEdits: (@Sendable (_ has: (String) -> Bool) -> HeaderEdits)?
         /// Replaces the problem of a refusal.
         package var denial: (status: Int, body: [UInt8])?
 
         package init() {}
 
-        func addHeaders(to response: inout Response) {
-            for (name, value) in headers {
+        func editHeaders(of response: inout Response) {
+            guard let headerEdits else { return }
+            let (removed, added) = headerEdits { name in response.headers.contains { $0.name.canonicalName == name } }
+            for name in removed.compactMap({ HTTPField.Name($0) }) { response.headers[name] = nil }
+            for (name, value) in added {
                 if let name = HTTPField.Name(name) { response.headers.append(HTTPField(name: name, value: value)) }
             }
         }
@@ -51,7 +57,7 @@ package struct HostMesh: Sendable {
             guard let denial else { return nil }
             var response = Response(
                 status: .init(code: denial.status), body: .init(byteBuffer: ByteBuffer(bytes: denial.body)))
-            addHeaders(to: &response)
+            editHeaders(of: &response)
             return response
         }
     }

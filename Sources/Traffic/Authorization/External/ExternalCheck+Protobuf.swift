@@ -28,37 +28,35 @@ extension ExternalCheck {
 
     /// Returns the decision in a `CheckResponse`, or nil if it is malformed.
     package func decision(checkResponse: [UInt8], about subject: Subject) -> ExternalDecision? {
-        try? Self.decision(WireMessage(bytes: checkResponse), about: subject)
+        try? decision(WireMessage(bytes: checkResponse), about: subject)
     }
 
-    private static func decision(_ response: WireMessage, about subject: Subject) throws -> ExternalDecision {
+    private func decision(_ response: WireMessage, about subject: Subject) throws -> ExternalDecision {
+        // Envoy also requires a status other than OK, but a service that forgets that does not mean to allow.
+        guard try response.messages(5).isEmpty else {
+            return .error(try Self.reply(response.message(5), defaultStatus: statusOnError))
+        }
         guard try response.message(1).number(1) == 0 else {
-            let denial = try response.message(2)
-            let status = Int(clamping: try denial.message(1).number(1))
-            return .deny(
-                ExternalResponse(
-                    status: (200...599).contains(status) ? status : 403,
-                    headers: try headers(denial.messages(2)).map(\.header).filter(isValid),
-                    body: try denial.message(3).bytes))
+            return .deny(try Self.reply(response.message(2), defaultStatus: 403))
         }
         let allowed = try response.message(3)
-        var grant = ExternalGrant()
-        for (header, appends) in try headers(allowed.messages(2)) {
-            if !appends {
-                grant.added.removeAll { $0.name == header.name }
-            } else if !grant.removed.contains(header.name) {
-                grant.added += subject.headers.filter { $0.name == header.name }
-            }
-            grant.added.append(header)
-            grant.removed += [header.name, header.name.replacing("-", with: "_")]
+        // The default of `append_action` cannot be told from an absent one. Appending would keep a forged header.
+        let changes = try Self.changes(allowed.messages(2), defaultAction: .set)
+        let own: [Header] = subject.headers.filter { header in
+            changes.contains { $0.header.name == header.name } && !reserves(header.name)
         }
+        let (replaced, added) = changes.resolved { name in own.contains { $0.name == name } }
+        var grant = ExternalGrant()
+        grant.removed = added.flatMap { [$0.name, $0.name.replacing("-", with: "_")] }
+        let kept: [Header] = own.filter { grant.removed.contains($0.name) && !replaced.contains($0.name) }
+        grant.added = kept + added
         var removal = ExternalGrant()
         removal.removed = try allowed.messages(5).map { $0.text.lowercased() }
-        removal.clientHeaders = try headers(allowed.messages(6)).map(\.header)
+        removal.clientHeaders = try Self.changes(allowed.messages(6), defaultAction: .append)
         grant.merge(removal)
         // The request was allowed only with all of its changes.
         guard try (allowed.messages(7) + allowed.messages(8)).isEmpty,
-            (grant.added + grant.clientHeaders).allSatisfy(isValid)
+            (grant.added + grant.clientHeaders.map(\.header)).allSatisfy(Self.isValid)
         else {
             let text = "The authorization service sets an invalid header, or changes the query, which is not supported."
             return .deny(ExternalResponse(status: 500, headers: [], body: Array(text.utf8)))
@@ -66,14 +64,31 @@ extension ExternalCheck {
         return .allow(grant)
     }
 
-    /// Reads `HeaderValueOption`s.
-    private static func headers(_ options: [WireMessage]) throws -> [(header: Header, appends: Bool)] {
-        try options.compactMap { option -> (header: Header, appends: Bool)? in
+    /// Reads a `DeniedHttpResponse`. Its headers are all that the response has, so their actions do not matter.
+    private static func reply(_ message: WireMessage, defaultStatus: Int) throws -> ExternalResponse {
+        let status = Int(clamping: try message.message(1).number(1))
+        return ExternalResponse(
+            status: (200...599).contains(status) ? status : defaultStatus,
+            headers: try changes(message.messages(2), defaultAction: .append).map(\.header).filter(isValid),
+            body: try message.message(3).bytes)
+    }
+
+    /// Reads `HeaderValueOption`s. The deprecated `append` takes precedence over `append_action`.
+    private static func changes(_ options: [WireMessage], defaultAction: ExternalHeaderChange.Action) throws
+        -> [ExternalHeaderChange]
+    {
+        try options.compactMap { option -> ExternalHeaderChange? in
             let field = try option.message(1)
             let name = try field.message(1).text.lowercased()
             guard !name.hasPrefix(":"), !framing.contains(name) else { return nil }
-            let value = try field.message(2).text + field.message(3).text
-            return (Header(name: name, value: value), try option.message(2).number(1) != 0)
+            let header = Header(name: name, value: try field.message(2).text + field.message(3).text)
+            if let append = try option.messages(2).last {
+                return ExternalHeaderChange(header: header, action: try append.number(1) == 0 ? .set : .append)
+            }
+            let actions: [UInt64: ExternalHeaderChange.Action] = [
+                0: defaultAction, 1: .addIfAbsent, 3: .replaceIfPresent,
+            ]
+            return ExternalHeaderChange(header: header, action: actions[try option.number(3)] ?? .set)
         }
     }
 }

@@ -56,6 +56,7 @@ extension ExternalCheck {
             headers.removeAll { $0.name.replacing("_", with: "-") == name }
             headers.append(Header(name: name, value: value))
         }
+        if sends("x-forwarded-proto") { set("x-forwarded-proto", subject.scheme) }
         for (name, value) in addedHeaders.sorted(by: <) {
             let expanded: String? = if case .envoyHTTP = style { Self.expand(value, subject.header) } else { nil }
             set(name.lowercased(), expanded ?? value)
@@ -81,9 +82,10 @@ extension ExternalCheck {
             let path = PathReadings.decoded(Array(http.path.utf8.prefix { $0 != UInt8(ascii: "?") }))
             let climbs = PathReadings.segments(path).contains { $0.prefix { $0 != UInt8(ascii: ";") } == [.dot, .dot] }
             guard http.method != "CONNECT", path.first == .slash, !climbs else { return nil }
+            // A final slash stays, as in Envoy: Authelia appends what follows its prefix to the host.
             return Message(
-                method: http.method, target: String(prefix.dropLast(prefix.hasSuffix("/") ? 1 : 0)) + http.path,
-                host: http.host, headers: headers, body: subject.body)
+                method: http.method, target: (prefix == "/" ? "" : prefix) + http.path, host: http.host,
+                headers: headers, body: subject.body)
         case (_, nil): return nil
         }
     }

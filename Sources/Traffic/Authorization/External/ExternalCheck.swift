@@ -7,7 +7,8 @@ public struct ExternalCheck: Hashable, Sendable {
         /// As nginx's `auth_request` and Traefik's `forwardAuth`: a GET of `path`, with the original method and URL in
         /// headers. Any 2xx status allows.
         case forwardAuth(path: String)
-        /// Envoy's `ext_authz` over HTTP: the original method, host and path, after a prefix. Only 200 allows.
+        /// Envoy's `ext_authz` over HTTP: the original method, host and path, after a prefix. Only 200 allows. A final
+        /// slash of the prefix is kept, so `/check/` asks about `/check//admin`; `/` alone counts as no prefix.
         case envoyHTTP(pathPrefix: String)
         /// Envoy's `envoy.service.auth.v3.Authorization/Check`. The service itself decides which headers are passed
         /// on.

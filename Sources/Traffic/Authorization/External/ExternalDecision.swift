@@ -13,7 +13,7 @@ package struct ExternalGrant: Sendable {
     package var removed: [String] = []
     package var added: [ExternalCheck.Header] = []
     /// For the response.
-    package var clientHeaders: [ExternalCheck.Header] = []
+    package var clientHeaders: [ExternalHeaderChange] = []
 
     package init() {}
 
@@ -40,6 +40,8 @@ package struct ExternalGrant: Sendable {
 package enum ExternalDecision: Sendable {
     case allow(ExternalGrant)
     case deny(ExternalResponse)
+    /// The service could not decide. The client gets this response, unless the check fails open.
+    case error(ExternalResponse)
 }
 
 extension ExternalCheck {
@@ -68,7 +70,7 @@ extension ExternalCheck {
         }
         var grant = ExternalGrant()
         grant.added = selected(by: upstreamHeaders)
-        grant.clientHeaders = selected(by: clientHeadersOnAllow)
+        grant.clientHeaders = selected(by: clientHeadersOnAllow).map { ExternalHeaderChange(header: $0) }
         grant.removed = grant.added.flatMap { [$0.name, $0.name.replacing("-", with: "_")] }
         if isForwardAuth { grant.removed += upstreamHeaders.map { $0.lowercased() }.filter(Self.credentials.contains) }
         for header in headers where header.name == Self.removalHeader {

@@ -21,6 +21,8 @@ public enum MeshVerdict: Hashable, Sendable {
         public var claims: TokenClaims?
         /// The headers that an external authorization service adds to the response.
         public var responseHeaders: [Header] = []
+        /// The source of `responseHeaders`, which also says what becomes of the response's own headers of those names.
+        package var responseChanges: [ExternalHeaderChange] = []
 
         public init() {}
 

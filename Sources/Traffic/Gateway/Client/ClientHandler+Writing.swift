@@ -1,14 +1,6 @@
 import ApusHTTP
 import NIOCore
 
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
-
 extension ClientHandler: Downstream {
     private var plaintextWriter: DirectSocket? { peer.isTLS || peer.mutual != nil ? nil : writer }
 
@@ -25,6 +17,8 @@ extension ClientHandler: Downstream {
         let isInStep = isOwn ? !state.takesRequests && restIsShort : request.isComplete
         if !isInStep || framing == .close || request.endsConnection || request.head.method == .connect {
             state.closeAfterResponse()
+            responseEndsWithClose = framing == .close
+            if responseEndsWithClose { context?.channel.setResetsOnClose(true) }
         }
         responseIsChunked = framing == .chunked
         let output = worker.borrowOutput()
@@ -88,7 +82,7 @@ extension ClientHandler: Downstream {
         request = nil
         state.closed()
         flush()
-        _ = (context?.channel as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
+        context?.channel.setResetsOnClose(true)
         abort()
     }
 
@@ -101,8 +95,15 @@ extension ClientHandler: Downstream {
     func shutOutput() {
         guard !outputIsShut, let context else { return }
         outputIsShut = true
+        switch body {
+        case .bytes, .chunked: state.clientStillSends(at: .now())
+        case .none, .untilClose: break
+        }
         armTimer()
         flush()
-        context.closeAfterWrites(mode: .output)
+        context.afterWrites { [responseEndsWithClose] in
+            if responseEndsWithClose { context.channel.setResetsOnClose(false) }
+            context.close(mode: .output, promise: nil)
+        }
     }
 }

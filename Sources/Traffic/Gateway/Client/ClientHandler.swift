@@ -48,6 +48,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     var output: Output?
     var writer: DirectSocket?
     var responseIsChunked = false
+    /// Whether only the end of the connection ends the response, so that closing must reset until all is written.
+    var responseEndsWithClose: Bool = false
     var outputIsShut = false
     var unsentWatch = UnsentWatch()
     private var alarm = Alarm()
@@ -105,7 +107,12 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard http2 == nil else { return context.fireChannelRead(data) }
         if peer.role == .inboundTCP { beginTunnel() }
-        guard state.phase != .lingering, state.phase != .closed else { return }
+        switch state.phase {
+        case .idle, .head, .body, .waiting: break
+        case .discarding: state.clientStillSends(at: .now())
+        case .lingering: return state.clientStillSends(at: .now())
+        case .closed: return
+        }
         inbound.appendInput(unwrapInboundIn(data))
         process()
     }

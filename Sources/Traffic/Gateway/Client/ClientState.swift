@@ -1,3 +1,4 @@
+import ApusHTTP
 import NIOCore
 
 /// Where a client's connection is in its life, and until when it may stay there. A value without I/O; the
@@ -47,6 +48,8 @@ struct ClientState: Hashable {
     /// Whether the connection ends after the exchange at hand.
     private(set) var closesAfter = false
     var limits: Limits
+    /// When `discarding` or `lingering` began.
+    private var respondedAt: NIODeadline = .distantPast
 
     /// A connection just accepted: its first request is due at once.
     init(limits: Limits, at now: NIODeadline) {
@@ -113,6 +116,7 @@ struct ClientState: Hashable {
                 becomeIdle(at: now)
             } else if restIsShort {
                 phase = .discarding
+                respondedAt = now
                 deadline = now + limits.header
             } else {
                 linger(at: now)
@@ -121,6 +125,12 @@ struct ClientState: Hashable {
             linger(at: now)  // an answer without a request: 503 for one connection too many
         case .discarding, .lingering, .closed: break
         }
+    }
+
+    /// Gives a client that sends after its response the time to finish, since it may read only then.
+    mutating func clientStillSends(at now: NIODeadline) {
+        guard phase == .discarding || phase == .lingering, let deadline else { return }
+        self.deadline = max(deadline, LingeringClose.deadline(afterInputAt: now, respondedAt: respondedAt))
     }
 
     mutating func timerFired(at now: NIODeadline) -> Timeout {
@@ -163,6 +173,7 @@ struct ClientState: Hashable {
 
     private mutating func linger(at now: NIODeadline) {
         phase = .lingering
+        respondedAt = now
         deadline = now + limits.linger
     }
 }

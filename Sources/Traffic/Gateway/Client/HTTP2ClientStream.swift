@@ -69,12 +69,13 @@ final class HTTP2ClientStream: Downstream {
         if let request { request.timerFired(at: now) } else { truncate(.cancel) }
     }
 
-    /// Returns whether the response waits for a client that still reads. The codec counts the waiting bytes of all
-    /// streams together, so a client that reads any of them slowly keeps all of them.
+    /// Returns whether the response waits for a client that still reads. A stream with an open window only waits for
+    /// its turn, so the progress of the connection counts for it.
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? connection.worker.timeouts.stall
-        return unsentWatch.isMoving(connection.http2.queuedBytes, at: now, within: limit)
+        let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
+        return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }
 
     // MARK: From the request

@@ -1,17 +1,21 @@
 import NIOCore
 
-/// Whether a client that has not taken all of its response still takes some of it: a value that is told, from time to
-/// time, how many bytes wait.
+/// Detects whether a client that has not taken all of its response still takes some of it, from occasional samples.
 struct UnsentWatch: Hashable {
-    private var bytes = 0
+    private var position: Int?
     private var since = NIODeadline.uptimeNanoseconds(0)
 
     /// - Parameter limit: how long nothing may move.
     mutating func isMoving(_ unsent: Int, at now: NIODeadline, within limit: TimeAmount) -> Bool {
-        if unsent != bytes {
-            bytes = unsent
+        hasMoved(to: unsent, at: now, within: limit) && unsent > 0
+    }
+
+    /// - Parameter position: any number that changes when the client takes bytes.
+    mutating func hasMoved(to position: Int, at now: NIODeadline, within limit: TimeAmount) -> Bool {
+        if position != self.position {
+            self.position = position
             since = now
         }
-        return unsent > 0 && now - since < limit
+        return now - since < limit
     }
 }

@@ -59,6 +59,11 @@ final class RouteTable: Sendable {
         !rules.hosts.isEmpty && head.withView(to: destination) { rules.host(of: $0) != nil }
     }
 
+    /// Whether one of those rules applies to the port of the request.
+    func hasPort(of head: RequestHead, isTLS: Bool = false, to destination: String?) -> Bool {
+        head.withView(isTLS: isTLS, to: destination) { rules.hasRule(forPortOf: $0) }
+    }
+
     func resolve(_ head: RequestHead, isTLS: Bool, from clientAddress: String = "", to destination: String? = nil)
         -> Resolution
     {

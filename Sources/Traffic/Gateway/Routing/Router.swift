@@ -94,6 +94,12 @@ final class Router {
             return forward(request, by: rule, of: table, on: listener)
         case .refused(let fault): throw fault
         case .answer(let response, let route):
+            // Routes for some ports of a host leave its other ports as they are without a route.
+            if let outbound, peer.role != nil,
+                !table.hasPort(of: request.head, isTLS: request.isSecure, to: peer.destination)
+            {
+                return outbound.route(request)
+            }
             request.worker.metrics.refused(status: response.status, method: request.head.method)
             return .answer(response, cors: table.cors(of: route))
         case .page(.liveness): return .answer(.alive, cors: table.cors(of: nil))
@@ -126,7 +132,7 @@ final class Router {
         guard let authority = request.authority else { return false }
         let kind = outbound?.kind(of: authority, on: request.worker)
         guard kind == .foreign, !authority.hasSuffix(":443") else { return kind == .http }
-        return listeners.contains { $0.name == request.peer.listener && $0.table.hasHost(of: request.head, to: nil) }
+        return listeners.contains { $0.name == request.peer.listener && $0.table.hasPort(of: request.head, to: nil) }
     }
 
     /// Returns whether a route of the request's listener names its host, other than by a catch-all.

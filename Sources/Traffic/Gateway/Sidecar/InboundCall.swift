@@ -57,7 +57,7 @@ final class InboundFilter: RequestFilter {
             if case .deny(let denial) = decided, let response = denial.response {
                 return .answer(OwnResponse(response, to: request))
             }
-            if case .allow(let admission) = decided { request.addToResponse(admission.responseHeaders) }
+            if case .allow(let admission) = decided { request.editResponse(admission.responseChanges) }
             return self.follow(verdict, for: request)
         }
     }

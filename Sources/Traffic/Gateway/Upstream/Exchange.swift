@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusHTTP
+import ApusObservability
 import ApusPlacement
 import ApusTraffic
 import NIOCore
@@ -109,7 +110,8 @@ final class Exchange {
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,
             instanceAuthority: request.head.host == nil ? endpoint?.authority ?? "" : "",
             timeLeft: hasDeadline ? max(1, (min(deadline, attemptDue) - now).nanoseconds / 1_000_000) : nil,
-            traceparent: newTrace, isTLS: request.isSecure, isHTTP2: request.isHTTP2,
+            // A gateway that records no spans could only say "not sampled", and services would obey that.
+            traceparent: TelemetryRecorder.isOn ? newTrace : nil, isTLS: request.isSecure, isHTTP2: request.isHTTP2,
             certificate: request.peer.certificate,
             identity: request.peer.mutual == nil
                 ? nil : request.peer.clientCertificateField(by: worker.settings.mutualTLS),

@@ -18,6 +18,11 @@ extension Channel {
 extension ChannelHandlerContext {
     /// Closes when all is written. With its input shut, the channel would close immediately and drop the rest.
     func closeAfterWrites(mode: CloseMode) {
-        writeAndFlush(NIOAny(ByteBuffer())).assumeIsolated().whenSuccess { self.close(mode: mode, promise: nil) }
+        afterWrites { self.close(mode: mode, promise: nil) }
+    }
+
+    /// Calls `body` when the kernel has taken all that was written, and never if the channel closes earlier.
+    func afterWrites(_ body: @escaping () -> Void) {
+        writeAndFlush(NIOAny(ByteBuffer())).assumeIsolated().whenSuccess { body() }
     }
 }

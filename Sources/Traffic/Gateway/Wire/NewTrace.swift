@@ -2,6 +2,7 @@ import ApusObservability
 import ApusPrimitives
 
 /// The gateway's own span: for a request that came without a trace, and for every request while spans are recorded.
+/// Services get it only while spans are recorded; otherwise it just links an error response with the gateway's logs.
 struct NewTrace {
     private let high, low, span: UInt64
     /// 0 for none.

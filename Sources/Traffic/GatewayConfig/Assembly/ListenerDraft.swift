@@ -10,6 +10,8 @@ struct HostClaim {
         case asWritten
         /// The Gateway API and our own format; rules of less specific hosts follow.
         case bySpecificity
+        /// After all other rules: what a service does without a route.
+        case last
     }
 
     let host: HostPattern
@@ -56,7 +58,8 @@ struct ListenerDraft {
             let ranked = levels.flatMap { level in
                 level.filter { $0.order == .bySpecificity && $0.scope == scope }.flatMap(\.rules).mostSpecificFirst
             }
-            let list = Self.merged(own.filter { $0.order == .asWritten }) + ranked
+            let last = own.filter { $0.order == .last }.flatMap(\.rules)
+            let list = Self.merged(own.filter { $0.order == .asWritten }) + ranked + last
             count += list.count
             guard count <= Self.maxRules else {
                 throw PolicyError("listener \(socket.name) has more than \(Self.maxRules) rules", file: file)

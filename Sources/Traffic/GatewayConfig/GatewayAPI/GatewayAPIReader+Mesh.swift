@@ -43,12 +43,13 @@ extension GatewayAPIReader {
         for service in serviceRoutes.map(\.service).withoutRepeats {
             let all = byService[service] ?? []
             let routes = all.contains(where: \.isConsumer) ? all.filter(\.isConsumer) : all
-            let rules: [RuleTable.Rule] =
-                try routes.flatMap { route in
-                    route.rules.map { RuleTable.Rule($0.match.onPort(route.port), route: $0.route) }
-                }
-                + rulesForOtherPorts(than: routes)
-            attachToDefault(rules, hosts: service.aliases(from: draft.site.namespace).map { HostPattern($0) })
+            let rules: [RuleTable.Rule] = routes.flatMap { route in
+                route.rules.map { RuleTable.Rule($0.match.onPort(route.port), route: $0.route) }
+            }
+            let hosts: [HostPattern] = service.aliases(from: draft.site.namespace).map { HostPattern($0) }
+            attachToDefault(rules, hosts: hosts)
+            let others: [RuleTable.Rule] = try rulesForOtherPorts(than: routes)
+            draft.defaultClaims += hosts.map { HostClaim(host: $0, rules: others, order: .last) }
         }
     }
 

@@ -52,6 +52,7 @@ extension GatewaySettings {
             guard (256...16 << 20).contains(self[keyPath: key]) else { throw node.error("expected 256 to 16MiB") }
         }
         for (name, key) in times { self[keyPath: key] = try fields[name]?.timeLimit() ?? self[keyPath: key] }
+        shutdownDelay = try fields["shutdownDelay"]?.duration() ?? shutdownDelay
         maxBodyBytes = try fields["maxBodyBytes"]?.sizeLimit() ?? maxBodyBytes
         if let node = fields["maxConnectionsPerSource"], !node.isUnlimited {
             maxConnectionsPerSource = try node.int(in: 1...10_000_000)

@@ -43,7 +43,7 @@ struct ExternalGate: Sendable {
 
 extension ExternalCheck.Subject {
     /// Describes a request by its normalized path, which is the one that the workload gets.
-    init(_ request: MeshRequest, for check: ExternalCheck) {
+    init(_ request: MeshRequest, for check: ExternalCheck, trustedProxies: Int) {
         var request = request
         var headers: [ExternalCheck.Header] = []
         if let http = request.http {
@@ -56,7 +56,12 @@ extension ExternalCheck.Subject {
             }
             if let id = request.principal { headers.append(.init(name: "x-forwarded-client-cert", value: "URI=\(id)")) }
         }
-        self.init(request, scheme: "http", headers: headers)
+        // A gateway has ended the client's TLS, and says so in this header. The mesh's own TLS does not count.
+        let isTrusted = request.principal != nil || trustedProxies > 0
+        let schemes = request.http?.header("x-forwarded-proto")?.lowercased().split { $0 == "," || $0 == " " } ?? []
+        let scheme = schemes.suffix(max(1, trustedProxies)).first
+        self.init(
+            request, scheme: isTrusted && (scheme == "https" || scheme == "wss") ? "https" : "http", headers: headers)
     }
 }
 
@@ -67,7 +72,8 @@ extension MeshVerdict {
         admission.addedHeaders =
             grant.added.filter { !admission.removedHeaders.contains($0.name) } + admission.addedHeaders
         admission.removedHeaders += grant.removed
-        admission.responseHeaders = grant.clientHeaders
+        admission.responseChanges = grant.clientHeaders
+        admission.responseHeaders = grant.clientHeaders.resolved { _ in false }.added
         return .allow(admission)
     }
 }

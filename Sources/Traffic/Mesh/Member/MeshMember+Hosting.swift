@@ -52,9 +52,14 @@ extension MeshRequest {
 extension HostMesh.Reply {
     fileprivate init(_ verdict: MeshVerdict) {
         self.init()
-        if case .allow(let admission) = verdict { headers = admission.responseHeaders.map { ($0.name, $0.value) } }
+        if case .allow(let admission) = verdict {
+            headerEdits = { has in
+                let (removed, added) = admission.responseChanges.resolved(has: has)
+                return (removed, added.map { ($0.name, $0.value) })
+            }
+        }
         guard case .deny(let denial) = verdict, let response = denial.response else { return }
-        headers = response.headers.map { ($0.name, $0.value) }
+        headerEdits = { _ in ([], response.headers.map { ($0.name, $0.value) }) }
         self.denial = (response.status, response.body)
     }
 }

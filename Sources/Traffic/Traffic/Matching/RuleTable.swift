@@ -60,6 +60,13 @@ package struct RuleTable: Hashable, Sendable {
         return hosts.first { $0.pattern.matches(name) }
     }
 
+    /// Returns whether the request's host has a rule that is not limited to other ports.
+    package func hasRule(forPortOf request: RequestView) -> Bool {
+        rules[host(of: request)?.rules ?? 0..<0].contains { rule in
+            rule.match.conditions.allSatisfy { $0.subject != .port || $0.holds(for: request) }
+        }
+    }
+
     package func match(_ request: RequestView) -> Outcome {
         var outcome = Outcome.none
         for index in host(of: request)?.rules ?? 0..<0 where rules[index].match.covers(request) {

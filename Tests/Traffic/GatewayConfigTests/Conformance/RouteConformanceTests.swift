@@ -150,6 +150,11 @@ import Testing
                 "default>a:83/": "404", "default>b.default.svc:81/": "c",
             ]),
         .init(
+            "other routes apply to those ports first",
+            service("a", ports: "{name: web, port: 80}, {name: alt, port: 81}"),
+            "routes: [{path: /c, to: c}]", route(to("b"), on: "{kind: Service, name: a, port: 80}"),
+            outcomes: ["default>a/c": "b", "default>a:81/c": "c", "default>a:81/": "a"]),
+        .init(
             "a consumer route applies in its own namespace, and needs no grant",
             route(to("a"), name: "team/producer", on: "{kind: Service, name: a}"),
             route(to("b, namespace: team"), on: "{kind: Service, name: a, namespace: team}"),

@@ -1,6 +1,7 @@
 import ApusPrimitives
 import NIOCore
 import NIOPosix
+import TestSupport
 
 /// A client that takes from its socket only what a test tells it to, a little at a time.
 struct SlowClient: Sendable {
@@ -8,6 +9,7 @@ struct SlowClient: Sendable {
         var received = 0
         var end: [UInt8] = []
         var isClosed = false
+        var wasReset = false
     }
 
     private let channel: any Channel
@@ -37,11 +39,24 @@ struct SlowClient: Sendable {
         channel.read()
     }
 
+    /// Takes pieces until `condition` holds.
+    func read(until condition: () -> Bool) async throws {
+        try await eventually {
+            readSome()
+            return condition()
+        }
+    }
+
+    func finishSending() async throws {
+        try await channel.close(mode: .output)
+    }
+
     /// Bytes so far.
     var received: Int { state.withLock { $0.received } }
     /// Whether the last bytes are `text`.
     func ends(with text: String) -> Bool { state.withLock { $0.end.ends(with: text.utf8) } }
     var isClosed: Bool { state.withLock { $0.isClosed } }
+    var wasReset: Bool { state.withLock { $0.wasReset } }
 
     func close() async {
         try? await channel.close()
@@ -69,6 +84,7 @@ struct SlowClient: Sendable {
         }
 
         func errorCaught(context: ChannelHandlerContext, error: any Error) {
+            state.withLock { $0.wasReset = true }
             context.close(promise: nil)
         }
     }

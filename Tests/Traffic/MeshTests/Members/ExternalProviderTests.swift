@@ -34,7 +34,8 @@ struct ExternalProviderTests {
         let providers = """
             extensionProviders:
             - name: sso
-              envoyExtAuthzHttp: {service: auth.default.svc.cluster.local, port: 80, pathPrefix: /check, timeout: 60s,
+              envoyExtAuthzHttp: {service: auth.default.svc.cluster.local, port: 80, pathPrefix: /check/, timeout: 60s,
+                includeAdditionalHeadersInCheck: {x-scheme: '%REQ(:SCHEME)%'},
                 headersToUpstreamOnAllow: [x-user], headersToDownstreamOnAllow: [set-cookie]}
             """
         let policy = [providers, Self.custom("default", paths: "[/user, /internal/rob]")].joined(separator: "\n---\n")
@@ -47,6 +48,8 @@ struct ExternalProviderTests {
                         request.headers[.authorization] == "good" && CallingWorkload.id == JoinedHosts.id("bank")
                     var response = Response(status: isGood ? .ok : .found, headers: [.location: "/login"])
                     response.headers[values: .setCookie] = ["a=1", "b=2"]
+                    let scheme = request.headers.first { $0.name.canonicalName == "x-scheme" }?.value
+                    response.headers[.contentLocation] = "\(scheme ?? "") \(request.uri.path)"
                     if let name = HTTPField.Name("x-user") { response.headers[name] = "ada" }
                     return response
                 }
@@ -55,12 +58,13 @@ struct ExternalProviderTests {
             try await eventually { !mesh.directory.instances(of: "auth").isEmpty }
             let teller = try await mesh.client(mesh.member("teller"))
             func get(_ path: String, _ token: String) async throws -> ServiceResponse {
-                try await teller.send(
-                    ServiceRequest("GET", path, headers: [("authorization", token), ("x-user", "root")]), to: "bank")
+                let headers = [("authorization", token), ("x-user", "root"), ("x-forwarded-proto", "https")]
+                return try await teller.send(ServiceRequest("GET", path, headers: headers), to: "bank")
             }
             let (allowed, denied) = (try await get("/user", "good"), try await get("/user", "bad"))
             #expect(allowed.body == Array("ada".utf8) && allowed.header("set-cookie") == "a=1")
             #expect(denied.status == 302 && denied.header("location") == "/login")
+            #expect(denied.header("content-location") == "https /check//user")
             #expect(denied.headers.count { $0.name.lowercased() == "set-cookie" } == 2)
             #expect(try await get("/unchecked", "bad").body == Array("nobody".utf8))
             for wire in [RPCWire.rest, .jsonRPC, .frames, .grpc, .netRPC] {
@@ -103,6 +107,32 @@ struct ExternalProviderTests {
         let open = try await RunningGuard.loaded([Self.grpc(port: port, ", failOpen: true"), Self.custom()])
         #expect(await open.status(request("/broken")) == 200)
         #expect(await open.status(request("/admin")) == 403)
+    }
+
+    @Test func `a gRPC provider learns the scheme from trusted proxies only, and can send an error response`()
+        async throws
+    {
+        let service = GRPCService("envoy.service.auth.v3.Authorization") {
+            $0.unary(raw: "Check") { request, _ in
+                // UNAVAILABLE, and an `error_response` whose body says whether `https` occurs in the request.
+                let body = Array((request.readableBytesView.contains("https".utf8) ? "https" : "plain").utf8)
+                return ByteBuffer(bytes: [10, 2, 8, 14, 42, 7, 26, 5] + body)
+            }
+        }
+        let server = GRPCServer(services: [service])
+        async let _ = server.run()
+        let port = try await server.boundAddress.port ?? 0
+        var forwarded = request("/admin", ["x-forwarded-proto": "https"])
+        forwarded.principal = nil
+        for (proxies, scheme) in [(0, "plain"), (1, "https")] {
+            let closed = try await RunningGuard.loaded(
+                [Self.grpc(port: port, ", statusOnError: '503'"), Self.custom()], trustedProxies: proxies)
+            guard case .deny(let denial) = await closed.policy.decide(forwarded) else { throw MeshError("allowed") }
+            #expect(denial.status == 503 && denial.response?.status == 503)
+            #expect(denial.response?.body == Array(scheme.utf8))
+        }
+        let open = try await RunningGuard.loaded([Self.grpc(port: port, ", failOpen: true"), Self.custom()])
+        #expect(await open.status(forwarded) == 200)
     }
 
     @Test func `providers are stored with the policies, and a missing one denies`() async throws {

@@ -68,7 +68,7 @@ final class PendingCheck: ExchangeObserver {
             if !grant.removed.isEmpty {
                 request.edit(HeadEdits(remove: grant.removed, add: grant.added.map { ($0.name, $0.value) }))
             }
-            request.addToResponse(grant.clientHeaders)
+            request.editResponse(grant.clientHeaders)
             return .pass
         case .deny(var denial):
             if denial.status == 401, let url = check.signInURL, !request.isGRPC {
@@ -79,18 +79,34 @@ final class PendingCheck: ExchangeObserver {
                 denial.body = []
             }
             return .answer(OwnResponse(denial, to: request))
+        case .error(let reply): return failed(with: OwnResponse(reply, to: request))
         case nil:
-            request.worker.logFailure([
-                "detail": "external authorization failed, and the request is \(check.failsOpen ? "allowed" : "denied")",
-                "status": "\(sent.status)", "route": "\(request.forwarding?.label ?? "none")",
-                "upstream": "\(sent.forwarding?.peer ?? "none")",
-            ])
-            // The gateway's own 4xx is about what the client has sent, and so is no reason to fail open.
-            let isRejected = response.map { $0.isOwn && (400..<500).contains($0.status) } == true
-            guard !check.failsOpen || isRejected else { return .pass }
-            return .answer(
-                OwnResponse(Problem(status: check.statusOnError, detail: "The authorization service is unavailable.")))
+            let problem = Problem(status: check.statusOnError, detail: "The authorization service is unavailable.")
+            return failed(with: OwnResponse(problem))
         }
+    }
+
+    private func failed(with reply: OwnResponse) -> Verdict {
+        request.worker.logFailure([
+            "detail": "external authorization failed, and the request is \(check.failsOpen ? "allowed" : "denied")",
+            "status": "\(sent.status)", "route": "\(request.forwarding?.label ?? "none")",
+            "upstream": "\(sent.forwarding?.peer ?? "none")",
+        ])
+        // The gateway's own 4xx is about what the client has sent, and so is no reason to fail open.
+        let isRejected = response.map { $0.isOwn && (400..<500).contains($0.status) } == true
+        return check.failsOpen && !isRejected ? .pass : .answer(reply)
+    }
+}
+
+/// Applies the headers that an authorization service has for the client to the response.
+private final class ClientHeaderEditor: ExchangeObserver {
+    private let changes: [ExternalHeaderChange]
+
+    init(_ changes: [ExternalHeaderChange]) { self.changes = changes }
+
+    func responseBegan(_ response: inout Response) {
+        let (removed, added) = changes.resolved { response.header($0) != nil }
+        response.edit(HeadEdits(remove: removed, add: added.map { ($0.name, $0.value) }))
     }
 }
 
@@ -105,9 +121,9 @@ extension OwnResponse {
 }
 
 extension Request {
-    /// Adds headers to the response, after the cache has seen it.
-    func addToResponse(_ headers: [ExternalCheck.Header]) {
-        if !headers.isEmpty { observe(ResponseEditor(HeadEdits(add: headers.map { ($0.name, $0.value) }))) }
+    /// Changes the headers of the response, after the cache has seen it.
+    func editResponse(_ changes: [ExternalHeaderChange]) {
+        if !changes.isEmpty { observe(ClientHeaderEditor(changes)) }
     }
 
     /// Reads the body until it ends or exceeds `limit`, and then shows the request to `filter` again.
