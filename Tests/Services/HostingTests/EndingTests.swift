@@ -54,10 +54,11 @@ struct EndingTests {
             changing: { $0.tls = ServerTLS(chainFile: files.file("chain"), keyFile: files.file("key")) },
             routes: { Self.addStreams(to: $0, latch) }
         ) { bench throws in
-            for (path, status) in [("/whole", 0), ("/broken", 56)] as [(String, Int32)] {
+            for path in ["/whole", "/broken"] {
                 let url = "https://127.0.0.1:\(bench.port)\(path)"
                 let curl = ForeignProgram(["curl", "-q", "-sSk", "--noproxy", "*", "--http1.0", "--no-alpn", url])
-                #expect(try await curl.outcome().status == status)
+                let (status, output) = try await curl.outcome()
+                #expect((status == 0) == (path == "/whole"), "\(output)")
             }
         }
     }

@@ -115,7 +115,8 @@ struct ExternalProviderTests {
         let service = GRPCService("envoy.service.auth.v3.Authorization") {
             $0.unary(raw: "Check") { request, _ in
                 // UNAVAILABLE, and an `error_response` whose body says whether `https` occurs in the request.
-                let body = Array((request.readableBytesView.contains("https".utf8) ? "https" : "plain").utf8)
+                let isSecure = Array(request.readableBytesView).contains(Array("https".utf8))
+                let body: [UInt8] = Array((isSecure ? "https" : "plain").utf8)
                 return ByteBuffer(bytes: [10, 2, 8, 14, 42, 7, 26, 5] + body)
             }
         }
