@@ -1,7 +1,8 @@
 """Runs aiosmtpd on the loopback for MailServer.swift: mailserver.py DIRECTORY MODE
 
 Prints its port, stores each mail as DIRECTORY/mail-N.json, and ends with its input. A transaction takes two recipients.
-DIRECTORY/responses.json maps a recipient, or MAIL or DATA, to the response that replaces the usual one.
+DIRECTORY/responses.json maps a recipient, or MAIL or DATA, to the response that replaces the usual one,
+and DELAY to the seconds before the response to the final dot.
 """
 
 import asyncio
@@ -52,6 +53,7 @@ class Handler:
         return "250 OK"
 
     async def handle_DATA(self, server: SMTP, session: Session, envelope: Envelope) -> str:
+        await asyncio.sleep(float(response("DELAY") or 0))
         if failure := response("DATA"):
             return failure
         mail = email.message_from_string(envelope.original_content.decode(), policy=email.policy.strict)

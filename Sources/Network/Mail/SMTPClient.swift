@@ -3,7 +3,6 @@
 /// Concurrent calls use separate connections. Retrying later is the caller's job.
 public actor SMTPClient {
     private static let closingStatus: Int = 421
-    private static let loginRequiredStatus: Int = 530
 
     private let settings: SMTPSettings
     private var idle: SMTPConnection?
@@ -26,27 +25,28 @@ public actor SMTPClient {
         while !pending.isEmpty {
             var hasBegun: Bool = false
             do {
-                let connection: SMTPConnection = try await begin(from: sender.address, isASCII: isASCII)
+                let connection: SMTPConnection = try await begin(from: sender, isASCII: isASCII)
                 hasBegun = true
                 pending = try await complete(message, to: pending, on: connection, failures: &failures)
             } catch {
                 var failure: SMTPError = SMTPError(wrapping: error)
-                failure.affectsAllMail = !hasBegun || failure.status == Self.loginRequiredStatus
+                failure.affectsAllMail = !hasBegun
                 return failures.merging(pending.map { ($0, failure) }) { own, _ in own }
             }
         }
         return failures
     }
 
-    private func begin(from sender: String, isASCII: Bool) async throws -> SMTPConnection {
+    private func begin(from sender: MailAddress, isASCII: Bool) async throws -> SMTPConnection {
         let reused: SMTPConnection? = idle.take()
         let connection: SMTPConnection = try reused ?? SMTPConnection(settings)
         do {
-            if reused == nil { try await connection.open() }
-            try check(sender, on: connection)
+            if reused == nil { try await connection.open(senderDomain: sender.domain) }
+            try check(sender.address, isRecipient: false, on: connection)
             let parameters: String =
                 !isASCII && connection.extensions.contains("SMTPUTF8") ? " BODY=8BITMIME SMTPUTF8" : ""
-            try await connection.command("MAIL FROM:<\(sender)>\(parameters)", about: "the sender \(sender)")
+            try await connection.command(
+                "MAIL FROM:<\(sender.address)>\(parameters)", about: "the sender \(sender.address)")
             return connection
         } catch {
             // Servers close idle connections, and limit the mails per connection.
@@ -63,13 +63,11 @@ public actor SMTPClient {
         var excess: [String] = []
         for address in recipients {
             do {
-                try check(address, on: connection)
-                try await connection.command("RCPT TO:<\(address)>", about: address)
+                try check(address, isRecipient: true, on: connection)
+                try await connection.addRecipient(address)
                 hasRecipient = true
             } catch let error as SMTPError {
-                guard error.status != nil || error.isPermanent, error.status != Self.loginRequiredStatus else {
-                    throw error
-                }
+                guard error.status != nil || error.isPermanent else { throw error }
                 if hasRecipient, error.isRecipientLimit { excess.append(address) } else { failures[address] = error }
                 if error.status == Self.closingStatus { return recipients.filter { failures[$0] == nil } }
             }
@@ -83,9 +81,9 @@ public actor SMTPClient {
         return excess
     }
 
-    private func check(_ address: String, on connection: SMTPConnection) throws {
+    private func check(_ address: String, isRecipient: Bool, on connection: SMTPConnection) throws {
         guard address.isASCII || connection.extensions.contains("SMTPUTF8") else {
-            throw SMTPError("the mail server does not offer SMTPUTF8, which \(address) needs", isPermanent: true)
+            throw SMTPError("the mail server does not offer SMTPUTF8, which \(address) needs", isPermanent: isRecipient)
         }
     }
 }

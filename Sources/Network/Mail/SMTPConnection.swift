@@ -67,9 +67,10 @@ final class SMTPConnection {
     }
 
     /// Reads the greeting, starts TLS and logs in.
-    func open() async throws {
+    func open(senderDomain: String) async throws {
+        let name: String = settings.hello.isEmpty ? senderDomain : settings.hello
         try await exchange([], about: "the connection")
-        try await greet()
+        try await greet(as: name)
         var isEncrypted: Bool = settings.usesImplicitTLS
         if !isEncrypted, settings.startTLS != .off, extensions.contains("STARTTLS") {
             try await command("STARTTLS", about: "STARTTLS")
@@ -79,16 +80,15 @@ final class SMTPConnection {
             try await channel.flatMapThrowing { [host = settings.serverName ?? settings.address.host] in
                 try SMTPConnection.encrypt($0, with: context, host: host)
             }.get()
-            try await greet()
+            try await greet(as: name)
             isEncrypted = true
         }
         guard isEncrypted || settings.startTLS != .required else {
-            throw SMTPError("the mail server offers no STARTTLS; see \(settings.tlsSetting)", isPermanent: true)
+            throw SMTPError("the mail server offers no STARTTLS; see \(settings.tlsSetting)")
         }
         guard let (user, password) = settings.login else { return }
         guard isEncrypted || settings.allowsPlaintextLogin else {
-            throw SMTPError(
-                "a password is not sent to another host without TLS; see \(settings.tlsSetting)", isPermanent: true)
+            throw SMTPError("a password is not sent to another host without TLS; see \(settings.tlsSetting)")
         }
         try await logIn(user, password)
     }
@@ -98,6 +98,12 @@ final class SMTPConnection {
         async throws -> [String]
     {
         try await exchange(Array(line.utf8) + "\r\n".utf8, about: subject, expecting: digit, hiding: secrets)
+    }
+
+    /// Adds a recipient to the transaction. No other command can fail permanently.
+    func addRecipient(_ address: String) async throws {
+        try await exchange(
+            Array("RCPT TO:<\(address)>\r\n".utf8), about: address, isPermanent: SMTPError.concernsRecipient)
     }
 
     /// Sends a message with dot-stuffing. A bare CR or LF becomes CRLF, so that no server sees an early end.
@@ -115,11 +121,12 @@ final class SMTPConnection {
             }
         }
         if output.last != .lineFeed { output += "\r\n".utf8 }
-        try await exchange(output + ".\r\n".utf8, about: "the mail")
+        try await exchange(
+            output + ".\r\n".utf8, about: "the mail", within: max(settings.timeout, settings.finalDotTimeout))
     }
 
-    private func greet() async throws {
-        extensions = try await command("EHLO \(settings.hello.line(maxScalars: 255))", about: "EHLO").map {
+    private func greet(as name: String) async throws {
+        extensions = try await command("EHLO \(name.line(maxScalars: 255))", about: "EHLO").map {
             $0.uppercased()
         }
     }
@@ -144,16 +151,19 @@ final class SMTPConnection {
     }
 
     /// Sends the bytes and returns the lines of the response without their status, whose first digit must be `digit`.
+    ///
+    /// - Parameter isPermanent: classifies the text of a 5xx response.
     @discardableResult
     private func exchange(
-        _ bytes: [UInt8], about subject: String, expecting digit: Int = 2, hiding secrets: [String] = []
+        _ bytes: [UInt8], about subject: String, expecting digit: Int = 2, hiding secrets: [String] = [],
+        within limit: Duration? = nil, isPermanent: (String) -> Bool = { _ in false }
     ) async throws -> [String] {
+        let timeout: Duration = limit ?? settings.timeout
         try Task.checkCancellation()
         if !bytes.isEmpty { channel.whenSuccess { $0.writeAndFlush(ByteBuffer(bytes: bytes), promise: nil) } }
-        let timer: Scheduled<Void> = channel.eventLoop.scheduleTask(in: TimeAmount(settings.timeout)) {
-            [input, settings] in
+        let timer: Scheduled<Void> = channel.eventLoop.scheduleTask(in: TimeAmount(timeout)) { [input] in
             input.continuation.finish(
-                throwing: SMTPError("the mail server did not respond to \(subject) within \(settings.timeout)"))
+                throwing: SMTPError("the mail server did not respond to \(subject) within \(timeout)"))
         }
         defer { timer.cancel() }
         var chunks: Input.Iterator = input.stream.makeAsyncIterator()
@@ -178,7 +188,7 @@ final class SMTPConnection {
             let text: String = secrets.reduce(lines.joined(separator: " ")) { $0.replacing($1, with: "***") }
             throw SMTPError(
                 "the mail server rejected \(subject): \(status) \(text.line(maxScalars: 500))",
-                isPermanent: status / 100 == 5, status: status)
+                isPermanent: status / 100 == 5 && isPermanent(text), status: status)
         }
     }
 }

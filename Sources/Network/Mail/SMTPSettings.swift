@@ -12,10 +12,12 @@ public struct SMTPSettings: Sendable, CustomStringConvertible {
     private static let implicitTLSPort: Int = 465
     private static let submissionPort: Int = 587
 
-    /// The name of this host in `EHLO`.
-    public var hello: String = "localhost"
-    /// The longest wait for each response of the server.
+    /// The name of this host in `EHLO`. If it is empty, the sender's domain is used, since servers reject `localhost`.
+    public var hello: String = ""
+    /// The longest wait for each response of the server. The response to a mail's text may take at least ten minutes.
     public var timeout: Duration = .seconds(60)
+    /// The server may deliver a mail while the client waits, so giving up early duplicates it (RFC 5321, 4.5.3.2.6).
+    var finalDotTimeout: Duration = .seconds(600)
     package var startTLS: StartTLS = .auto
     package var login: (user: String, password: String)?
     /// The name that the server's certificate must have, if it differs from the host.

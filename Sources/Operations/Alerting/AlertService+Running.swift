@@ -129,6 +129,7 @@ extension AlertService: Service {
         let progress: MailProgress = MailProgress(notice, logger: logger)
         var failure: String?
         do {
+            async let _ = detachIfSlow(notice)
             try await notice.integration.deliver(
                 NoticeMessage(notice, externalURL: settings.externalURL), progress: progress, retry: settings.retry)
         } catch {
@@ -148,6 +149,12 @@ extension AlertService: Service {
             $0.notices.finished(notice, failed: status.error == nil ? [] : progress.pending, at: status.time)
             ($0.deliveries[name], $0.isUnsaved) = (status, true)
         }
+    }
+
+    /// A mail server may take ten minutes to accept a mail, for which other receivers must not wait.
+    private func detachIfSlow(_ notice: Notice) async {
+        guard notice.integration.isMail, (try? await Task.sleep(for: notice.integration.timeout)) != nil else { return }
+        state.withLock { $0.notices.detach(notice) }
     }
 
     private func saveRepeatedly() async {

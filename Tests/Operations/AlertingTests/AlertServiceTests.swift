@@ -4,6 +4,7 @@ import ApusPromQL
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 @Suite struct AlertServiceTests {
@@ -90,6 +91,30 @@ import Testing
                 #expect(bodies[0].contains(part))
             }
             #expect(bodies[1].contains(#""status":"resolved""#) && !bodies[1].contains("firing"))
+        }
+    }
+
+    @Test(.tags(.system)) func `a mail server that stalls does not hold up another receiver`() async throws {
+        let bench = try RuleBench()
+        try await MailServer.run { server in
+            try server.respond(["DELAY": "600"])
+            let text = """
+                route: {receiver: team, group_wait: 0s, group_interval: 10ms}
+                receivers:
+                - name: team
+                  command_configs: [{command: [tee, '\(bench.folder.file("got"))']}]
+                  email_configs: [{to: a@x, from: b@x, smarthost: '127.0.0.1:\(server.port)', require_tls: false, timeout: 1s}]
+                """
+            let routing = try AlertRouting(file: bench.write("routing.yml", text))
+            try await running(service(bench, routing: routing)) { _ in
+                for (value, status) in [(1.0, "firing"), (0, "resolved")] {
+                    gauge.value.withLock { $0 = value }
+                    try await eventually {
+                        (try? String(contentsOfFile: bench.folder.file("got"), encoding: .utf8))?.contains(status)
+                            == true
+                    }
+                }
+            }
         }
     }
 

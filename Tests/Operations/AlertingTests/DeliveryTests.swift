@@ -120,6 +120,18 @@ import Testing
         }
     }
 
+    @Test(.tags(.system)) func `a quota does not drop a mail, and a slow server does not get it twice`() async throws {
+        try await MailServer.run { server in
+            let config = "smarthost: '127.0.0.1:\(server.port)', require_tls: false, from: a@x, to: b@x"
+            try server.respond(["DATA": "550 5.4.5 Daily user sending limit exceeded"])
+            #expect(try await deliver("email", config, in: RuleBench())?.contains("5.4.5") == true)
+            #expect(log.withLock { $0 }.map { $0.contains("deferred") } == [true, true, true])
+            try server.respond(["DELAY": "3.5"])
+            #expect(try await deliver("email", config, in: RuleBench(), timeout: "3s") == nil)
+            #expect(try server.mails().count == 1)
+        }
+    }
+
     @Test func `a command reads the notice, and is killed with its children when it hangs`() async throws {
         let bench = try RuleBench()
         #expect(try await deliver("command", "command: [tee, '\(bench.folder.file("got"))']", in: bench) == nil)

@@ -79,6 +79,36 @@ import Testing
         #expect(recipients == [["a@x", "b@x"], ["b@x"], ["b@x"]])
     }
 
+    @Test func `a mail about the end of an alert is retried for five days`() throws {
+        var run = try Run(receiver: "email_configs: [{to: a@x, from: c@x, smarthost: 'h:25', send_resolved: true}]")
+        #expect(run.hold([a], until: 20) == ["10 all +A"])
+        for (hour, count) in [(0, 1), (119, 1), (120, 1), (121, 1), (122, 0)] as [(Int64, Int)] {
+            run.now = (hour * 3_600 + 70) * 1_000
+            #expect(run.hold([], until: hour * 3_600 + 71, delivers: false).count == count)
+        }
+        #expect(run.machine.groupCount == 0)
+    }
+
+    @Test func `slow mails delay no other group, up to a bound, and are not repeated meanwhile`() throws {
+        var run = try Run(receiver: "email_configs: [{to: a@x, from: c@x, smarthost: 'h:25'}]")
+        let alerts: [Labels] = (0..<300).map { ["alertname": "A", "service": "\($0)"] }
+        var slow: [Notice] = []
+        func tick(_ count: Int) {
+            for _ in 0..<count {
+                run.now += 10_000
+                for notice in run.step(alerts) {
+                    slow.append(notice)
+                    run.machine.detach(notice)
+                }
+            }
+        }
+        tick(20)
+        #expect(slow.count == NoticeMachine.maxDetachedGroups + AlertSettings.maxDeliveringGroups)
+        for notice in slow { run.machine.finished(notice, failed: [], at: run.now) }
+        tick(2)
+        #expect(slow.count == 300 && Set(slow.map(\.groupID)).count == 300)
+    }
+
     @Test func `a group waits, tells of news at its interval, repeats, and tells of the end once`() throws {
         var run = try Run()
         #expect(run.hold([a], until: 5) == [])

@@ -35,11 +35,13 @@ struct Integration: Sendable {
     /// Such as `team/webhook[0]`.
     let name: String
     let sendsResolved: Bool
-    /// Of one attempt.
+    /// The limit of one attempt, or for a mail that of each response.
     let timeout: Duration
     let target: Target
 
     var isSupported: Bool { if case .unsupported = target { false } else { true } }
+
+    var isMail: Bool { if case .mail = target { true } else { false } }
 
     /// The addresses of a mail, each of which is tracked separately. Other integrations, and a mail whose addresses come
     /// from a template, have one unnamed recipient.
@@ -103,16 +105,17 @@ struct Integration: Sendable {
     }
 
     private func attempt(_ message: NoticeMessage, progress: MailProgress) async throws {
-        try await Deadline.within(timeout) {
-            switch target {
-            case .http(let receiver, let sender):
+        switch target {
+        case .http(let receiver, let sender):
+            try await Deadline.within(timeout) {
                 for request in try receiver.requests(for: Rendering(message, logger: progress.logger)) {
                     try receiver.check(try await sender.send(request))
                 }
-            case .mail(let mail): try await mail.send(Rendering(message, logger: progress.logger), progress: progress)
-            case .unsupported: throw Failure(description: "this kind of receiver is not supported", isFinal: true)
-            case .command(let command): try await command.send(message)
             }
+        // The SMTP client has its own timeouts, since it must wait much longer once it has sent the text.
+        case .mail(let mail): try await mail.send(Rendering(message, logger: progress.logger), progress: progress)
+        case .unsupported: throw Failure(description: "this kind of receiver is not supported", isFinal: true)
+        case .command(let command): try await Deadline.within(timeout) { try await command.send(message) }
         }
     }
 }

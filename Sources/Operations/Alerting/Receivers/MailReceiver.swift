@@ -94,7 +94,9 @@ struct MailReceiver: Sendable {
             mail.bytes, from: sender, to: progress.pending(among: recipients))
         guard let error = progress.record(errors) else { return }
         try Task.checkCancellation()
-        throw Integration.Failure(description: error.description, isFinal: error.isPermanent)
+        // Repeating a rejected login within seconds can lock the account. The next `group_interval` retries it.
+        let isSetupRejected: Bool = error.affectsAllMail && (error.status ?? 0) >= 500
+        throw Integration.Failure(description: error.description, isFinal: error.isPermanent || isSetupRejected)
     }
 
     private static func addresses(_ text: String, field: String) throws -> [MailAddress] {

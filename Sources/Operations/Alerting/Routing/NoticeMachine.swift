@@ -11,6 +11,9 @@ struct Notice: Sendable {
     /// Those of the integration's recipients that need this notice.
     var recipients: Set<String>
 
+    /// The keys of its recipients in the notification log.
+    var logKeys: Set<String> { Set(recipients.map(integration.logKey)) }
+
     var isFiring: Bool { alerts.contains { $0.state == .firing } }
 }
 
@@ -19,6 +22,8 @@ struct Notice: Sendable {
 /// A group is looked at `group_wait` after its first alert, and then every `group_interval`. A receiver is told if there is
 /// an alert that it does not know, or a resolved one, or if `repeat_interval` has passed.
 struct NoticeMachine: Codable {
+    private enum CodingKeys: String, CodingKey { case groups }
+
     private struct Told: Codable {
         var firing: Set<Labels>
         var time: Int64
@@ -40,13 +45,29 @@ struct NoticeMachine: Codable {
 
     /// How long a resolved alert waits for a receiver that is away.
     static let maxResolvedMilliseconds: Int64 = 3_600_000
+    /// The same for a mail, because a server's quota can last for days (RFC 5321, 4.5.4.1).
+    static let maxResolvedMailMilliseconds: Int64 = 5 * 86_400_000
+    /// The maximum number of groups with detached notices. In further groups, a slow notice delays the next ones.
+    static let maxDetachedGroups: Int = 256
 
     private var groups: [String: Group] = [:]
+    /// The log keys of the notices that are in flight but not counted in `waiting`, by group.
+    private var detached: [String: Set<String>] = [:]
 
     var groupCount: Int { groups.count }
 
     /// After a restart, what was on its way is sent again.
-    mutating func restarted() { for id in groups.keys { groups[id]?.waiting = 0 } }
+    mutating func restarted() {
+        for id in groups.keys { groups[id]?.waiting = 0 }
+        detached = [:]
+    }
+
+    /// Lets a group proceed without a notice that is in flight. Its recipients get no other until it has finished.
+    mutating func detach(_ notice: Notice) {
+        guard detached[notice.groupID] != nil || detached.count < Self.maxDetachedGroups else { return }
+        detached[notice.groupID, default: []].formUnion(notice.logKeys)
+        groups[notice.groupID]?.waiting -= 1
+    }
 
     /// - Parameter firing: all alerts that fire. Any other that fired before is resolved.
     mutating func update(firing: [Alert], routing: AlertRouting, at now: Int64) {
@@ -107,7 +128,8 @@ struct NoticeMachine: Codable {
                     for key in integration.logKeys { group.told[key] = shared }
                 }
                 let first: Int = notices.count
-                for recipient in integration.recipients {
+                for recipient in integration.recipients
+                where detached[id]?.contains(integration.logKey(of: recipient)) != true {
                     let told = group.told[integration.logKey(of: recipient)] ?? Told(firing: [], time: now)
                     let alerts = audible.filter {
                         $0.state == .firing || integration.sendsResolved && told.firing.contains($0.labels)
@@ -132,17 +154,18 @@ struct NoticeMachine: Codable {
             let isAudible = Set(audible.map(\.labels))
             for integration in routing.receivers[group.receiver] ?? [] {
                 // Those that will not hear of an alert's end forget it, so that it is news when it fires again.
+                let limit: Int64 = integration.isMail ? Self.maxResolvedMailMilliseconds : Self.maxResolvedMilliseconds
                 let unheard = group.alerts.values.filter { alert in
                     alert.resolvedAt.map {
                         !integration.sendsResolved || !isAudible.contains(alert.labels)
-                            || now - $0 > Self.maxResolvedMilliseconds
+                            || now - $0 > limit
                     } ?? false
                 }
                 for key in integration.logKeys { group.told[key]?.firing.subtract(unheard.map(\.labels)) }
             }
             let keys: Set<String> = Set(routing.receivers[group.receiver]?.flatMap(\.logKeys) ?? [])
             group.told = group.told.filter { keys.contains($0.key) }
-            groups[id] = pruned(group)
+            groups[id] = detached[id] == nil ? pruned(group) : group
         }
         return notices
     }
@@ -150,13 +173,17 @@ struct NoticeMachine: Codable {
     /// The recipients in `failed` get another notice when the group is due.
     mutating func finished(_ notice: Notice, failed: Set<String>, at now: Int64) {
         guard var group = groups[notice.groupID] else { return }
-        group.waiting = max(0, group.waiting - 1)
+        if let keys = detached[notice.groupID], !keys.isDisjoint(with: notice.logKeys) {
+            detached[notice.groupID] = keys == notice.logKeys ? nil : keys.subtracting(notice.logKeys)
+        } else {
+            group.waiting = max(0, group.waiting - 1)
+        }
         for recipient in notice.recipients.subtracting(failed) {
             // Alerts that are muted now, and so were left out, are news when their silence ends.
             let firing = notice.alerts.filter { $0.state == .firing }.map(\.labels)
             group.told[notice.integration.logKey(of: recipient)] = Told(firing: Set(firing), time: now)
         }
-        groups[notice.groupID] = pruned(group)
+        groups[notice.groupID] = detached[notice.groupID] == nil ? pruned(group) : group
     }
 
     /// Without the resolved alerts that nobody believes to be firing; nil if no alert is left.

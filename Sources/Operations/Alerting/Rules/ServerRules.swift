@@ -1,6 +1,6 @@
 import ApusDocuments
 
-/// The built-in rules for reloads, sites, DNS, the broker and the edge. They follow `PlatformRules`.
+/// The built-in rules for reloads, certificates, mail, sites, DNS, the broker and the edge. They follow `PlatformRules`.
 enum ServerRules {
     static let file: PolicyText = PolicyText(name: "built-in", text: text)
 
@@ -16,6 +16,48 @@ enum ServerRules {
             labels: {severity: warning}
             annotations:
               summary: "{{ $labels.job }} could not apply its changed configuration, and runs with the previous one."
+        - name: apus-certificates
+          rules:
+          # An automatic certificate may be issued for less than 14 days, so it counts only while its renewal fails.
+          - alert: CertificateExpiresSoon
+            expr: >-
+              min by (job, instance, certificate) (apus_gateway_certificate_expiry_timestamp_seconds) - time() > 0 < 14 * 86400
+              unless on (job, instance, certificate) apus_gateway_acme_failures == 0
+            for: 15m
+            labels: {severity: warning}
+            annotations:
+              summary: "The certificate {{ $labels.certificate }} expires in {{ $value | humanizeDuration }}."
+          - alert: CertificateExpired
+            expr: min by (job, instance, certificate) (apus_gateway_certificate_expiry_timestamp_seconds) <= time()
+            for: 1m
+            labels: {severity: critical}
+            annotations:
+              summary: "The certificate {{ $labels.certificate }} has expired."
+          - alert: CertificateUnusable
+            expr: max by (job, instance, listener) (apus_gateway_tls_faults) > 0
+            for: 10m
+            labels: {severity: critical}
+            annotations:
+              summary: "Certificates or other TLS files that {{ $labels.instance }} lacks or cannot use: {{ $value }}."
+          - alert: CertificateOrderFailing
+            expr: max by (job, instance, host) (apus_gateway_acme_failures) > 0
+            for: 1h
+            labels: {severity: warning}
+            annotations:
+              summary: "{{ $labels.instance }} cannot obtain a certificate for {{ $labels.host }}. Its log has the reason."
+        - name: apus-mail
+          rules:
+          - alert: MailDelayed
+            expr: max by (job) (shop_mail_delay_seconds) > 900
+            labels: {severity: warning}
+            annotations:
+              summary: "A mail of {{ $labels.job }} has been failing for {{ $value | humanizeDuration }}. The log has the reason."
+          - alert: NotificationsFailing
+            expr: sum by (job, receiver) (increase(apus_alert_notices_total{outcome="failed"}[10m])) > 0
+            for: 15m
+            labels: {severity: warning}
+            annotations:
+              summary: "Notifications to {{ $labels.receiver }} keep failing. The Alerts page has the reason."
         - name: apus-sites
           rules:
           - alert: SiteDown

@@ -19,6 +19,63 @@ tests:
     exp_alerts:
     - exp_labels: {job: gateway, instance: b, severity: warning}
       exp_annotations: {summary: "gateway could not apply its changed configuration, and runs with the previous one."}
+- name: certificates expire, and a short-lived automatic one counts only while its renewal fails
+  interval: 1m
+  input_series:
+  - {series: 'apus_gateway_certificate_expiry_timestamp_seconds{job="gateway", instance="a", listener="1", certificate="far"}', values: 2000000x90}
+  - {series: 'apus_gateway_certificate_expiry_timestamp_seconds{job="gateway", instance="a", listener="1", certificate="file"}', values: 1200x90}
+  - {series: 'apus_gateway_certificate_expiry_timestamp_seconds{job="gateway", instance="a", listener="2", certificate="file"}', values: 1200x90}
+  - {series: 'apus_gateway_certificate_expiry_timestamp_seconds{job="gateway", instance="a", listener="1", certificate="acme"}', values: 177600x90}
+  - {series: 'apus_gateway_acme_failures{job="gateway", instance="a", host="shop.example", certificate="acme"}', values: 0x19 3x70}
+  - {series: 'apus_gateway_tls_faults{job="gateway", instance="a", listener="1"}', values: 1x4 0 2x20}
+  alert_rule_test:
+  - eval_time: 16m
+    alertname: CertificateExpiresSoon
+    exp_alerts:
+    - exp_labels: {job: gateway, instance: a, certificate: file, severity: warning}
+      exp_annotations: {summary: "The certificate file expires in 4m 0s."}
+  - eval_time: 80m
+    alertname: CertificateExpiresSoon
+    exp_alerts:
+    - exp_labels: {job: gateway, instance: a, certificate: acme, severity: warning}
+      exp_annotations: {summary: "The certificate acme expires in 2d 0h 0m 0s."}
+  - {eval_time: 19m, alertname: CertificateExpired}
+  - eval_time: 21m
+    alertname: CertificateExpired
+    exp_alerts:
+    - exp_labels: {job: gateway, instance: a, certificate: file, severity: critical}
+      exp_annotations: {summary: "The certificate file has expired."}
+  - {eval_time: 15m, alertname: CertificateUnusable}
+  - eval_time: 16m
+    alertname: CertificateUnusable
+    exp_alerts:
+    - exp_labels: {job: gateway, instance: a, listener: "1", severity: critical}
+      exp_annotations: {summary: "Certificates or other TLS files that a lacks or cannot use: 2."}
+  - {eval_time: 79m, alertname: CertificateOrderFailing}
+  - eval_time: 80m
+    alertname: CertificateOrderFailing
+    exp_alerts:
+    - exp_labels: {job: gateway, instance: a, host: shop.example, severity: warning}
+      exp_annotations: {summary: "a cannot obtain a certificate for shop.example. Its log has the reason."}
+- name: mails and notifications keep failing, and a single failure is no alert
+  interval: 1m
+  input_series:
+  - {series: 'shop_mail_delay_seconds{job="mail", instance="a"}', values: 0+60x20}
+  - {series: 'apus_alert_notices_total{job="console", receiver="a", outcome="failed"}', values: 1x4 2x4 3x4 4x4 5x4}
+  - {series: 'apus_alert_notices_total{job="console", receiver="b", outcome="failed"}', values: 1 2x24}
+  alert_rule_test:
+  - {eval_time: 15m, alertname: MailDelayed}
+  - eval_time: 16m
+    alertname: MailDelayed
+    exp_alerts:
+    - exp_labels: {job: mail, severity: warning}
+      exp_annotations: {summary: "A mail of mail has been failing for 16m 0s. The log has the reason."}
+  - {eval_time: 19m, alertname: NotificationsFailing}
+  - eval_time: 20m
+    alertname: NotificationsFailing
+    exp_alerts:
+    - exp_labels: {job: console, receiver: a, severity: warning}
+      exp_annotations: {summary: "Notifications to a keep failing. The Alerts page has the reason."}
 - name: a site dies, which is no broken link and no clock skew
   interval: 1m
   input_series:
