@@ -40,6 +40,7 @@ enum PlatformMetrics {
             "When this center last reached its store or started, in Unix time.",
         "apus_edge_uplink_connected": "Whether this node is connected to a center.",
         "apus_gateway_access_log_dropped_total": "Dropped access log lines.",
+        "apus_gateway_acme_failures": "Consecutive failed attempts to obtain a certificate that is due.",
         "apus_gateway_acme_orders_total": "Completed ACME certificate orders.",
         "apus_gateway_active_connections": "Open client connections.",
         "apus_gateway_certificate_expiry_timestamp_seconds": "When a listener's certificate expires, in Unix time.",

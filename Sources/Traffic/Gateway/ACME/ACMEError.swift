@@ -11,6 +11,8 @@ struct ACMEError: Error, CustomStringConvertible {
     private(set) var type: String?
     /// The minimum wait before the next attempt.
     var retryAfter: Duration?
+    /// The HTTP status of the response that reported it.
+    var status: Int?
 
     init(_ description: String) {
         self.description = description

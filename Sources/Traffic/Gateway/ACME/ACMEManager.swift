@@ -7,20 +7,34 @@ import ApusRuntime
 import ApusStorage
 import AsyncHTTPClient
 import CoreMetrics
+import Foundation
 import Logging
 import NIOPosix
 
 /// Keeps the files of automatic certificates up to date. Listeners read them like any other certificate file.
 final class ACMEManager: Sendable {
+    private struct Issued {
+        /// The key and the chain.
+        let pem: String
+        let orderedAt: Int64
+    }
+
     private struct Entry {
+        let failures: Gauge
         var schedule: ACMESchedule = ACMESchedule()
         /// The stamp of the file that `schedule.validity` was read from.
-        var stamp: FileStamp?
+        var certificateStamp: FileStamp?
+        /// The stamp of the schedule's file when it was last read or written.
+        var scheduleStamp: FileStamp?
+        /// A certificate that could not be stored yet.
+        var issued: Issued?
         var isOrdering: Bool = false
     }
 
     static let maxConcurrentOrders: Int = 4
     static let orderTimeout: Duration = .seconds(300)
+    /// Unlike the thread pool, it also works for a cancelled task, so that a shutdown loses no result.
+    private static let files: BlockingQueue = BlockingQueue("apus.gateway.acme")
 
     let challenges: ACMEChallenges = ACMEChallenges()
     /// Tests move it.
@@ -38,28 +52,41 @@ final class ACMEManager: Sendable {
         await withDiscardingTaskGroup { group in
             repeat {
                 let settings = gateway.settings
+                forget(except: Set(settings.acmeHosts.compactMap { settings.acme?.certificate(for: $0).chainFile }))
                 guard let acme = settings.acme else { continue }
-                let due = try? await NIOThreadPool.singleton.runIfActive { self.claimDue(settings.acmeHosts, acme) }
+                let due = try? await NIOThreadPool.singleton.runIfActive {
+                    self.claimDue(settings.acmeHosts, acme, core: gateway.core)
+                }
                 for host in due ?? [] { group.addTask { await self.renew(host, acme, core: gateway.core) } }
             } while (try? await Task.sleep(for: CertificateMonitor.interval)) != nil
         }
     }
 
-    /// Reads changed files, and returns the hosts to order for now.
-    private func claimDue(_ hosts: [String], _ acme: ACMESettings) -> [String] {
-        let (paths, now) = (hosts.map { acme.certificate(for: $0).chainFile }, now)
-        var room = entries.withLock { [wanted = Set(paths)] entries in
-            entries = entries.filter { $0.value.isOrdering || wanted.contains($0.key) }
-            return Self.maxConcurrentOrders - entries.values.count(where: \.isOrdering)
+    private func forget(except paths: Set<String>) {
+        let removed: [Entry] = entries.withLock { entries in
+            entries.filter { !$0.value.isOrdering && !paths.contains($0.key) }.keys.compactMap {
+                entries.removeValue(forKey: $0)
+            }
         }
+        for entry in removed { entry.failures.destroy() }
+    }
+
+    /// Reads changed files, and returns the hosts to order for now.
+    private func claimDue(_ hosts: [String], _ acme: ACMESettings, core: GatewayCore) -> [String] {
+        var room: Int = Self.maxConcurrentOrders - entries.withLock { $0.values.count(where: \.isOrdering) }
         var due: [String] = []
-        for (host, path) in zip(hosts, paths) {
+        for host in hosts {
+            let path: String = acme.certificate(for: host).chainFile
             // Only this method changes an entry without an order.
-            var entry = entries.withLock { $0[path] } ?? Entry()
+            var entry: Entry =
+                entries.withLock { $0[path] }
+                ?? Entry(
+                    failures: Gauge(
+                        label: "apus_gateway_acme_failures", dimensions: [("certificate", path), ("host", host)],
+                        factory: core.factory))
             guard !entry.isOrdering else { continue }
-            let stamp = FileStamp(path)
-            if stamp != entry.stamp { entry.schedule.validity = acme.validity(of: host) }
-            entry.stamp = stamp
+            reload(&entry, of: host, acme, logger: core.logger)
+            entry.failures.record(entry.schedule.needsCertificate(at: now) ? entry.schedule.failures : 0)
             entry.isOrdering = room > 0 && entry.schedule.isDue(at: now)
             if entry.isOrdering {
                 room -= 1
@@ -70,27 +97,62 @@ final class ACMEManager: Sendable {
         return due
     }
 
+    private func reload(_ entry: inout Entry, of host: String, _ acme: ACMESettings, logger: Logger) {
+        let file: String = acme.scheduleFile(of: host)
+        if case let stamp = FileStamp(file), stamp != entry.scheduleStamp {
+            entry.scheduleStamp = stamp
+            entry.certificateStamp = nil
+            entry.schedule = acme.schedule(of: host)
+            if entry.schedule.notBefore > now {
+                logger.warning(
+                    "the next order waits after earlier failures; delete the file to order now",
+                    metadata: [
+                        "host": "\(host)", "file": "\(file)", "retry_in_seconds": "\(entry.schedule.notBefore - now)",
+                    ])
+            }
+        }
+        let path: String = acme.certificate(for: host).chainFile
+        guard case let stamp = FileStamp(path), stamp != entry.certificateStamp else { return }
+        entry.certificateStamp = stamp
+        do {
+            entry.schedule.validity = try acme.validity(of: host)
+        } catch {
+            entry.schedule.validity = nil
+            guard FileManager.default.fileExists(atPath: path) else { return }
+            logger.error(
+                "the stored certificate is unusable, and will be replaced",
+                metadata: ["host": "\(host)", "reason": "\(error)"])
+        }
+    }
+
     private func renew(_ host: String, _ acme: ACMESettings, core: GatewayCore) async {
         let path = acme.certificate(for: host).chainFile
-        var entry = entries.withLock { $0[path] } ?? Entry()
+        guard var entry = entries.withLock({ $0[path] }) else { return }
         var result = "issued"
         do {
-            let pem = try await obtain(host, acme)
-            let validity = try await NIOThreadPool.singleton.runIfActive {
-                try acme.store(pem, for: host)
-                return acme.validity(of: host)
-            }
-            entry.schedule.issued(validity, at: now)
+            if entry.issued == nil { entry.issued = try await obtain(host, acme, replacing: entry.schedule.validity) }
+            try await store(&entry, of: host, acme)
             core.logger.info("obtained a certificate", metadata: ["host": "\(host)", "file": "\(path)"])
         } catch {
             guard !Task.isCancelled else { return }
             let known = error as? ACMEError
             if known?.type == "accountDoesNotExist" { accounts.withLock { $0[acme.authorityDirectory] = nil } }
-            let wait = entry.schedule.failed(retryAfter: known?.retryAfter, at: now)
+            let wait: Duration =
+                entry.issued == nil
+                ? entry.schedule.failed(retryAfter: known?.retryAfter, at: now) : entry.schedule.failedToStore(at: now)
             result = "failed"
             core.logger.error(
-                "cannot obtain a certificate",
+                entry.issued == nil ? "cannot obtain a certificate" : "cannot store the certificate; it is kept",
                 metadata: ["host": "\(host)", "reason": "\(error)", "retry_in_seconds": "\(wait.components.seconds)"])
+        }
+        entry.scheduleStamp = await Self.files.perform { [schedule = entry.schedule] in
+            let file: String = acme.scheduleFile(of: host)
+            do { try acme.write(schedule, to: file) } catch {
+                core.logger.warning(
+                    "cannot store the schedule of orders; a restart would reset it",
+                    metadata: ["host": "\(host)", "reason": "\(error)"])
+            }
+            return FileStamp(file)
         }
         entry.isOrdering = false
         entries.withLock { $0[path] = entry }
@@ -100,16 +162,37 @@ final class ACMEManager: Sendable {
         ).increment()
     }
 
-    private func obtain(_ host: String, _ acme: ACMESettings) async throws -> String {
-        let (key, tls) = try await NIOThreadPool.singleton.runIfActive { try (acme.accountKey(), acme.clientTLS()) }
-        let client = HTTPClient.make { $0.tlsConfiguration = tls }
-        defer { client.shutdown { _ in } }
-        return try await Deadline.within(Self.orderTimeout) { try await self.order(host, acme, key: key, by: client) }
+    /// Moves `entry.issued` into its file.
+    private func store(_ entry: inout Entry, of host: String, _ acme: ACMESettings) async throws {
+        guard let issued = entry.issued else { return }
+        try await Self.files.run { try acme.store(issued.pem, for: host) }
+        entry.issued = nil
+        entry.schedule.issued(try await Self.files.run { try acme.validity(of: host) }, at: issued.orderedAt)
     }
 
-    private func order(_ host: String, _ acme: ACMESettings, key: ACMEAccountKey, by client: HTTPClient) async throws
-        -> String
+    private func obtain(_ host: String, _ acme: ACMESettings, replacing validity: ClosedRange<Int64>?) async throws
+        -> Issued
     {
+        let (key, tls, stored) = try await Self.files.run {
+            try (acme.accountKey(), acme.clientTLS(), acme.order(of: host))
+        }
+        let client = HTTPClient.make { $0.tlsConfiguration = tls }
+        defer { client.shutdown { _ in } }
+        return try await Deadline.within(Self.orderTimeout) {
+            var session: ACMESession = try await self.logIn(acme, key: key, by: client)
+            if let stored, !stored.isSuperseded(by: validity, at: self.now),
+                let pem = try await session.resume(stored, for: host, at: self.now)
+            {
+                return Issued(pem: pem, orderedAt: stored.createdAt)
+            }
+            let order: ACMEOrder = try await session.prepareOrder(for: host, challenges: self.challenges, at: self.now)
+            // No certificate is requested before its key is durable.
+            try await Self.files.run { try acme.write(order, to: acme.orderFile(of: host)) }
+            return Issued(pem: try await session.complete(order, for: host), orderedAt: order.createdAt)
+        }
+    }
+
+    private func logIn(_ acme: ACMESettings, key: ACMEAccountKey, by client: HTTPClient) async throws -> ACMESession {
         var session = try await ACMESession(directoryURL: acme.directoryURL, key: key, client: client)
         let account = try await registering.withPermit {
             if let known = accounts.withLock({ $0[acme.authorityDirectory] }) { return known }
@@ -119,6 +202,6 @@ final class ACMEManager: Sendable {
             return url
         }
         session.account = account
-        return try await session.order(host, challenges: challenges)
+        return session
     }
 }

@@ -1,37 +1,69 @@
 import ApusResilience
 
 /// Decides when the certificate of one name is ordered. Times are seconds since 1970.
-struct ACMESchedule {
+struct ACMESchedule: Codable, Sendable {
+    private enum CodingKeys: String, CodingKey { case failures, notBefore, renewAfter, replaceAfter }
+
+    private static let day: Int64 = 86_400
     /// Grows fast, because authorities allow only a few failed validations an hour.
-    static let backoff: Backoff = Backoff(from: .seconds(5), to: .seconds(3600), multiplier: 4)
+    static let backoff: Backoff = Backoff(from: .seconds(5), to: .seconds(day), multiplier: 4)
     /// The longest `Retry-After` that is obeyed, which is the longest window of the usual rate limits.
-    static let maxRetryAfter: Duration = .seconds(7 * 86_400)
+    static let maxRetryAfter: Duration = .seconds(7 * day)
+    /// The longest wait between attempts to store an issued certificate, which do not involve the authority.
+    static let maxStoreBackoff: Duration = .seconds(60)
 
-    /// The validity of the stored certificate; nil if there is none.
+    /// The validity of the stored certificate; nil if there is no usable one.
     var validity: ClosedRange<Int64>?
-    private var failures: Int = 0
-    private var notBefore: Int64 = .min
+    /// The number of consecutive failures.
+    private(set) var failures: UInt16 = 0
+    /// The end of the backoff.
+    private(set) var notBefore: Int64 = 0
+    /// A clock that is ahead makes each new certificate look old, and must not use up the authority's rate limits.
+    private var renewAfter: Int64 = 0
+    /// The `renewAfter` of the certificate before the last. A file that is lost once is thus replaced immediately, but
+    /// a program that keeps deleting it cannot use up the rate limits.
+    private var replaceAfter: Int64 = 0
 
-    /// A certificate is renewed when a third of its lifetime is left.
-    func isDue(at now: Int64) -> Bool {
-        guard now >= notBefore else { return false }
+    /// A certificate is renewed when a third of its lifetime is left, and replaced if it is far from valid yet.
+    func needsCertificate(at now: Int64) -> Bool {
         guard let validity else { return true }
         return now >= validity.upperBound - (validity.upperBound - validity.lowerBound) / 3
+            || now < validity.lowerBound - Self.day
     }
 
-    mutating func issued(_ validity: ClosedRange<Int64>?, at now: Int64) {
+    func isDue(at now: Int64) -> Bool {
+        // A longer wait than the maximum was stored while the clock was ahead.
+        func waits(until end: Int64, atMost seconds: Int64) -> Bool { now < end && end <= now + seconds }
+        return needsCertificate(at: now) && !waits(until: notBefore, atMost: Self.maxRetryAfter.components.seconds)
+            && !waits(until: validity == nil ? replaceAfter : renewAfter, atMost: Self.day)
+    }
+
+    /// - Parameter time: when the certificate was ordered.
+    mutating func issued(_ validity: ClosedRange<Int64>, at time: Int64) {
         self.validity = validity
         failures = 0
-        // A clock that is ahead makes each new certificate look old, and must not use up the authority's rate limits.
-        let lifetime = validity.map { $0.upperBound - $0.lowerBound } ?? 0
-        notBefore = now + min(lifetime / 10, 86_400)
+        notBefore = 0
+        replaceAfter = renewAfter
+        renewAfter = time + min((validity.upperBound - validity.lowerBound) / 10, Self.day)
     }
 
     /// - Returns: the wait before the next attempt.
     mutating func failed(retryAfter: Duration?, at now: Int64) -> Duration {
-        failures += 1
-        let asked = min(retryAfter ?? .zero, Self.maxRetryAfter)
-        let seconds = max(Self.backoff.delay(afterFailures: failures, jitter: 1...1.2), asked).components.seconds
+        // The last third of a short lifetime must still have room for several attempts.
+        let limit: Int64 = validity.map { now < $0.upperBound ? ($0.upperBound - $0.lowerBound) / 30 : .max } ?? .max
+        let asked: Duration = min(retryAfter ?? .zero, Self.maxRetryAfter)
+        return backOff(atLeast: asked, atMost: .seconds(min(max(limit, 3600), Self.day)), from: now)
+    }
+
+    /// - Returns: the wait before the next attempt.
+    mutating func failedToStore(at now: Int64) -> Duration {
+        backOff(atLeast: .zero, atMost: Self.maxStoreBackoff, from: now)
+    }
+
+    private mutating func backOff(atLeast asked: Duration, atMost limit: Duration, from now: Int64) -> Duration {
+        if failures < .max { failures += 1 }
+        let delay: Duration = Self.backoff.delay(afterFailures: Int(failures), jitter: 1...1.2)
+        let seconds: Int64 = max(min(delay, limit), asked).components.seconds
         notBefore = now + seconds
         return .seconds(seconds)
     }

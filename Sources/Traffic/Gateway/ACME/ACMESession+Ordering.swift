@@ -1,3 +1,4 @@
+import ApusNet
 import ApusResilience
 import ApusSecurity
 import Crypto
@@ -37,27 +38,50 @@ extension ACMESession {
         return try await post(ACMEAccountKey.json(account), to: url).location()
     }
 
-    /// Orders a certificate for a new key. The caller bounds the time.
-    ///
-    /// - Returns: the key and the chain, in PEM.
-    mutating func order(_ host: String, challenges: ACMEChallenges) async throws -> String {
+    /// Creates an order with a new key, and proves control of the name. The caller bounds the time.
+    mutating func prepareOrder(for host: String, challenges: ACMEChallenges, at now: Int64) async throws -> ACMEOrder {
         let identifiers = ["identifiers": [["type": "dns", "value": host]]]
         let created = try await post(ACMEAccountKey.json(identifiers), to: directory.newOrder)
         let url = try created.location()
         for authorization in try created.decoded(as: Resource.self).authorizations ?? [] {
             try await authorize(authorization, challenges: challenges)
         }
-        guard let finalize = try await poll(url, while: "pending", expecting: "ready").finalize else {
-            throw ACMEError("the order has no URL to finalize it")
+        _ = try await poll(url, while: "pending", expecting: "ready")
+        return ACMEOrder(url: url, key: P256.Signing.PrivateKey().pemRepresentation, createdAt: now)
+    }
+
+    /// Completes the order of an earlier attempt. Returns nil if a new order must take its place.
+    mutating func resume(_ order: ACMEOrder, for host: String, at now: Int64) async throws -> String? {
+        let isOverdue: Bool = abs(now - order.createdAt) > ACMEOrder.maxAgeSeconds
+        let state: Resource
+        do { state = try await post(to: order.url).decoded() } catch let error as ACMEError {
+            // The authority has forgotten the order, or it belongs to a former account.
+            guard error.status == 404 || error.type == "unauthorized" || isOverdue else { throw error }
+            return nil
         }
-        let certificateKey = P256.Signing.PrivateKey()
-        let csr = Base64URL.encode(try Self.signingRequest(for: host, key: certificateKey))
-        let accepted = try await post(ACMEAccountKey.json(["csr": csr]), to: finalize)
-        if let wait = accepted.retryAfter { try await Task.sleep(for: wait) }
-        guard let issued = try await poll(url, while: "processing", expecting: "valid").certificate else {
-            throw ACMEError("the order has no certificate")
+        let isOpen: Bool = state.status == "ready" || state.status == "processing"
+        guard state.certificate != nil || isOpen && !isOverdue else { return nil }
+        if isOverdue { return try? await complete(order, for: host) }
+        return try await complete(order, for: host)
+    }
+
+    /// Finalizes an order unless that has been done, and downloads its certificate. The caller bounds the time.
+    ///
+    /// - Returns: the key and the chain, in PEM.
+    mutating func complete(_ order: ACMEOrder, for host: String) async throws -> String {
+        let certificateKey = try P256.Signing.PrivateKey(pemRepresentation: order.key)
+        var state: Resource = try await post(to: order.url).decoded()
+        if state.status == "ready" {
+            guard let finalize = state.finalize else { throw ACMEError("the order has no URL to finalize it") }
+            let csr = Base64URL.encode(try Self.signingRequest(for: host, key: certificateKey))
+            let accepted = try await post(ACMEAccountKey.json(["csr": csr]), to: finalize)
+            if let wait = accepted.retryAfter { try await Task.sleep(for: wait) }
         }
+        if state.certificate == nil { state = try await poll(order.url, while: "processing", expecting: "valid") }
+        guard let issued = state.certificate else { throw ACMEError("the order has no certificate") }
         let chain = String(decoding: try await post(to: issued).body, as: UTF8.self)
+        // A damaged chain must not replace a certificate that works.
+        do { _ = try PEMFile(Array(chain.utf8), path: issued).certificates() } catch { throw ACMEError("\(error)") }
         let leaf = try PEMDocument.parseMultiple(pemString: chain).first.map { try Certificate(pemDocument: $0) }
         guard let leaf, leaf.publicKey == Certificate.PublicKey(certificateKey.publicKey),
             try leaf.extensions.subjectAlternativeNames?.contains(.dnsName(host)) == true

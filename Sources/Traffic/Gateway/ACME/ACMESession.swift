@@ -43,6 +43,7 @@ struct ACMESession {
             if (200..<300).contains(status) { return self }
             var error = ACMEError("\(url) responded with \(status)", try? decoded(as: ACMEError.Document.self))
             error.retryAfter = retryAfter
+            error.status = status
             throw error
         }
     }

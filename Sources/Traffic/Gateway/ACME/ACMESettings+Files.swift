@@ -44,21 +44,65 @@ extension ACMESettings {
         try ClientTLS(authorityFile: trustRootsFile, certificateFile: nil, keyFile: nil).load()
     }
 
-    /// Returns when the stored certificate of a host is valid, in seconds since 1970; nil if there is no usable one.
-    func validity(of host: String) -> ClosedRange<Int64>? {
-        guard let file = try? PEMFile(certificate(for: host).chainFile), let leaf = try? file.certificates().first,
-            (try? file.privateKey()) != nil, leaf.notValidBefore <= leaf.notValidAfter
-        else { return nil }
+    /// Returns when the stored certificate of a host is valid, in seconds since 1970.
+    ///
+    /// - Throws: the reason why clients cannot be served with it.
+    func validity(of host: String) throws -> ClosedRange<Int64> {
+        let path: String = certificate(for: host).chainFile
+        do {
+            // This is how listeners load it.
+            _ = try CertificateFiles(certificate: path, key: path)
+        } catch is NIOSSLError {
+            throw ACMEError("the key in '\(path)' belongs to another certificate")
+        }
+        guard let leaf = try PEMFile(path).certificates().first, leaf.notValidBefore <= leaf.notValidAfter else {
+            throw ACMEError("the certificate in '\(path)' is never valid")
+        }
+        let names: [String] = leaf._subjectAlternativeNames().filter { $0.nameType == .dnsName }.map {
+            String(decoding: $0.contents, as: UTF8.self).lowercased()
+        }
+        guard names.contains(host) || names.contains("*\(host.drop { $0 != "." })") else {
+            throw ACMEError("the certificate in '\(path)' is not for \(host)")
+        }
         return Int64(leaf.notValidBefore)...Int64(leaf.notValidAfter)
     }
 
+    /// Stores the key and the chain of a host, and then forgets their order.
     func store(_ pem: String, for host: String) throws {
         try createDirectories()
         try DiskFolder.replace(fileAt: certificate(for: host).chainFile, with: Array(pem.utf8))
+        try DiskFolder(path: "\(authorityDirectory)/orders").remove("\(host).json")
+    }
+
+    func orderFile(of host: String) -> String { "\(authorityDirectory)/orders/\(host).json" }
+
+    func scheduleFile(of host: String) -> String { "\(authorityDirectory)/schedules/\(host).json" }
+
+    /// Returns the order that has not been completed; nil if there is none, or its file is damaged.
+    func order(of host: String) throws -> ACMEOrder? {
+        guard let order: ACMEOrder = try Self.read(orderFile(of: host)), (0..<1 << 40).contains(order.createdAt),
+            (try? P256.Signing.PrivateKey(pemRepresentation: order.key)) != nil
+        else { return nil }
+        return order
+    }
+
+    /// Returns a new schedule if none can be read.
+    func schedule(of host: String) -> ACMESchedule { (try? Self.read(scheduleFile(of: host))) ?? ACMESchedule() }
+
+    func write(_ value: some Encodable, to path: String) throws {
+        try createDirectories()
+        try DiskFolder.replace(fileAt: path, with: Array(ACMEAccountKey.json(value)))
+    }
+
+    private static func read<Value: Decodable>(_ path: String) throws -> Value? {
+        let file: URL = URL(filePath: path)
+        return try DiskFolder(path: file.deletingLastPathComponent().path).contents(of: file.lastPathComponent)
+            .flatMap { try? JSONDecoder().decode(Value.self, from: Data($0)) }
     }
 
     private func createDirectories() throws {
-        for path in [stateDirectory, authorityDirectory, "\(authorityDirectory)/certificates"] {
+        let inner: [String] = ["certificates", "orders", "schedules"].map { "\(authorityDirectory)/\($0)" }
+        for path in [stateDirectory, authorityDirectory] + inner {
             try FileManager.default.createDirectory(
                 atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         }

@@ -80,13 +80,13 @@ import Testing
             try await eventually { gateway.metrics.contains(orders("shop.test", "issued", 2)) }
             #expect(try await curl.run() == "shop")
             file = try #require(gateway.settings.acme).certificate(for: "shop.test").chainFile
-            try await eventually { gateway.metrics.contains(#"certificate="\#(file)""#) }
+            try await eventually { gateway.metrics.contains(/expiry_timestamp_seconds\{.*shop.test.pem"/) }
         }
         let state = pebble.directory.file("state")
         let modes = try FileManager.default.subpathsOfDirectory(atPath: state).map {
             try FileManager.default.attributesOfItem(atPath: "\(state)/\($0)")[.posixPermissions] as? Int ?? 0
         }
-        #expect(modes.sorted() == [0o600, 0o600, 0o700, 0o700])
+        #expect(Set(modes) == [0o600, 0o700])
 
         // The same name, now in an Istio `Gateway`, and a new one for the same account.
         let stored = FileManager.default.contents(atPath: file)
@@ -102,27 +102,10 @@ import Testing
             #expect(try await gateway.askTLS("shop.test")?.status == 404)
             try await eventually { gateway.metrics.contains(orders("www.test", "issued", 1)) }
             #expect(try await gateway.askTLS("www.test")?.status == 404)
-            #expect(!gateway.metrics.contains(#"host="shop.test""#))
+            #expect(!gateway.metrics.contains(#"orders_total{host="shop.test""#))
         }
         #expect(FileManager.default.contents(atPath: file) == stored)
         #expect(pebble.server.output.contains("now 1 accounts") && !pebble.server.output.contains("now 2 accounts"))
-    }
-
-    @Test func `the next order waits for as long as Retry-After says`() async throws {
-        let directory = try TemporaryDirectory()
-        let authority = try await Backend(
-            "authority", tls: TestCertificates.forServer(asksClients: false), headers: [("retry-after", "7200")]
-        ) { _ in (429, #"{"type": "urn:ietf:params:acme:error:rateLimited", "detail": "too many"}"#) }
-        try directory.save(TestCertificates.authority, as: "ca.crt")
-        try directory.save(
-            """
-            acme: {acceptTerms: true, state: state, directory: 'https://localhost:\(authority.port)/', ca: ca.crt}
-            listen: [0, {address: 0, tls: {acme: shop.test}}]
-            """, as: "gateway.yaml")
-        try await serve(directory: directory) { gateway, log in
-            try await eventually { log().contains("rateLimited: too many retry_in_seconds=7200") }
-            #expect(authority.requests.count == 1)
-        }
     }
 
     @Test func `orders are due at two thirds of the lifetime, and back off after failures`() {

@@ -45,6 +45,9 @@ final class Pebble: Sendable {
         }
     }
 
+    /// The port of its ACME directory.
+    var port: Int { ports[0] }
+
     /// The members of `acme` in a file of `directory`.
     var settings: String {
         """
