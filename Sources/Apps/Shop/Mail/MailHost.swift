@@ -48,6 +48,10 @@ enum MailHost {
             let relay: MailRelay = try MailRelay(
                 spools, instance: instance, server: server, sender: sender, logger: logger)
             services += [relay, expiry(of: relay.receipts, after: MailRelay.receiptLifetime, logger: logger)]
+            services.append(
+                PeriodicWork(name: "measuring the delay of mails", pause: { .seconds(15) }, logger: logger) {
+                    try await relay.reportDelay()
+                })
         }
         platform.serve(services: services, rpc: MailRPC.serving(service, erasures)) { _ in }
     }

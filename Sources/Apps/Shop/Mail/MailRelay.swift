@@ -1,7 +1,8 @@
 import ApusApp
-import ApusCache
 import ApusMail
+import ApusObservability
 import Foundation
+import Metrics
 import ServiceLifecycle
 
 /// Sends the files in `mail/outgoing/` to the SMTP server. A file's modification time is the time of its next attempt.
@@ -11,19 +12,23 @@ struct MailRelay: Sendable {
     private static let batchSize: Int = 512
     private static let pollInterval: Duration = .milliseconds(500)
     private static let outageBackoff: Backoff = Backoff(from: .seconds(1), to: .seconds(30))
-    private static let maxDeferralSeconds: Double = 300
+    private static let minDeferralSeconds: Double = 2
+    private static let maxDeferralSeconds: Double = 1_800
+    /// The time from a mail's first deferral until it is given up (RFC 5321, 4.5.4.1).
+    private static let maxDelaySeconds: Double = 5 * 86_400
     private static let shutdownGrace: Duration = .seconds(3)
 
     /// An empty file for each mail that was sent.
     let receipts: FileSpool
+    private let delays: MailDelays
     private let spools: MailSpools
     private let server: SMTPSettings
     private let sender: MailAddress
     private let logger: Logger
-    private let deferrals: LocalCache<String, Backoff> = LocalCache(maxWeight: 20_000)
 
     init(_ spools: MailSpools, instance: String, server: SMTPSettings, sender: MailAddress, logger: Logger) throws {
         receipts = try FileSpool(at: spools.directory.appending(path: ".sent"), for: instance)
+        delays = MailDelays(spools)
         self.spools = spools
         self.server = server
         self.sender = sender
@@ -39,6 +44,21 @@ struct MailRelay: Sendable {
             .HeldError
         { return }
         defer { withExtendedLifetime(lock) {} }
+        do { try await sendBatch(now: now) } catch {
+            if !Task.isCancelled { try await delays.record(MailDelays.outage, at: now()) }
+            throw error
+        }
+        try await delays.clear(MailDelays.outage)
+    }
+
+    /// Updates the gauge on which the alert `MailDelayed` is based.
+    func reportDelay() async throws {
+        ApusObservability.current?.describe(
+            "shop_mail_delay_seconds", as: .gauge, "The longest time for which a queued mail has been failing.")
+        Meter(label: "shop_mail_delay_seconds").set(try await delays.longest(at: .now))
+    }
+
+    private func sendBatch(now: @escaping @Sendable () -> Date) async throws {
         let client: SMTPClient = SMTPClient(server)
         let start: Date = now()
         let names: [String] = try await spools.target.oldestNames(
@@ -70,24 +90,38 @@ struct MailRelay: Sendable {
             let message: [UInt8] = ShopMail.replacingSender(in: text, with: sender)
             if let error = await client.send(message, from: sender, to: [recipient]).values.first {
                 if error.affectsAllMail { throw error }
+                // A shutdown is no failure of this mail.
+                try Task.checkCancellation()
                 // Logs outlive accounts, so they do not get the address.
                 let reason: String = error.description.replacing(recipient.address, with: "the recipient")
                 guard error.isPermanent else { return try await postpone(name, from: now(), because: reason) }
                 logger.error(
                     "a mail was rejected and is not retried", metadata: ["mail": "\(name)", "error": "\(reason)"])
-                return try await spools.target.move(name, to: spools.files)
+                return try await giveUp(name, reason: "rejected")
             }
         }
         try await spools.target.move(name, to: receipts, keepingText: false)
-        deferrals.remove(name)
     }
 
     private func postpone(_ name: String, from now: Date, because reason: String) async throws {
-        var backoff: Backoff =
-            deferrals[name] ?? Backoff(from: .seconds(2), to: .seconds(Self.maxDeferralSeconds), multiplier: 1.5)
-        try await spools.target.postpone(name, until: now + backoff.next() / .seconds(1))
-        deferrals.set(backoff, for: name)
-        logger.warning("a mail was deferred; retrying", metadata: ["mail": "\(name)", "error": "\(reason)"])
+        let delay: Double = try await delays.record(name, at: now)
+        let metadata: Logger.Metadata = ["mail": "\(name)", "error": "\(reason)"]
+        guard delay < Self.maxDelaySeconds else {
+            logger.error("a mail has failed for five days and is not retried", metadata: metadata)
+            return try await giveUp(name, reason: "expired")
+        }
+        // A share of the delay is an exponential backoff that needs no count of the attempts.
+        let backoff: Double = min(max(delay / 4, Self.minDeferralSeconds), Self.maxDeferralSeconds)
+        try await spools.target.postpone(name, until: now + backoff)
+        logger.warning("a mail was deferred; retrying", metadata: metadata)
+    }
+
+    private func giveUp(_ name: String, reason: String) async throws {
+        try await spools.target.move(name, to: spools.files)
+        try await delays.clear(name)
+        ApusObservability.current?.describe(
+            "shop_mail_abandoned_total", as: .counter, "Mails that were given up, as rejected or expired.")
+        Counter(label: "shop_mail_abandoned_total", dimensions: [("reason", reason)]).increment()
     }
 }
 

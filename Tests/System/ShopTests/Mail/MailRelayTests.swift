@@ -30,6 +30,11 @@ import Testing
             .sendDue { .now + seconds }
     }
 
+    /// Returns the value of `shop_mail_delay_seconds` after `seconds`.
+    private func delay(after seconds: Double) async throws -> Double {
+        try await MailDelays(MailSpools(in: data.url, for: "mail-1", usesSMTP: true)).longest(at: .now + seconds)
+    }
+
     @Test func `outages and restarts lose no mail, and repetitions add none`() async throws {
         try await MailServer.run(.startTLS) { server in
             await #expect(throws: SMTPError.self) {
@@ -37,8 +42,10 @@ import Testing
             }
             try server.respond(["MAIL": "421 shutting down"])
             await #expect(throws: SMTPError.self) { try await run(server.url, after: 1) }
+            #expect(try await delay(after: 1_000) > 900)
             try server.respond([:])
             try await run(server.url, after: 365 * 86_400)
+            #expect(try await delay(after: 1_000) == 0)
             try await run(server.url, adding: ["a"], after: 1)
             #expect(try server.mails().map(\.subject) == ["a", "b"])
             #expect(try Set(server.mails().map(\.connection)).count == 1)
@@ -62,6 +69,32 @@ import Testing
         }
     }
 
+    @Test func `a quota keeps mails for five days from their first deferral, with a growing backoff`() async throws {
+        try await MailServer.run { server in
+            let quota = "550 5.4.5 Daily user sending limit exceeded"
+            let start: Double = 10 * 86_400
+            func attempts() -> Int { log.withLock { $0 }.count { $0.contains(quota) } }
+            try server.respond(["DATA": quota])
+            try await run(server.url, adding: ["a", "b"], after: start)
+            // Each run is a restart, which resets neither the backoff nor the five days.
+            for (seconds, count) in [(400.0, 4), (450, 4), (4 * 86_400, 6), (4 * 86_400 + 1_700, 6)] {
+                try await run(server.url, after: start + seconds)
+                #expect(attempts() == count)
+            }
+            try server.respond(["a@example.com": quota])
+            try await run(server.url, adding: ["c"], after: start + 5 * 86_400 - 3_600)
+            #expect(try server.mails().map(\.subject) == ["c", "b"])
+            #expect(try !Mails.names(in: data.path).contains("a.eml"))
+            try await run(server.url, after: start + 5 * 86_400 + 60)
+            try #require(try Mails.names(in: data.path).contains("a.eml"))
+
+            // A mail that is moved back gets five more days.
+            try FileManager.default.moveItem(atPath: data.file("mail/a.eml"), toPath: data.file("mail/outgoing/a.eml"))
+            try await run(server.url, after: start + 6 * 86_400)
+            #expect(try attempts() == 9 && !Mails.names(in: data.path).contains("a.eml"))
+        }
+    }
+
     @Test func `a deferred mail delays no other, and a rejected one is logged and kept`() async throws {
         try await MailServer.run { server in
             try server.respond(["a@example.com": "452 4.2.2 full", "b@example.com": "550 no such user"])
@@ -69,7 +102,9 @@ import Testing
             try server.respond([:])
             try await run(server.url, after: 1)
             #expect(try server.mails().map(\.subject) == ["c"])
+            #expect(try await delay(after: 1_200) > 900)
             try await run(server.url, after: 600)
+            #expect(try await delay(after: 1_200) == 0)
             #expect(try server.mails().map(\.subject) == ["c", "a"])
             #expect(try Mails.names(in: data.path).contains("b.eml"))
             for text in ["452 4.2.2 full", "550 no such user"] {
