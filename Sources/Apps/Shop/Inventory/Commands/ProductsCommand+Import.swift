@@ -10,9 +10,11 @@ extension ProductsCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Add and update products from a CSV file.",
             discussion: """
-                Reads CSV as spreadsheets save it and as Shopify and WooCommerce export it. The columns are id, name, \
+                Reads CSV as spreadsheets save it and as other shop systems export it. The columns are id, name, \
                 description, price, stock and status, or their usual synonyms. A new product needs a name and a price. \
-                Empty cells, missing columns and products that are not in the file change nothing.
+                Empty cells, missing columns, products that are not in the file, and stock cells of `shop products \
+                export` that you did not edit change nothing. If another column could change a price, the stock or \
+                whether a product is sold, the command stops and names the flag that decides it.
 
                 The command shows the changes and applies all of them, or none if the file has a mistake. On a terminal \
                 it asks first.

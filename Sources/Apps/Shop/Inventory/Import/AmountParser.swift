@@ -51,15 +51,17 @@ struct AmountParser {
 
     /// Returns a price in cents.
     ///
-    /// - Parameter isInCents: whether the text counts cents instead of euros.
-    func cents(_ text: String, isInCents: Bool = false) throws(ParseError) -> Int64 {
+    /// - Parameters:
+    ///   - isInCents: whether the text counts cents instead of euros.
+    ///   - rounds: whether fractions of a cent are rounded instead of rejected.
+    func cents(_ text: String, isInCents: Bool = false, rounds: Bool = false) throws(ParseError) -> Int64 {
         let (value, unit) = try parse(text)
         guard unit.isEmpty || Self.isCurrency(unit) else { throw .invalid("is not a number in \(Money.currency)") }
         try check(currency: unit)
         guard value >= 0 else { throw .invalid("is negative") }
         let cents = isInCents ? value : value * 100
         // The tolerance admits the noise of binary fractions, such as 19.989999771, but not a fourth decimal.
-        guard abs(cents - cents.rounded()) < 0.009 else { throw .invalid("has fractions of a cent") }
+        guard rounds || abs(cents - cents.rounded()) < 0.009 else { throw .invalid("has fractions of a cent") }
         return Int64(cents.rounded())
     }
 

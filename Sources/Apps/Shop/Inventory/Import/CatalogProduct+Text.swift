@@ -1,13 +1,15 @@
 import ApusCSV
 
 extension CatalogProduct {
-    static let csvHeader: String = CSV.line(["id", "name", "description", "price", "stock", "status"])
+    static let csvHeader: String = CSV.line(["id", "name", "description", "price", "stock", "status", "exported_stock"])
 
     var statusText: String { isWithdrawn ? "withdrawn" : "active" }
 
     /// The product as a row that the import reads back unchanged.
+    ///
+    /// The stock is written twice, so that the import can tell an edited cell from one that sales have outdated.
     var csvLine: String {
-        let cells = [id, name, description, price.decimalText, "\(available)", statusText]
+        let cells = [id, name, description, price.decimalText, "\(available)", statusText, "\(available)"]
         // Text that already looks escaped needs another apostrophe, because the import removes one.
         return CSV.line(cells.map { CSV.unescaped($0) == $0 ? $0 : "'" + $0 })
     }

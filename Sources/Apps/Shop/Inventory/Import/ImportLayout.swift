@@ -3,18 +3,14 @@ import ApusText
 
 /// The header of a product file and the meaning of its columns.
 struct ImportLayout {
-    enum Format: String {
-        case spreadsheet
-        case shopify = "Shopify export"
-        case wooCommerce = "WooCommerce export"
-    }
-
     private static let maxTitleRows: Int = 50
     private static let maxColumns: Int = 1000
 
     let header: CSVTable.Row
     let headings: [ImportHeading]
-    let format: Format
+    let format: ImportFormat
+    /// The headings that the user has assigned to fields. An empty one means that the field is not imported.
+    let choices: [ImportField: String]
     /// The rows above the header.
     let titles: ArraySlice<CSVTable.Row>
     /// The rows below the header.
@@ -24,16 +20,23 @@ struct ImportLayout {
     init(_ table: CSVTable, settings: ImportSettings) throws(ImportError) {
         guard let first = table.rows.first else { throw ImportError(mistakes: ["the file is empty"]) }
         let choices = try Self.choices(in: settings)
-        let scores: [Int] = table.rows.prefix(Self.maxTitleRows).map {
+        let start: [CSVTable.Row] = Array(table.rows.prefix(Self.maxTitleRows))
+        let wooCommerce: (index: Int, columns: WooCommerceColumns)? = start.indices.dropLast().lazy.compactMap {
+            index in
+            WooCommerceColumns(header: start[index], row: start[index + 1]).map { (index, $0) }
+        }.first
+        let scores: [Int] = start.map {
             $0.cells.prefix(Self.maxColumns).count { Self.isHeading($0, choices: choices) }
         }
-        guard let best = scores.max(), best >= 2 || !choices.isEmpty else {
+        guard let best = scores.max(), best >= 2 || !choices.isEmpty || wooCommerce != nil else {
             throw ImportError(
                 line: first.line,
                 "found no header; name the columns id, name, description, price and stock, separated by commas, "
                     + "semicolons, tabs or pipes, or use \(settings.spelling("column", "FIELD=HEADING")) for each")
         }
-        let index = best >= 2 ? scores.firstIndex(of: best) ?? 0 : 0
+        // In a language that we do not know, a row with "visible" and "parent" has more headings than the header.
+        let named: Int = best >= 2 ? scores.firstIndex(of: best) ?? 0 : 0
+        let index: Int = best > 4 ? named : wooCommerce?.index ?? named
         // The products of an earlier, narrower table would be taken for titles.
         if let earlier = scores.prefix(max(0, index - 1)).firstIndex(where: { $0 >= 2 }),
             table.rows[earlier + 1].cells.contains(where: { WrittenNumber($0) != nil })
@@ -43,23 +46,34 @@ struct ImportLayout {
                 "this header differs from the one in line \(table.rows[earlier].line); import each table separately")
         }
         header = table.rows[index]
-        headings = header.cells.prefix(Self.maxColumns).map(ImportHeading.init)
         titles = table.rows[..<index]
         rows = table.rows[(index + 1)...]
-        format = Self.format(headings: headings, rows: rows)
+        self.choices = choices
+        var headings: [ImportHeading] = header.cells.prefix(Self.maxColumns).map(ImportHeading.init)
+        if let wooCommerce, wooCommerce.index == index { wooCommerce.columns.interpret(&headings) }
+        format = ImportFormat(headings: headings, rows: rows)
+        format.interpret(&headings, of: header)
+        self.headings = headings
 
         for (field, heading) in choices where !heading.isEmpty { columns[field] = try column(named: heading) }
-        for field in ImportField.allCases where choices[field] == nil && uses(field, choices: choices) {
-            columns[field] = try column(for: field, settings: settings)
+        var rivals: [ImportField: [Int]] = [:]
+        for field in ImportField.allCases where choices[field] == nil && uses(field) {
+            let candidates: [Int] = candidates(for: field)
+            guard let column = candidates.first else { continue }
+            columns[field] = column
+            guard !ImportField.options.contains(field) else { continue }
+            rivals[field] = candidates.dropFirst().filter { other in rows.contains { $0[other] != $0[column] } }
         }
         // WooCommerce's ID only stands in for a missing SKU. In other files, the ID wins unless it is empty.
-        if format != .wooCommerce, let id = columns[.id], rows.contains(where: { !$0[id].isEmpty }) {
+        if format != .wooCommerce, format != .square, let id = columns[.id] ?? columns[.handle], hasValues(id) {
             columns[.sku] = nil
         }
         guard [.id, .sku, .handle, .name].contains(where: { columns[$0] != nil }) else {
             throw ImportError(
                 line: header.line, "no column has IDs or names; use \(settings.spelling("column", "name=HEADING"))")
         }
+        let questions: [String] = questions(rivals: rivals, settings: settings)
+        guard questions.isEmpty else { throw ImportError(mistakes: questions.map { "line \(header.line): \($0)" }) }
     }
 
     /// Returns the headings that the user has assigned to fields.
@@ -81,26 +95,24 @@ struct ImportLayout {
         return ImportHeading(text).meaning != nil || choices.values.contains(text.plainCode.lowercased())
     }
 
-    private static func format(headings: [ImportHeading], rows: ArraySlice<CSVTable.Row>) -> Format {
-        func has(_ field: ImportField) -> Bool { headings.contains { $0.meaning?.field == field } }
-        // Shopify has "Title". Beside "Name" and an ID, a handle is a part of the product.
-        let hasOwnIDs: Bool = (has(.id) || has(.sku)) && headings.contains { $0.key == "name" }
-        if has(.handle), !hasOwnIDs { return .shopify }
-        let hasTypes = headings.firstIndex { $0.meaning?.field == .type }.map { column in
-            rows.contains { ["simple", "variable", "variation"].contains($0[column].prefix { $0 != "," }) }
-        }
-        return hasTypes == true || headings.contains { $0.key == "regularprice" } ? .wooCommerce : .spreadsheet
-    }
-
-    private func uses(_ field: ImportField, choices: [ImportField: String]) -> Bool {
-        switch field {
-        case .id, .sku: format != .shopify && choices[.id, default: ""].isEmpty
-        case .option1, .option2, .option3: format != .spreadsheet
-        case .handle, .tracker: format == .shopify
-        case .type, .parent: format == .wooCommerce
-        case .salePrice, .saleStart, .saleEnd: format == .wooCommerce && choices[.price] == nil
+    private func uses(_ field: ImportField) -> Bool {
+        let hasHandles: Bool = [.shopify, .bigCommerce, .wix, .squarespace, .square].contains(format)
+        return switch field {
+        case .id: !hasHandles
+        case .sku: format != .shopify && choices[.id, default: ""].isEmpty
+        case .option1: hasHandles || format == .wooCommerce
+        case .option2, .option3, .option4, .option5, .option6: uses(.option1) && format != .square
+        case .handle, .tracker: hasHandles
+        case .type: [.wooCommerce, .magento, .bigCommerce, .wix].contains(format)
+        case .parent: format == .wooCommerce
+        case .salePrice, .saleStart, .saleEnd:
+            // Magento's other prices can be a question, whose answer must not switch its sales off.
+            format == .magento
+                ? columns[.price].map { headings[$0].key } == "price"
+                : [.wooCommerce, .bigCommerce, .squarespace].contains(format) && choices[.price] == nil
         case .summary: choices[.description] == nil
-        case .inStock: choices[.stock] == nil
+        case .inStock: choices[.stock] != ""
+        case .exportedStock: choices[.stock] == nil || columns[.stock].map { headings[$0].key } == "stock"
         default: true
         }
     }
@@ -113,22 +125,12 @@ struct ImportLayout {
             line: header.line, "\(matches.count) columns are named \(heading.excerpt); use the column's number, from 1")
     }
 
-    private func column(for field: ImportField, settings: ImportSettings) throws(ImportError) -> Int? {
-        let free = headings.indices.filter { !columns.values.contains($0) }
-        let named = free.filter { headings[$0].meaning?.field == field }
+    /// Returns the unused columns whose headings suit `field` best. Empty ones count only if there is no other.
+    private func candidates(for field: ImportField) -> [Int] {
+        let named = headings.indices.filter { headings[$0].meaning?.field == field && !columns.values.contains($0) }
         let rank = named.compactMap { headings[$0].meaning?.rank }.min()
-        let known = named.filter { headings[$0].meaning?.rank == rank }
-        let candidates = free.filter { column in
-            (known.contains(column) || field == .price && format == .spreadsheet && headings[column].mentionsPrice)
-                && rows.contains { !$0[column].isEmpty }
-        }
-        guard let first = candidates.first else { return known.first }
-        let agree = candidates.dropFirst().allSatisfy { column in rows.allSatisfy { $0[column] == $0[first] } }
-        if agree, let column = candidates.first(where: known.contains) { return column }
-        let names = candidates.prefix(10).map { "\($0 + 1) (\(header[$0].excerpt))" }.joined(separator: " or ")
-        throw ImportError(
-            line: header.line,
-            "the \(field.rawValue) may be in column \(names); choose one, for example with "
-                + settings.spelling("column", "\(field.rawValue)=\(first + 1)"))
+        let best = named.filter { headings[$0].meaning?.rank == rank }
+        let filled = best.filter { hasValues($0) }
+        return filled.isEmpty ? Array(best.prefix(1)) : filled
     }
 }

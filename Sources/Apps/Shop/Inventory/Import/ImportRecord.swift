@@ -18,6 +18,9 @@ struct ImportRecord {
     /// The SKU, or else the ID, without the apostrophe that makes a spreadsheet keep digits as text.
     var code: String { String((self[.sku].isEmpty ? self[.id] : self[.sku]).drop { $0 == "'" }) }
 
+    /// The values that distinguish a variant, such as its size and color.
+    var options: [String] { ImportField.options.map { self[$0] }.filter { !$0.isEmpty } }
+
     /// Fills empty cells from the row of the product that this row is a variant of.
     mutating func inherit(_ fields: [ImportField], from parent: ImportRecord) {
         for field in fields where self[field].isEmpty { self[field] = parent[field] }

@@ -14,13 +14,15 @@ struct MarkupStripper {
     private static let entities: [Substring: Unicode.Scalar] = latin1.split(separator: " ").enumerated().reduce(into: [
         "amp": "&", "lt": "<", "gt": ">", "quot": "\"", "apos": "'", "euro": "€", "ndash": "–", "mdash": "—",
         "lsquo": "‘", "rsquo": "’", "ldquo": "“", "rdquo": "”", "bdquo": "„", "hellip": "…", "bull": "•", "trade": "™",
-        "oelig": "œ",
+        "oelig": "œ", "OElig": "Œ", "prime": "′", "Prime": "″", "rarr": "→", "le": "≤", "ge": "≥", "minus": "−",
     ]) { $0[$1.element] = Unicode.Scalar(UInt8(0xA0 + $1.offset)) }
-    private static let blocks: Set<String> = ["p", "br", "div", "li", "tr", "hr", "h1", "h2", "h3", "h4", "h5", "h6"]
+    private static let blocks: Set<Substring> = ImportWords.set("p br div ul ol li dt dd tr hr h1 h2 h3 h4 h5 h6")
+    private static let inlines: Set<Substring> = ImportWords.set("a b i u em strong span font img sup sub table style")
 
     private let html: [UInt8]
     private var offset: Int = 0
     private var text: [UInt8] = []
+    private var hasMarkup: Bool = false
 
     private init(_ html: String) {
         self.html = Array(html.utf8)
@@ -30,7 +32,21 @@ struct MarkupStripper {
     static func text(of html: String, hasEscapedNewlines: Bool) -> String {
         var stripper = MarkupStripper(html)
         stripper.strip(hasEscapedNewlines: hasEscapedNewlines)
-        return String(decoding: stripper.text, as: UTF8.self).trimmed
+        return stripper.result
+    }
+
+    /// Returns the text of a cell that has a common tag or an entity, and any other cell as it is.
+    static func text(ifMarkup cell: String) -> String {
+        guard cell.utf8.contains(where: { $0 == UInt8(ascii: "<") || $0 == UInt8(ascii: "&") }) else { return cell }
+        var stripper = MarkupStripper(cell)
+        stripper.strip(hasEscapedNewlines: false)
+        return stripper.hasMarkup ? stripper.result : cell
+    }
+
+    private var result: String {
+        let result: String = String(decoding: text, as: UTF8.self).trimmed
+        // OpenCart stores its HTML escaped. The result begins with "<", so this does not repeat.
+        return html.starts(with: "&lt;".utf8) ? Self.text(ifMarkup: result) : result
     }
 
     private mutating func strip(hasEscapedNewlines: Bool) {
@@ -67,7 +83,8 @@ struct MarkupStripper {
         offset = tag.endIndex + 1
         if name == "script" || name == "style", tag.first != UInt8(ascii: "/") { skip(through: "</\(spelling)>") }
         if name == "td" || name == "th" { append(0x20) }
-        if Self.blocks.contains(name) { append(0x0A) }
+        if Self.blocks.contains(name[...]) { append(0x0A) }
+        if Self.blocks.contains(name[...]) || Self.inlines.contains(name[...]) { hasMarkup = true }
         return true
     }
 
@@ -82,6 +99,7 @@ struct MarkupStripper {
         guard let scalar else { return false }
         for byte in (scalar == "\u{A0}" ? " " : scalar).utf8 { append(byte) }
         offset = end + 1
+        hasMarkup = true
         return true
     }
 

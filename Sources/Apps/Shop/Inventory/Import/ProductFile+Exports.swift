@@ -22,17 +22,14 @@ extension ProductFile {
                 record[.id] = ([record[.handle]] + options).joined(separator: "-")
             }
             if !options.isEmpty, !record[.name].isEmpty { record[.name] += " - " + options.joined(separator: " / ") }
-            // Without a tracker, a quantity of 0 or less does not mean that the product is sold out.
-            if layout.columns[.tracker] != nil, record[.tracker].isEmpty, Double(record[.stock]) ?? 1 <= 0 {
-                record[.stock] = ""
-            }
+            dropUntrackedStock(of: &record)
             products.append(record)
         }
         return products
     }
 
     /// A variation in WooCommerce refers to its variable product by SKU or as `id:12`.
-    mutating func wooCommerceProducts(in records: [ImportRecord], today: String) -> [ImportRecord] {
+    mutating func wooCommerceProducts(in records: [ImportRecord]) -> [ImportRecord] {
         var parents: [String: ImportRecord] = [:]
         for record in records where record[.type].lowercased().hasPrefix("variable") {
             parents["id:" + record[.id]] = record
@@ -54,33 +51,136 @@ extension ProductFile {
                 if record[.sku] == parent[.sku] { record[.sku] = "" }
             }
             if record[.stock] == "parent" { record[.stock] = "" }
-            if isOnSale(record, today: today) {
-                record[.price] = record[.salePrice]
-                note(record.line, "Used the sale price; \(settings.spelling("column", "sale-price=")) ignores it")
-            }
-            if record[.price].isEmpty, layout.columns[.price] != nil, isWithdrawn(record) == true,
-                catalog[Identifiers.productID(derivedFrom: record.code) ?? ""] == nil
-            {
-                note(record.line, "Skipped a draft without a price")
-                continue
-            }
-            record[.name] = MarkupStripper.text(of: record[.name], hasEscapedNewlines: false)
             products.append(record)
         }
-        return products
+        return distinguished(products)
     }
 
-    private mutating func isOnSale(_ record: ImportRecord, today: String) -> Bool {
-        guard !record[.salePrice].isEmpty else { return false }
-        let start = String(record[.saleStart].prefix(10))
-        let end = String(record[.saleEnd].prefix(10))
-        for date in [start, end] where !date.isEmpty && date.split(separator: "-").map(\.count) != [4, 2, 2] {
-            reject(record.line, "the date \(date.excerpt) of the sale is not written as YYYY-MM-DD")
+    /// WooCommerce's SKUs need not be unique in an export, and two may differ only in what our IDs leave out.
+    private mutating func distinguished(_ products: [ImportRecord]) -> [ImportRecord] {
+        let ids: [String?] = products.map { Identifiers.productID(derivedFrom: $0.code.isEmpty ? $0[.name] : $0.code) }
+        let counts: [String?: Int] = Dictionary(ids.map { ($0, 1) }, uniquingKeysWith: +)
+        return zip(products, ids).map { product, id in
+            var product: ImportRecord = product
+            guard counts[id] != 1 else { return product }
+            if !product[.sku].isEmpty, !product[.id].isEmpty {
+                note(product.line, "Used WooCommerce's ID, because the SKU is not unique")
+                product[.sku] = ""
+            } else if product.code.isEmpty, !product[.parent].isEmpty {
+                product[.id] = ([product[.parent]] + product.options).joined(separator: "-")
+            }
+            return product
         }
-        return start <= today && (end.isEmpty || today <= end)
     }
-}
 
-extension ImportRecord {
-    fileprivate var options: [String] { [self[.option1], self[.option2], self[.option3]].filter { !$0.isEmpty } }
+    /// BigCommerce and Wix list the variants below their product. In Squarespace the product is also the first
+    /// variant, and in Square each row is complete. The ID is the product's with the option values, as for Shopify.
+    mutating func variantProducts(in records: [ImportRecord]) -> [ImportRecord] {
+        let hasParentRows: Bool = layout.format == .bigCommerce || layout.format == .wix
+        var products: [ImportRecord] = []
+        var parents: [String: ImportRecord] = [:]
+        var latest: ImportRecord?
+        var replaced: Set<Int> = []
+        for var record in records {
+            let type: String = record[.type].lowercased()
+            if ["image", "video", "media", "rule"].contains(type) {
+                skipAddition(record)
+                continue
+            }
+            let isVariant: Bool = hasParentRows ? type == "variant" || type == "sku" : record[.name].isEmpty
+            let options: [String] = isVariant || !hasParentRows ? options(of: record) : []
+            if !isVariant {
+                latest = record
+                parents[record[.handle]] = record
+            } else if let parent = layout.format == .wix ? parents[record[.handle]] : latest {
+                if hasParentRows, replaced.insert(parent.line).inserted {
+                    note(parent.line, "Skipped a product whose variants are imported instead")
+                }
+                if record[.price].isEmpty { record.inherit([.price, .salePrice], from: parent) }
+                record.inherit([.description, .published, .orderable, .tracker], from: parent)
+                if isWithdrawn(parent) == true { record[.published] = "0" }
+                record[.name] = parent[.name]
+                record[.handle] = parent[.handle]
+            } else {
+                reject(record.line, "the variant has no product above it; restore the order of the export")
+                continue
+            }
+            if record.code.isEmpty, !record[.handle].isEmpty {
+                record[.id] = ([record[.handle]] + options).joined(separator: "-")
+            }
+            if !options.isEmpty { record[.name] += " - " + options.joined(separator: " / ") }
+            if record[.price] == "variable" { record[.price] = "" }
+            // These systems write 0 where there is no sale price.
+            if !record[.salePrice].contains(where: { $0.isNumber && $0 != "0" }) { record[.salePrice] = "" }
+            dropUntrackedStock(of: &record)
+            products.append(record)
+        }
+        return products.filter { !replaced.contains($0.line) }
+    }
+
+    /// Skips an image, or one of BigCommerce's rules, which can change the price of variants or withdraw them.
+    private mutating func skipAddition(_ record: ImportRecord) {
+        let isRule: Bool = record[.type].lowercased() == "rule"
+        guard isRule, layout.choices[.price] == nil, let price = layout.columns[.price],
+            !record[.price].isEmpty || isWithdrawn(record) == true
+        else { return note(record.line, "Skipped a row that only adds \(isRule ? "a rule" : "an image or a video")") }
+        reject(
+            record.line,
+            "the rule changes the price or the sale of variants; to import without rules and sale prices, use "
+                + settings.spelling("column", "price=\(price + 1)"))
+    }
+
+    private func options(of record: ImportRecord) -> [String] {
+        guard layout.format == .bigCommerce else {
+            return record.options.filter { layout.format != .square || $0 != "Regular" }
+        }
+        // BigCommerce writes `Type=Swatch|Name=Color|Value=Red[#f00]Type=…`, and formerly `[CS]Color=Red:#f00,[RB]…`.
+        guard record[.option1].isEmpty else {
+            return record[.option1].split(separator: "Type=").compactMap { option in
+                option.firstRange(of: "Value=").map {
+                    String(option[$0.upperBound...].prefix { $0 != "[" && $0 != "|" })
+                }
+            }
+        }
+        return record[.name].split(separator: ",[").map {
+            String($0.drop { $0 != "=" }.dropFirst().prefix { $0 != ":" })
+        }
+        .filter { !$0.isEmpty }
+    }
+
+    /// Without a tracker, a quantity of 0 or less does not mean that the product is sold out.
+    private func dropUntrackedStock(of record: inout ImportRecord) {
+        if layout.columns[.tracker] != nil, ["", "none"].contains(record[.tracker]), Double(record[.stock]) ?? 1 <= 0 {
+            record[.stock] = ""
+        }
+    }
+
+    /// Replaces the price with the sale price if that is lower and the sale is on today.
+    mutating func applyingSale(to record: ImportRecord, today: String) -> ImportRecord {
+        guard !record[.salePrice].isEmpty, !ImportWords.no.contains(ImportWords.word(record[.onSale])) else {
+            return record
+        }
+        if let sale = try? parser.cents(record[.salePrice], rounds: true),
+            let regular = try? parser.cents(record[.price], rounds: true), sale >= regular
+        {
+            return record
+        }
+        let flag: String = settings.spelling("column", "sale-price=")
+        var unclear: String?
+        for field in [ImportField.saleStart, .saleEnd] where !record[field].isEmpty {
+            let isOn = Set(SaleDate.readings(of: record[field]).map { field == .saleStart ? $0 <= today : today <= $0 })
+            if isOn == [false] { return record }
+            if isOn != [true] { unclear = record[field] }
+        }
+        if let unclear {
+            reject(
+                record.line,
+                "the date \(unclear.excerpt) of the sale is unclear; write it as YYYY-MM-DD, or ignore sales with \(flag)"
+            )
+        }
+        note(record.line, "Used the sale price; \(flag) ignores it")
+        var record: ImportRecord = record
+        record[.price] = record[.salePrice]
+        return record
+    }
 }

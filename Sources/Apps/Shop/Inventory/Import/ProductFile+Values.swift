@@ -2,19 +2,6 @@ import ApusText
 import Foundation
 
 extension ProductFile {
-    private static let yes: Set<Substring> = Set(
-        "1 true yes y x ja wahr oui vrai si verdadero vero sim waar tak".split(separator: " "))
-    private static let no: Set<Substring> = Set(
-        "0 false no n nein falsch non faux falso nao nee onwaar nie".split(separator: " "))
-    private static let listed: Set<Substring> = yes.union(
-        "active published publish enabled available aktiv actif activo attivo actief".split(separator: " "))
-    /// WooCommerce writes -1 for a draft and 2 for a product that awaits review.
-    private static let unlisted: Set<Substring> = no.union(
-        """
-        -1 2 withdrawn draft archived unlisted private pending hidden inactive disabled discontinued inaktiv entwurf \
-        inactif brouillon inactivo borrador
-        """.split(separator: " "))
-
     /// Returns the ID of a row. A row without a code means the product of its name.
     mutating func productID(code: String, in record: ImportRecord) -> String? {
         if code.utf8.contains(UInt8(ascii: "+")), code.first != "+", Double(code.replacing(",", with: ".")) != nil {
@@ -47,16 +34,17 @@ extension ProductFile {
     mutating func change(of id: String, in record: ImportRecord) -> ProductChange {
         let product = catalog[id]
         var change = ProductChange(id: id)
-        if !record[.name].isEmpty, record[.name] != product?.name { change.name = record[.name].oneLine.composed }
-        let text = description(in: record)
+        if !record[.name].isEmpty, record[.name] != product?.name {
+            change.name = fitted(record[.name].oneLine.composed, as: .name, line: record.line)
+        }
+        let text = description(in: record, current: product?.description)
         if !text.isEmpty, text != product?.description { change.description = text.composed }
         check(currency: record[.currency], line: record.line)
-        do {
-            if !record[.price].isEmpty { change.price = try parser.cents(record[.price], isInCents: isInCents) }
-        } catch {
-            reject(record.line, "the price \(record[.price].excerpt) \(settings.explain(error))")
+        change.price = price(in: record)
+        change.stock = stock(in: record, of: product).map { .set($0) }
+        if ["hidden", "none"].contains(record[.visibility]) {
+            note(record.line, "Products that were sold but hidden from the catalog are listed like the others")
         }
-        change.stock = stock(in: record, isNew: product == nil).map { .set($0) }
         change.isWithdrawn = isWithdrawn(record)
         for field in [ImportField.name, .price] where product == nil && record[field].isEmpty {
             let flag = settings.spelling("column", "\(field.rawValue)=HEADING")
@@ -66,47 +54,119 @@ extension ProductFile {
         return change
     }
 
-    private mutating func description(in record: ImportRecord) -> String {
+    private mutating func description(in record: ImportRecord, current: String?) -> String {
         let cell = record[.description].isEmpty ? record[.summary] : record[.description]
         let isHTML = layout.columns[.description].map { layout.headings[$0].words.contains("html") } ?? false
-        guard isHTML || layout.format != .spreadsheet else { return cell }
+        // Our own export has the text as it is stored, even if that looks like HTML.
+        guard isHTML || isExport else { return cell == current ? cell : MarkupStripper.text(ifMarkup: cell) }
         let text = MarkupStripper.text(of: cell, hasEscapedNewlines: layout.format == .wooCommerce)
-        let limit = CatalogProduct.maxDescriptionLength
+        return fitted(text, as: .description, line: record.line)
+    }
+
+    /// Shortens the text of an export, and removes the control characters that a wrong encoding has left in it.
+    private mutating func fitted(_ text: String, as field: ImportField, line: Int) -> String {
+        guard isExport || field == .description else { return text }
+        var text: String = text
+        if text.utf8.contains(where: { $0 == 0x7F || $0 == 0xC2 }) {
+            text.unicodeScalars.removeAll { (0x7F...0x9F).contains($0.value) }
+        }
+        let limit: Int = field == .name ? CatalogProduct.maxNameLength : CatalogProduct.maxDescriptionLength
         guard text.utf8.count > limit, text.unicodeScalars.count > limit else { return text }
-        note(record.line, "Shortened the description to \(limit) characters")
+        note(line, "Shortened the \(field.rawValue) to \(limit) characters")
         return String(text.unicodeScalars.prefix(limit - 1)) + "…"
     }
 
-    private mutating func stock(in record: ImportRecord, isNew: Bool) -> Int64? {
-        guard !record[.stock].isEmpty else {
-            if Self.no.contains(record[.inStock].lowercased()[...]) { return 0 }
-            if isNew, settings.defaultStock == nil {
-                let flag = settings.spelling("default-stock", "N")
-                note(record.line, "New products without a quantity start sold out, unless you use \(flag)")
+    private mutating func price(in record: ImportRecord) -> Int64? {
+        guard !record[.price].isEmpty, let price = cents(record[.price], line: record.line) else { return nil }
+        let surcharge: String = record[.surcharge]
+        guard !surcharge.isEmpty else { return price }
+        return cents(String(surcharge.trimmingPrefix("-")), line: record.line).map {
+            surcharge.hasPrefix("-") ? price - $0 : price + $0
+        }
+    }
+
+    private mutating func cents(_ cell: String, line: Int) -> Int64? {
+        do {
+            return try parser.cents(cell, isInCents: isInCents)
+        } catch {
+            // Shop systems calculate with up to six decimals. Three in a spreadsheet may be a misread thousand.
+            let decimals: Int = cell.utf8.reversed().prefix { (0x30...0x39).contains($0) }.count
+            guard isExport || layout.choices[.price] != nil && decimals > 3,
+                let rounded = try? parser.cents(cell, isInCents: isInCents, rounds: true)
+            else {
+                reject(line, "the price \(cell.excerpt) \(settings.explain(error))")
+                return nil
             }
-            return isNew ? settings.defaultStock : nil
+            note(line, "Rounded the price to whole cents")
+            return rounded
+        }
+    }
+
+    private mutating func stock(in record: ImportRecord, of product: CatalogProduct?) -> Int64? {
+        let quantity: Int64? = quantity(.stock, in: record)
+        if let product, let quantity, let exported = self.quantity(.exportedStock, in: record) {
+            if exported != product.available, quantity != product.available {
+                note(
+                    record.line,
+                    quantity == exported
+                        ? "Kept a stock that has changed since the export, because its cell was not edited"
+                        : "The edited cell replaces a stock that has changed since the export")
+            }
+            if quantity == exported { return nil }
+        }
+        if isSoldOut(record, quantity: quantity) { return 0 }
+        guard quantity == nil, product == nil else { return quantity }
+        if settings.defaultStock == nil {
+            let flag = settings.spelling("default-stock", "N")
+            note(record.line, "New products without a quantity start sold out, unless you use \(flag)")
+        }
+        return settings.defaultStock
+    }
+
+    private mutating func quantity(_ field: ImportField, in record: ImportRecord) -> Int64? {
+        guard !record[field].isEmpty else { return nil }
+        if record[field].first?.isLetter == true {
+            let word: Substring = ImportWords.word(record[field])
+            if ImportWords.soldOut.contains(word) { return 0 }
+            if ImportWords.inStock.contains(word) { return nil }
         }
         do {
-            let quantity = try parser.quantity(record[.stock])
-            guard quantity < 0, layout.format != .spreadsheet else { return quantity }
+            let quantity = try parser.quantity(record[field])
+            guard quantity < 0, isExport else { return quantity }
             note(record.line, "Read a negative stock as 0")
             return 0
         } catch {
-            reject(record.line, "the stock \(record[.stock].excerpt) \(settings.explain(error))")
+            reject(record.line, "the \(field.rawValue) \(record[field].excerpt) \(settings.explain(error))")
             return nil
         }
+    }
+
+    private mutating func isSoldOut(_ record: ImportRecord, quantity: Int64?) -> Bool {
+        guard !record[.inStock].isEmpty else { return false }
+        let word: Substring = ImportWords.word(record[.inStock])
+        let isSoldOut: Bool = ImportWords.no.contains(word) || ImportWords.soldOut.contains(word)
+        let advice: String = "to ignore the column, use \(settings.spelling("column", "in-stock="))"
+        if isSoldOut, let quantity, quantity > 0 {
+            if isExport {
+                note(record.line, "Read the stock of a product that is marked as out of stock as 0")
+            } else if layout.choices[.inStock] == nil {
+                reject(record.line, "the stock is \(quantity), but in-stock is \(record[.inStock].excerpt); \(advice)")
+            }
+        } else if !isSoldOut, !ImportWords.listed.contains(word), !ImportWords.inStock.contains(word), Int(word) == nil
+        {
+            reject(record.line, "in-stock is \(record[.inStock].excerpt), not yes or no; \(advice)")
+        }
+        return isSoldOut
     }
 
     /// Returns whether any column takes the product off sale, or nil if none has a value.
     mutating func isWithdrawn(_ record: ImportRecord) -> Bool? {
         var result: Bool?
-        for field in [ImportField.status, .published, .withdrawn] where !record[field].isEmpty {
-            var word = record[field].folded[...]
-            if word.hasSuffix(".0") { word.removeLast() }
-            if word.hasSuffix(".") { word.removeLast() }
-            if (field == .withdrawn ? Self.yes : Self.unlisted).contains(word) {
+        for field in [ImportField.status, .published, .orderable, .withdrawn] where !record[field].isEmpty {
+            let word: Substring = ImportWords.word(record[field])
+            if (field == .withdrawn ? ImportWords.yes : ImportWords.unlisted).contains(word) {
                 result = true
-            } else if (field == .withdrawn ? Self.no : Self.listed).contains(word) {
+            } else if (field == .withdrawn ? ImportWords.no : ImportWords.listed).contains(word) {
                 result = result ?? false
             } else {
                 reject(

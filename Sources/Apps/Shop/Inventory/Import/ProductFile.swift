@@ -37,18 +37,29 @@ struct ProductFile {
         var records = readRecords()
         switch layout.format {
         case .shopify: records = shopifyProducts(in: records)
-        case .wooCommerce: records = wooCommerceProducts(in: records, today: today)
-        case .spreadsheet: break
+        case .wooCommerce: records = wooCommerceProducts(in: records)
+        case .magento: records = magentoProducts(in: records)
+        case .bigCommerce, .wix, .squarespace, .square: records = variantProducts(in: records)
+        case .spreadsheet, .prestaShop: break
         }
         parser.decimalMark =
-            settings.decimalMark ?? AmountParser.decimalMark(of: records.flatMap { [$0[.price], $0[.stock]] })
+            settings.decimalMark
+            ?? AmountParser.decimalMark(of: records.flatMap { [$0[.price], $0[.salePrice], $0[.stock]] })
+        records = records.map { applyingSale(to: $0, today: today) }
+        checkCrosses(in: records)
         readChanges(records)
-        if changes.isEmpty, mistakes.isEmpty { reject(layout.header.line, "no product to import follows the header") }
+        if changes.isEmpty, mistakes.isEmpty {
+            reject(layout.header.line, "no product to import follows the header")
+            for (text, lines) in notes.sorted(by: { $0.key < $1.key }) { reject(lines[0], text) }
+        }
         guard mistakes.isEmpty else {
             let first = mistakes.sorted { $0.line < $1.line }.prefix(ImportError.maxMistakes + 1)
             throw ImportError(mistakes: first.map { "line \($0.line): \($0.text)" })
         }
     }
+
+    /// Whether another shop system wrote the file. Its merchant cannot be expected to correct what that system allows.
+    var isExport: Bool { layout.format != .spreadsheet }
 
     mutating func reject(_ line: Int, _ text: String) { mistakes.append((line, text)) }
 
@@ -73,7 +84,7 @@ struct ProductFile {
             }
             if units.contains(where: ["cent", "cents", "centimes"].contains) { isInCents = true }
             guard
-                heading.mentionsPrice || units.contains(where: AmountParser.isCurrency)
+                heading.mentionsPrice && !heading.isOtherAmount || units.contains(where: AmountParser.isCurrency)
                     || ImportHeading(title[0]).meaning?.field == .currency
             else { continue }
             check(currency: heading.words.first(where: AmountParser.isCurrency)?.uppercased() ?? "", line: title.line)
@@ -92,6 +103,7 @@ struct ProductFile {
         let header = layout.header.cells
         let width = (header.lastIndex { !$0.isEmpty } ?? 0) + 1
         var records: [ImportRecord] = []
+        var previousWidth: Int = 0
         for row in layout.rows where row.cells != header {
             let record = ImportRecord(row, columns: layout.columns)
             let labels = [record.code, record[.handle], record[.name]].filter { !$0.isEmpty }
@@ -106,7 +118,7 @@ struct ProductFile {
                 note(row.line, "Skipped a row of units")
             } else if labels.count <= 1, record[.description].isEmpty, isTotal(labels.first ?? row[0]) {
                 note(row.line, "Skipped a total")
-            } else if row.cells.count < width {
+            } else if row.cells.count < width, !predatesColumns(row, previousWidth: previousWidth) {
                 reject(
                     row.line,
                     "the row has only \(row.cells.count) of \(width) cells; a separator is missing or the file is truncated"
@@ -115,10 +127,61 @@ struct ProductFile {
                 let cause = separator == "," ? "a comma, such as the price 12,50," : "the separator"
                 reject(row.line, "the row has more cells than the header; put a cell with \(cause) in quotes")
             } else {
-                records.append(record)
+                previousWidth = row.cells.count
+                if let record = cleaned(record) { records.append(record) }
             }
         }
         return records
+    }
+
+    /// WooCommerce writes 50 rows at a time. Each batch adds columns for its attributes, downloads and custom fields,
+    /// and the header comes last.
+    private func predatesColumns(_ row: CSVTable.Row, previousWidth: Int) -> Bool {
+        layout.format == .wooCommerce && row.cells.count >= previousWidth
+            && layout.header[row.cells.count].contains { $0.isNumber || $0 == ":" || $0 == "：" }
+            && layout.columns.allSatisfy { $0.value < row.cells.count || ImportField.options.contains($0.key) }
+    }
+
+    /// Returns a row without what an export has instead of values, or nil if the row is rejected for such a cell.
+    private mutating func cleaned(_ record: ImportRecord) -> ImportRecord? {
+        var record: ImportRecord = record
+        for field in ImportField.allCases where layout.columns[field] != nil {
+            let cell: String = record[field]
+            if ImportWords.isError(cell) {
+                // A spreadsheet takes a description that begins with a dash for a formula.
+                guard isExport, field == .description || field == .summary else {
+                    reject(
+                        record.line, "the \(field.rawValue) is \(cell.excerpt), an error of the spreadsheet; correct it"
+                    )
+                    return nil
+                }
+                note(record.line, "Left out a description that is an error of a spreadsheet")
+                record[field] = ""
+            } else if field == .id || field == .sku, ImportWords.missing.contains(cell.lowercased()[...]),
+                catalog[cell.lowercased()] == nil
+            {
+                guard isExport else {
+                    reject(record.line, "the \(field.rawValue) \(cell.excerpt) means that it is missing; enter one")
+                    return nil
+                }
+                record[field] = ""
+            }
+        }
+        if isExport { record[.name] = MarkupStripper.text(ifMarkup: record[.name]) }
+        return record
+    }
+
+    /// An empty cell changes nothing, but in a column of crosses it is meant as no.
+    private mutating func checkCrosses(in records: [ImportRecord]) {
+        for field in [ImportField.status, .published, .orderable, .inStock] where layout.columns[field] != nil {
+            guard Set(records.map { $0[field].lowercased() }) == ["x", ""] else { continue }
+            let flag: String = settings.spelling("column", field.rawValue + "=")
+            for record in records where record[field].isEmpty {
+                reject(
+                    record.line,
+                    "\(field.rawValue) is empty where others have an x; write no, or ignore it with \(flag)")
+            }
+        }
     }
 
     private func isTotal(_ label: String) -> Bool {
@@ -136,6 +199,18 @@ struct ProductFile {
         }
     }
 
+    /// Skips the new products of an export that this shop cannot sell, and names each.
+    private mutating func skips(_ record: ImportRecord, id: String) -> Bool {
+        guard isExport, catalog[id] == nil else { return false }
+        let missing: ImportField? = [.price, .name].first { layout.columns[$0] != nil && record[$0].isEmpty }
+        let price: Int64 = (try? parser.cents(record[.price], isInCents: isInCents, rounds: true)) ?? 0
+        guard missing != nil || price > CatalogProduct.maxPrice else { return false }
+        let limit: String = Money(CatalogProduct.maxPrice).text(in: Money.currency)
+        let reason: String = missing.map { "has no \($0.rawValue)" } ?? "costs more than \(limit)"
+        note(record.line, "Skipped \((record[.name].isEmpty ? id : record[.name]).excerpt), which \(reason)")
+        return true
+    }
+
     private mutating func readChanges(_ records: [ImportRecord]) {
         // Programs that hold numbers as floats write the ID 12 as 12.0.
         let hasFloatIDs = records.allSatisfy {
@@ -145,7 +220,7 @@ struct ProductFile {
         let limit = mistakes.count + ImportError.maxMistakes
         for record in records where mistakes.count <= limit {
             let code = hasFloatIDs ? String(record.code.dropLast(2)) : record.code
-            guard let id = productID(code: code, in: record) else { continue }
+            guard let id = productID(code: code, in: record), !skips(record, id: id) else { continue }
             if let earlier = lines.updateValue(record.line, forKey: id) {
                 let source = code.isEmpty ? record[.name] : code
                 reject(record.line, "\(source.excerpt) is a duplicate: line \(earlier) also has the ID \(id.excerpt)")
