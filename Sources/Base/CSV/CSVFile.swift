@@ -85,8 +85,10 @@ public struct CSVFile: Sendable {
     private static func isPlausible(_ scalar: Unicode.Scalar, at offset: Int, in bytes: [UInt8]) -> Bool {
         func isLowercase(_ index: Int) -> Bool { bytes.indices.contains(index) && (0x61...0x7A).contains(bytes[index]) }
         if bytes[offset...].prefix(4).count(where: { $0 > 0xA0 || $0 == 0x82 || $0 == 0x83 }) == 4 { return false }
+        let isInWord: Bool = offset > 0 && (0x61...0x7A).contains(bytes[offset - 1] | 0x20) && isLowercase(offset + 1)
         switch scalar {
-        case "Š", "Ž", "Ÿ", "‚", "„": return !isLowercase(offset - 1)
+        case "Š", "Ž", "Ÿ", "‚", "„": return !isLowercase(offset - 1) && !isInWord
+        case "”": return !isInWord
         case "³", "¹", "¿": return !isLowercase(offset - 1) || !isLowercase(offset + 1)
         default: return scalar != "ƒ"
         }

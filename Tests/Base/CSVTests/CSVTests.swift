@@ -40,6 +40,7 @@ import Testing
             ([0xC3, 0xA9, 0x0A, 0xE9], "line 2 has the byte 0xE9"),
             ([0xD7, 0xE0, 0xF8, 0xEA, 0xE0], "neither UTF-8 nor"),
             ([0x43, 0x61, 0x66, 0x8E], "neither UTF-8 nor"),
+            ([0x54, 0x9F, 0x74, 0x65], "neither UTF-8 nor"), ([0x4C, 0x94, 0x77, 0x65], "neither UTF-8 nor"),
         ] as [([UInt8], String)])
     func `other files are rejected with the cause`(bytes: [UInt8], cause: String) {
         let error = #expect(throws: CSVError.self) { try CSVFile(bytes) }

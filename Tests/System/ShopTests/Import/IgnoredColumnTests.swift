@@ -24,6 +24,9 @@ extension ProductFile {
         ("Name;Preis;Brutto\nBol;5,00;5,95", "price=3", "595|-"),
         ("Nom;Prix HT;Code TVA\nBol;5,00;N", "price=2", "500|-"),
         ("Name;Preis;MwSt.-Satz\nBol;5,00;19", "price=2", "500|-"),
+        ("ordernumber;name;price_EK;price_H;pricegroupActive\nbol;Bol;5;4;0", "price=3", "500|-"),
+        ("Nom;Prix HT\nBol;5", "price=2", "500|-"), ("Name;Price (per 100)\nBol;5", "price=2", "500|-"),
+        ("Preise zzgl. MwSt.\nName;Preis\nBol;5", "price=2", "500|-"),
         ("name,price,discount\nBol,5,10%", "price=2", "500|-"),
         ("Nom;Prix;Promo\nBol;5;4", "price=2", "500|-"),
         ("Name;Preis;Ab Mai\nBol;5 €;6 €", "price=2", "500|-"),
@@ -59,6 +62,13 @@ extension ProductFile {
     func `a column that can change nothing is no question`(column: String) throws {
         let cells = column.split(separator: ",")
         #expect(try productFile("name,price,stock,\(cells[0])\nBol,5,3,\(cells[1])").outline == ["bol|Bol|500|3"])
+    }
+
+    @Test func `a subtotal is not imported as a product`() throws {
+        let text = "name,price,stock\nPin,1,1\nMug,5,3\nCup,4,2\n"
+        let error = #expect(throws: ImportError.self) { try productFile(text + "Mugs Total,9,5") }
+        #expect(error?.description.contains("line 5: \"Mugs Total\" looks like a total") == true)
+        #expect(try productFile(text + "Dim Sum,4,7").changes.count == 4)
     }
 
     @Test func `a product without a cross in a column of crosses is a question`() {

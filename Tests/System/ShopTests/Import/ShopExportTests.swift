@@ -81,6 +81,18 @@ import Testing
         #expect(file.changes.map(\.change.description) == [nil, "Wool", nil])
     }
 
+    @Test func `variants whose IDs would collide get their own, unless they are duplicates`() throws {
+        let text = "Handle,Title,Option1 Value,Variant Price\ncap,Cap,S,1\ncap-s,Small cap,Default Title,2\n"
+        #expect(try Set(productFile(text).changes.map(\.change.id)).count == 2)
+        let known = CatalogProduct(id: "cap-s", name: "Small cap")
+        #expect(try productFile(text, catalog: [known]).changes[1].change.id == "cap-s")
+        #expect(throws: ImportError.self) { try productFile(text + "cap,,S,3") }
+    }
+
+    @Test func `an export may lack the same unused cells in all rows`() throws {
+        #expect(try productFile("Handle,Title,Variant Price,Tags\na,A,1\nb,B,2").outline == ["a|A|100|-", "b|B|200|-"])
+    }
+
     private let magento = """
         sku,store_view_code,attribute_set_code,product_type,name,description,product_online,visibility,price,\
         special_price,special_price_to_date,msrp_price,msrp_display_actual_price_type,qty,out_of_stock_qty,is_in_stock,\

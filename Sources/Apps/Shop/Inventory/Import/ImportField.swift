@@ -34,9 +34,10 @@ enum ImportField: String, CaseIterable, Sendable {
             """
         case .description:
             """
-            description desc productdescription itemdescription longdescription body bodyhtml beschreibung \
+            descriptionlong \
+            | description desc productdescription itemdescription longdescription body bodyhtml beschreibung \
             artikelbeschreibung produktbeschreibung descripcion descrizione descricao beschrijving omschrijving opis \
-            beskrivning beskrivelse kuvaus popis описание descriptionlong postcontent | details text
+            beskrivning beskrivelse kuvaus popis описание postcontent | details text
             """
         case .summary:
             """

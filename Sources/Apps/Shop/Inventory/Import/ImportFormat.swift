@@ -73,9 +73,10 @@ enum ImportFormat: String {
         // Prices in other markets, and prices per litre.
         case .shopify:
             text.contains(" / ") || heading.key.hasPrefix("unitprice") || heading.words.contains("metafields")
-        // The custom fields of plugins.
+        // The custom fields of plugins, and their prices per litre.
         case .wooCommerce:
             text.hasPrefix("_") || text.contains(":") && heading.meaning == nil || heading.key == "onsale"
+                || heading.key.hasPrefix("unitprice")
         case .prestaShop: ["unitprice", "showprice", "onsale", "outofstock"].contains(heading.key)
         case .bigCommerce: ["retailprice", "calculatedprice"].contains(heading.key)
         case .spreadsheet, .magento, .wix, .squarespace, .square: false

@@ -9,13 +9,15 @@ extension ImportHeading {
     }
 
     /// Whether an amount under this heading is not what a buyer pays for the product.
+    ///
+    /// "EK-Preis" is the cost, but Shopware's "price_EK" is the price for end customers.
     var isOtherAmount: Bool {
         mentions(
             """
-            cost costs costprice kosten costo coste cout purchase einkauf ek achat compra inkoop supplier wholesale \
+            cost costs costprice kosten costo coste cout purchase einkauf achat compra inkoop supplier wholesale \
             margin marge profit compare strikethrough streich pseudo old alter ancien msrp rrp uvp map minimal \
-            shipping versand wrapping weight gewicht poids peso tariff id type view qty quantit
-            """) && meaning?.field != .price
+            shipping versand wrapping weight gewicht poids peso tariff grundpreis group id type view qty quantit
+            """) && meaning?.field != .price || name.first == "ek"
     }
 
     /// Whether the heading names the value of the whole stock.
@@ -82,7 +84,7 @@ extension ImportHeading {
             inactiv inactif inaktiv disabled delete draft blocked locked gesperrt ausgeblendet \
             geloscht masque supprime oculto offline retired obsolete eol auslauf discontinued unavailable unorderable
             """
-        guard !subject.isEmpty, subject.allSatisfy({ Self.matches($0, on + " " + off) }) else {
+        guard !subject.isEmpty, !mentionsPrice, subject.allSatisfy({ Self.matches($0, on + " " + off) }) else {
             return nil
         }
         return subject.contains { Self.matches($0, off) } ? .withdrawn : .orderable

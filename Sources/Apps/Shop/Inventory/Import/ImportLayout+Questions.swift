@@ -22,9 +22,13 @@ extension ImportLayout {
             let changes: [Int] = ignored.filter { !others.contains($0) && mayChangePrice($0) }
             rivals[.price, default: []] += others
             if !changes.isEmpty {
-                adjustment = "; the shop adds no tax and applies no discount, so it ignores column \(names(changes))"
+                adjustment =
+                    "; the shop adds no tax and applies no discount, so it ignores column \(names(changes, " and "))"
             }
-            if !changes.isEmpty, let price = columns[.price], rivals[.price] == [] {
+            if adjustment.isEmpty, isPriceQualified {
+                adjustment = "; the file calls it net, a cost or the price of many units, and the shop converts nothing"
+            }
+            if !adjustment.isEmpty, let price = columns[.price], rivals[.price] == [] {
                 questions.append(
                     "the price in column \(names([price])) may not be final\(adjustment); enter the prices that buyers "
                         + "pay, and confirm them with \(settings.spelling("column", "price=\(price + 1)"))")
@@ -62,8 +66,19 @@ extension ImportLayout {
         columns[.type] != nil || columns[.option1] != nil || format == .magento || format == .prestaShop
     }
 
-    private func names(_ columns: [Int]) -> String {
-        columns.prefix(Self.maxNamedColumns).map { "\($0 + 1) (\(header[$0].excerpt))" }.joined(separator: " or ")
+    /// Whether the heading of the price, a title or a row of units says that buyers pay another amount.
+    private var isPriceQualified: Bool {
+        guard let price = columns[.price], hasValues(price), !headings[price].isGross else { return false }
+        let heading: ImportHeading = headings[price]
+        let remark = ImportHeading(heading.words.dropFirst(heading.name.count).joined(separator: " "))
+        let notices: [ImportHeading] = titles.map { ImportHeading($0.cells.joined(separator: " ")) }
+        return heading.isNet || remark.isOtherAmount || remark.words.contains { ["10", "100", "1000"].contains($0) }
+            || ImportHeading(rows.first?[price] ?? "").isNet
+            || notices.contains { $0.isNet && ($0.mentionsPrice || $0.mentionsTax) }
+    }
+
+    private func names(_ columns: [Int], _ separator: String = " or ") -> String {
+        columns.prefix(Self.maxNamedColumns).map { "\($0 + 1) (\(header[$0].excerpt))" }.joined(separator: separator)
     }
 
     private func mayBePrice(_ column: Int) -> Bool {

@@ -21,10 +21,7 @@ struct ImportLayout {
         guard let first = table.rows.first else { throw ImportError(mistakes: ["the file is empty"]) }
         let choices = try Self.choices(in: settings)
         let start: [CSVTable.Row] = Array(table.rows.prefix(Self.maxTitleRows))
-        let wooCommerce: (index: Int, columns: WooCommerceColumns)? = start.indices.dropLast().lazy.compactMap {
-            index in
-            WooCommerceColumns(header: start[index], row: start[index + 1]).map { (index, $0) }
-        }.first
+        let wooCommerce: (index: Int, columns: WooCommerceColumns)? = WooCommerceColumns.find(in: start)
         let scores: [Int] = start.map {
             $0.cells.prefix(Self.maxColumns).count { Self.isHeading($0, choices: choices) }
         }

@@ -1,3 +1,5 @@
+import ApusSecurity
+
 // The shop has no variants, so each variant in another system's export becomes a product.
 extension ProductFile {
     /// Shopify describes a product in the first row of its handle. Further rows add variants or images.
@@ -25,7 +27,7 @@ extension ProductFile {
             dropUntrackedStock(of: &record)
             products.append(record)
         }
-        return products
+        return distinguished(products)
     }
 
     /// A variation in WooCommerce refers to its variable product by SKU or as `id:12`.
@@ -56,14 +58,23 @@ extension ProductFile {
         return distinguished(products)
     }
 
-    /// WooCommerce's SKUs need not be unique in an export, and two may differ only in what our IDs leave out.
+    /// Gives other IDs to products that would share one. SKUs need not be unique, and two handles with their options
+    /// may differ only in what our IDs leave out, as "cap" in size S and "cap-s" do.
     private mutating func distinguished(_ products: [ImportRecord]) -> [ImportRecord] {
         let ids: [String?] = products.map { Identifiers.productID(derivedFrom: $0.code.isEmpty ? $0[.name] : $0.code) }
         let counts: [String?: Int] = Dictionary(ids.map { ($0, 1) }, uniquingKeysWith: +)
         return zip(products, ids).map { product, id in
             var product: ImportRecord = product
             guard counts[id] != 1 else { return product }
-            if !product[.sku].isEmpty, !product[.id].isEmpty {
+            if layout.format != .wooCommerce {
+                // The product that has the ID already keeps it.
+                guard layout.columns[.id] == nil, product[.sku].isEmpty, !product[.id].isEmpty,
+                    id.flatMap({ catalog[$0] })?.name != product[.name]
+                else { return product }
+                let digest: String = Secrets.digest(([product[.handle]] + product.options).joined(separator: "\n"))
+                let letters: String = digest.filter { $0.isLetter || $0.isNumber }
+                product[.id] += "-\(letters.prefix(6))"
+            } else if !product[.sku].isEmpty, !product[.id].isEmpty {
                 note(product.line, "Used WooCommerce's ID, because the SKU is not unique")
                 product[.sku] = ""
             } else if product.code.isEmpty, !product[.parent].isEmpty {
@@ -115,7 +126,7 @@ extension ProductFile {
             dropUntrackedStock(of: &record)
             products.append(record)
         }
-        return products.filter { !replaced.contains($0.line) }
+        return distinguished(products.filter { !replaced.contains($0.line) })
     }
 
     /// Skips an image, or one of BigCommerce's rules, which can change the price of variants or withdraw them.

@@ -47,6 +47,7 @@ struct ProductFile {
             ?? AmountParser.decimalMark(of: records.flatMap { [$0[.price], $0[.salePrice], $0[.stock]] })
         records = records.map { applyingSale(to: $0, today: today) }
         checkCrosses(in: records)
+        checkSubtotals(in: records)
         readChanges(records)
         if changes.isEmpty, mistakes.isEmpty {
             reject(layout.header.line, "no product to import follows the header")
@@ -104,6 +105,7 @@ struct ProductFile {
         let width = (header.lastIndex { !$0.isEmpty } ?? 0) + 1
         var records: [ImportRecord] = []
         var previousWidth: Int = 0
+        let isUniform: Bool = layout.rows.count > 1 && Set(layout.rows.map(\.cells.count)).count == 1
         for row in layout.rows where row.cells != header {
             let record = ImportRecord(row, columns: layout.columns)
             let labels = [record.code, record[.handle], record[.name]].filter { !$0.isEmpty }
@@ -118,7 +120,7 @@ struct ProductFile {
                 note(row.line, "Skipped a row of units")
             } else if labels.count <= 1, record[.description].isEmpty, isTotal(labels.first ?? row[0]) {
                 note(row.line, "Skipped a total")
-            } else if row.cells.count < width, !predatesColumns(row, previousWidth: previousWidth) {
+            } else if row.cells.count < width, !isComplete(row, previousWidth: previousWidth, isUniform: isUniform) {
                 reject(
                     row.line,
                     "the row has only \(row.cells.count) of \(width) cells; a separator is missing or the file is truncated"
@@ -134,11 +136,15 @@ struct ProductFile {
         return records
     }
 
+    /// Returns whether an export has left out unused cells at the end of a row, in all rows or as WooCommerce does.
+    ///
     /// WooCommerce writes 50 rows at a time. Each batch adds columns for its attributes, downloads and custom fields,
-    /// and the header comes last.
-    private func predatesColumns(_ row: CSVTable.Row, previousWidth: Int) -> Bool {
-        layout.format == .wooCommerce && row.cells.count >= previousWidth
+    /// and the header is written last.
+    private func isComplete(_ row: CSVTable.Row, previousWidth: Int, isUniform: Bool) -> Bool {
+        let isEarlyBatch: Bool =
+            layout.format == .wooCommerce && row.cells.count >= previousWidth
             && layout.header[row.cells.count].contains { $0.isNumber || $0 == ":" || $0 == "：" }
+        return (isEarlyBatch || isExport && isUniform)
             && layout.columns.allSatisfy { $0.value < row.cells.count || ImportField.options.contains($0.key) }
     }
 
@@ -188,6 +194,33 @@ struct ProductFile {
         let key: String = label.folded.filter { $0 != " " && $0 != ":" && $0 != "-" }
         return Self.totalWords.contains(key.prefix { $0 != "(" }) && catalog[label.lowercased()] == nil
             && catalogByName[label.lowercased()] == nil
+    }
+
+    /// Rejects a row such as "Mugs total" whose numbers are the sums of the rows above it. "Dim sum" is a product.
+    private mutating func checkSubtotals(in records: [ImportRecord]) {
+        let isLabelled: [Bool] = records.map { record in
+            guard !isExport, record.code.isEmpty else { return false }
+            let name: String = record[.name].lowercased()
+            let words: [Substring] = name.split { $0 == " " || $0 == ":" }
+            return [words.first, words.last].contains { Self.totalWords.contains($0 ?? "") }
+                && catalogByName[name] == nil
+        }
+        guard isLabelled.contains(true) else { return }
+        // A spreadsheet may sum the prices, the stock or both.
+        var sums: [Int64] = [0, 0]
+        var earlierSums: [Set<Int64>] = [[], []]
+        for (record, isLabelled) in zip(records, isLabelled) {
+            let values: [Int64?] = [try? parser.cents(record[.price]), try? parser.quantity(record[.stock])]
+            let matches: [Bool] = (0..<2).compactMap { i in values[i].map { earlierSums[i].contains(sums[i] &- $0) } }
+            if isLabelled, !matches.isEmpty, !matches.contains(false) {
+                reject(record.line, "\(record[.name].excerpt) looks like a total; delete the row, or give it an ID")
+                continue
+            }
+            for i in 0..<2 {
+                earlierSums[i].insert(sums[i])
+                sums[i] &+= values[i] ?? 0
+            }
+        }
     }
 
     /// Detects an unquoted decimal comma that has shifted only empty cells out of the row, or cells into unnamed columns.

@@ -8,8 +8,18 @@ struct WooCommerceColumns {
     private let visibility: Int
     private let weight: Int
 
-    /// Returns nil unless `row`, the first one below `header`, has WooCommerce's own values in the expected columns.
-    init?(header: CSVTable.Row, row: CSVTable.Row) {
+    /// Returns the first of `rows` that is the header of such an export, with its columns.
+    static func find(in rows: [CSVTable.Row]) -> (index: Int, columns: WooCommerceColumns)? {
+        for index in rows.indices {
+            for row in rows[(index + 1)...] {
+                if let columns = WooCommerceColumns(header: rows[index], row: row) { return (index, columns) }
+            }
+        }
+        return nil
+    }
+
+    /// Returns nil unless `row` has WooCommerce's own values in the expected columns.
+    private init?(header: CSVTable.Row, row: CSVTable.Row) {
         // Newer versions have a GTIN after the SKU, and a threshold after the stock.
         guard ImportFormat.isWooCommerceType(row[1]) || ["grouped", "external"].contains(row[1]),
             let visibility = [6, 7].first(where: { ["visible", "catalog", "search", "hidden"].contains(row[$0]) }),
