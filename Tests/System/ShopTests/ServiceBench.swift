@@ -39,9 +39,13 @@ struct ServiceBench: Sendable {
     let addresses: [ShopPart: ServiceAddress]
     let clock: MovableClock
     let data: [ShopPart: ServiceData]
+    let directory: URL
 
     /// Starts one instance of each part, runs `body`, and stops them.
-    static func run(_ parts: [ShopPart], carts: CartReplication? = nil, _ body: (ServiceBench) async throws -> Void)
+    static func run(
+        _ parts: [ShopPart], carts: CartReplication? = nil, mail: MailSettings = MailSettings(),
+        _ body: (ServiceBench) async throws -> Void
+    )
         async throws
     {
         let folder = try TemporaryDirectory()
@@ -51,6 +55,7 @@ struct ServiceBench: Sendable {
         var settings = RunSettings()
         (settings.parts, settings.data, settings.carts) = (Set(parts), folder.url, carts)
         settings.allowsFaults = true
+        settings.mail = mail
         let shop = try await ShopApplication(settings, clock: clock.clock, logger: logger)
         let store = shop.runtime.store
         // The cost of a hash is not what these tests are about.
@@ -66,7 +71,9 @@ struct ServiceBench: Sendable {
             let outcome: Result<Void, any Error>
             do {
                 outcome = .success(
-                    try await body(ServiceBench(store: store, addresses: addresses, clock: clock, data: shop.data)))
+                    try await body(
+                        ServiceBench(
+                            store: store, addresses: addresses, clock: clock, data: shop.data, directory: folder.url)))
             } catch {
                 outcome = .failure(error)
             }
@@ -114,5 +121,30 @@ struct ServiceBench: Sendable {
         let login = try await call(
             "POST", .auth, "/auth/login", json: ["email": .string(email), "password": .string(Self.password)])
         return (try created.decode(as: UserAPI.UserResponse.self).id, try login.decode())
+    }
+
+    /// Signs up a merchant, and returns the access token.
+    func newMerchant() async throws -> String {
+        let (id, tokens) = try await newUser()
+        let now = clock.milliseconds
+        _ = try await UserStore(database: data[.user]!.database).update(id, now: now) { $0.setMerchant(true, now: now) }
+        return tokens.accessToken
+    }
+
+    /// Orders mugs for Ada in Bern, waits for the end of the order, and returns its ID.
+    func orderMugs(_ quantity: Int64, token: String) async throws -> String {
+        let line: JSONValue = ["quantity": .integer(quantity)]
+        _ = try await call("PUT", .cart, "/cart/enamel-mug", token: token, json: line)
+        let address: JSONValue = [
+            "name": "Ada", "street": "Eaves 1", "postal_code": "3011", "city": "Bern", "country": "CH",
+        ]
+        let body: JSONValue = ["card_number": .string(TestCard.approves.rawValue), "address": address]
+        let id = try await call("POST", .order, "/orders", token: token, json: body).decode(
+            as: OrderAPI.OrderResponse.self
+        ).id
+        try await eventually {
+            try await call("GET", .order, "/orders/\(id)?wait_ms=2000", token: token).json["status"] != "pending"
+        }
+        return id
     }
 }

@@ -10,7 +10,8 @@ struct AuditCommand: AsyncParsableCommand {
             Reads the databases of all services, without changing them, and checks that they agree: stock and sales add up \
             to the initial stock; the balance of charges and refunds is the total of the confirmed orders, also for each \
             order; every order is confirmed or cancelled; every reservation has an order; every order's saga is finished; no \
-            Idempotency-Key has two orders; no cart is lost; every completed refund has returned the money and the stock. \
+            Idempotency-Key has two orders; no cart is lost; every completed refund has returned the money, and the stock \
+            if the merchant chose that. \
             Its memory does not depend on the number of orders. On files, it needs room for a copy of them in TMPDIR.
 
             With --database it reads one snapshot, and leaves out the open orders of a running shop. On files, stop the \

@@ -2,7 +2,7 @@
 struct AuditReport: Sendable {
     private(set) var site: String?
     private(set) var notes: FindingList = FindingList()
-    /// The units of the confirmed orders.
+    /// The units of the confirmed orders, and of those that were refunded without a restock.
     private(set) var ordered: Books.Quantities = [:]
     private(set) var charged: Int64 = 0
     private(set) var refunded: Int64 = 0

@@ -82,7 +82,7 @@ extension Books {
             case ("held", "pending"): break
             case ("held", _):
                 found.append(.init(subject: subject, text: "holds stock for an order that is \(order.status)"))
-            case ("committed", "confirmed"):
+            case ("committed", let status) where status == "confirmed" || isRefundedWithoutRestock(order):
                 committed.insert(order.id)
                 if reservation.quantities != order.quantities {
                     found.append(.init(subject: subject, text: "has other lines than its order"))
@@ -97,7 +97,8 @@ extension Books {
         guard !unsold.isEmpty else { return found }
         let removed = removedByRetention(from: .inventory, existing: reservations.map(\.orderID))
         for order in unsold where !removed.contains(order.id) {
-            found.append(.init(subject: "order \(order.id)", text: "is confirmed, but no stock was sold for it"))
+            let state: String = order.status == "confirmed" ? "is confirmed" : "was refunded without a restock"
+            found.append(.init(subject: "order \(order.id)", text: "\(state), but no stock was sold for it"))
         }
         return found
     }

@@ -1,10 +1,19 @@
-/// A refund returns the money, then the stock, and then cancels the order. While it is open, the order is still confirmed.
+/// A refund returns the money, then the stock if that is wanted, and then cancels the order, which is confirmed until then.
 extension Books {
     /// The confirmed orders, without those whose open refund has already returned the money.
     var paidOrders: [Order] { confirmedOrders(returned: ledger.filter { $0.amount < 0 }.map(\.orderID)) }
 
-    /// The confirmed orders, without those whose open refund has already returned the stock.
-    var soldOrders: [Order] { confirmedOrders(returned: reservations.filter { $0.state == "released" }.map(\.orderID)) }
+    /// The orders whose units count as sold: the confirmed ones, unless an open refund has already returned the stock, and
+    /// those that were refunded without it.
+    var soldOrders: [Order] {
+        let released: [String] = reservations.filter { $0.state == "released" }.map(\.orderID)
+        return confirmedOrders(returned: released.filter { refunds[$0]?.restocks == true })
+            + orders.filter(isRefundedWithoutRestock)
+    }
+
+    func isRefundedWithoutRestock(_ order: Order) -> Bool {
+        order.status == "cancelled" && refunds[order.id]?.restocks == false
+    }
 
     func isRefunded(_ order: Order) -> Bool { order.isDuplicate || refunds[order.id]?.isOpen == false }
 

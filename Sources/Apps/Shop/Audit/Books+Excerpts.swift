@@ -16,7 +16,8 @@ extension Books {
                 (SELECT phase FROM apus_sagas WHERE apus_sagas.id = orders.id) AS order_phase,
                 refunds.order_id, refunds.ended_at,
                 CASE WHEN refunds.order_id IS NOT NULL
-                    THEN (SELECT phase FROM apus_sagas WHERE apus_sagas.id = refunds.order_id || '.refund') END
+                    THEN (SELECT phase FROM apus_sagas WHERE apus_sagas.id = refunds.order_id || '.refund') END,
+                refunds.restock
             FROM orders LEFT JOIN order_lines ON order_lines.order_id = id LEFT JOIN refunds ON refunds.order_id = id
             WHERE id = \($0) AND status <> 'pending'
             """

@@ -65,7 +65,8 @@ extension Books {
         if database.tables.contains("refunds") {
             for row in try connection.query(
                 """
-                SELECT order_id, ended_at, (SELECT phase FROM apus_sagas WHERE apus_sagas.id = refunds.order_id || '.refund')
+                SELECT order_id, ended_at, (SELECT phase FROM apus_sagas WHERE apus_sagas.id = refunds.order_id || '.refund'),
+                    refunds.*
                 FROM refunds WHERE \(byOrderID)
                 """)
             {
@@ -132,9 +133,13 @@ extension Books.LedgerEntry {
 }
 
 extension Books.RefundState {
-    /// Decodes `order_id`, `ended_at` and the saga's phase, from `index` on. Returns nil if an outer join has found no refund.
+    /// Decodes `order_id`, `ended_at` and the saga's phase, from `index` on, and `restock` by its name.
+    ///
+    /// Returns nil if an outer join has found no refund.
     init?(_ row: SQLRow, at index: Int) throws {
         guard row.values[index] != .null else { return nil }
-        self.init(isOpen: row.values[index + 1] == .null, phase: try row.decode(at: index + 2))
+        self.init(
+            isOpen: row.values[index + 1] == .null, phase: try row.decode(at: index + 2), restocks: Refund.restocks(row)
+        )
     }
 }

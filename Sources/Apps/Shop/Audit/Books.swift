@@ -61,6 +61,8 @@ struct Books: Sendable {
         let isOpen: Bool
         /// The phase of its saga, or nil if that was removed.
         let phase: String?
+        /// False if the units stay sold.
+        var restocks: Bool = true
     }
 
     struct Saga: Sendable, Equatable {

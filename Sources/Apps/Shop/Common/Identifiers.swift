@@ -65,6 +65,17 @@ enum Identifiers {
         return isRecordID(text) ? ULID(text)?.description ?? text : nil
     }
 
+    /// Returns the order number in pasted text, such as the subject or the link of a mail. Returns nil unless it has exactly one.
+    ///
+    /// The number may be in lowercase, or have the letters O, I and L for 0 and 1. On its own, it may also be split into groups.
+    static func orderID(in pasted: String) -> String? {
+        let words: [String] = pasted.plainCode.uppercased().split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.map {
+            String($0).replacing("O", with: "0").replacing("I", with: "1").replacing("L", with: "1")
+        }
+        let ids: Set<ULID> = Set((words + [words.joined()]).compactMap { ULID($0) })
+        return ids.count == 1 ? ids.first?.description : nil
+    }
+
     /// Whether `text` may name a user, an order or a session: 1 to 64 letters, digits, hyphens and underscores.
     static func isRecordID(_ text: String) -> Bool {
         (1...maxLength).contains(text.utf8.count)

@@ -43,6 +43,8 @@ struct OrderEvent: Codable, Sendable, Equatable {
 
     var isRefund: Bool { refund == true }
 
+    var orderKey: OrderRPC.OrderKey { OrderRPC.OrderKey(orderID: orderID, userID: userID) }
+
     /// The same for every repetition.
     var id: String { orderID + "." + kind.rawValue }
 

@@ -12,7 +12,11 @@ enum MailHost {
         let sender: MailAddress = try platform.settings.mail.sender()
         let broker: any MessageBroker = try platform.runtime.broker(of: platform.instance)
         let spools: MailSpools = try MailSpools(in: platform.settings.data, for: instance, usesSMTP: server != nil)
-        let service: MailService = MailService(spools: spools, sender: sender, clock: platform.clock) {
+        let orders: OrderLookup = OrderLookup(client: platform.client)
+        let service: MailService = try MailService(
+            spools: spools, sender: sender, shopName: platform.settings.mail.shopName(), publicURL: platform.publicURL,
+            clock: platform.clock, findOrders: { await orders.contents(of: $0) }
+        ) {
             [client = platform.client] ids in
             try await RequestPriority.$current.withValue(.background) {
                 try await users(ids, calling: client)
@@ -40,7 +44,7 @@ enum MailHost {
         } consume: {
             try await subscriber.run()
         }
-        var services: [any Service] = [platform.after([.user], mails), eraser]
+        var services: [any Service] = [platform.after([.user, .order], mails), eraser]
         if let retention = platform.settings.retention {
             services.append(expiry(of: spools.files, after: retention, logger: logger))
         }

@@ -1,4 +1,5 @@
 import ApusMail
+import ApusText
 import ArgumentParser
 import Foundation
 
@@ -16,7 +17,7 @@ struct MailOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The sender of the mails.",
+            "The sender of the mails, whose name also signs them.",
             discussion: "Environment: SHOP_MAIL_FROM. Default: \(MailSettings().from).", valueName: "address"))
     var mailFrom: String?
 }
@@ -25,7 +26,7 @@ struct MailOptions: ParsableArguments {
 struct MailSettings: Sendable, Equatable {
     /// The URL with its password; nil writes files.
     var smtp: String?
-    var from: String = "Apus Shop <orders@shop.example>"
+    var from: String = "\(ShopMail.defaultShopName) <orders@shop.example>"
 
     func server(from name: String = "--smtp") throws -> SMTPSettings? {
         do { return try smtp.map(SMTPSettings.init(url:)) } catch { throw ValidationError("\(name): \(error)") }
@@ -37,6 +38,13 @@ struct MailSettings: Sendable, Equatable {
                 "\(name): \(from.debugDescription) is not one mail address; use the form 'My Shop <shop@example.com>'")
         }
         return mailbox
+    }
+
+    /// Returns the name that signs the mails: that of the sender, or else its domain.
+    func shopName() throws -> String {
+        var name: String = from.contains("<") ? from.prefix { $0 != "<" }.trimmed : ""
+        if name.count > 1, name.first == "\"", name.last == "\"" { name = name.dropFirst().dropLast().trimmed }
+        return name.isEmpty ? try sender().domain : name
     }
 
     /// Returns the line of the opening message that says where mails go.

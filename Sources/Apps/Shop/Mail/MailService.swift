@@ -20,7 +20,11 @@ struct MailService: Sendable {
 
     let spools: MailSpools
     let sender: MailAddress
+    var shopName: String = ShopMail.defaultShopName
+    var publicURL: PublicURL = PublicURL("http://localhost")
     var clock: WallClock = .system
+    /// Returns the contents of orders. The mail of an order that is left out has only what its event says.
+    var findOrders: @Sendable ([OrderRPC.OrderKey]) async -> OrderLookup.Results = { _ in [:] }
     /// Returns those of at most `UserRPC.maxIDs` users that exist.
     let findUsers: @Sendable (_ ids: [String]) async throws -> [UserAPI.UserResponse]
     /// Returns the IDs of those of the users that were deleted.
@@ -36,9 +40,15 @@ struct MailService: Sendable {
         var failures: [Int: any Error] = [:]
         var mails: [(ShopMail, Recipient)] = []
         var uncached: [String: [(index: Int, mail: ShopMail)]] = [:]
+        var events: [(index: Int, event: OrderEvent)] = []
         for (index, message) in messages.enumerated() {
+            do { events.append((index, try OrderEvent(message))) } catch { failures[index] = error }
+        }
+        let orders: OrderLookup.Results = await findOrders(events.map(\.event.orderKey))
+        let origin: String = try await publicURL.text
+        for (index, event) in events {
             do {
-                let mail: ShopMail = ShopMail(try OrderEvent(message))
+                let mail: ShopMail = ShopMail(event, contents: try orders[event.orderKey]?.get(), origin: origin)
                 if let recipient = cache[mail.userID] {
                     mails.append((mail, recipient))
                 } else {
@@ -92,7 +102,8 @@ struct MailService: Sendable {
 
     private func write(_ mails: [(mail: ShopMail, to: Recipient)]) async throws {
         let wanted: [(mail: ShopMail, to: Recipient)] = mails.filter { forgotten[$0.mail.userID] == nil }
-        try await spools.target.add(wanted.map { $0.mail.file(from: sender, to: $0.to.mailbox, named: $0.to.name) })
+        try await spools.target.add(
+            wanted.map { $0.mail.file(from: sender, to: $0.to.mailbox, named: $0.to.name, signedBy: shopName) })
         // An erasure that began in the meantime may have missed these files.
         let late: [MailRPC.Account] = wanted.filter { forgotten[$0.mail.userID] != nil }.map {
             MailRPC.Account(userID: $0.mail.userID)

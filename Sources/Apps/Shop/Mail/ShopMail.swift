@@ -5,8 +5,10 @@ import Foundation
 
 /// The wording of a mail to a buyer, and the format of its file.
 struct ShopMail {
+    static let defaultShopName: String = "Apus Shop"
     private static let userHeader: String = "X-Shop-User"
-    private static let signature: String = "Apus Shop"
+    /// The line "-- " before a signature, in quoted-printable.
+    private static let signatureMark: [UInt8] = Array("\r\n--=20\r\n".utf8)
 
     let id: String
     let userID: String
@@ -16,10 +18,13 @@ struct ShopMail {
 
     var fileName: String { id + ".eml" }
 
-    func file(from sender: MailAddress, to recipient: MailAddress, named name: String) -> SpoolFile {
+    func file(
+        from sender: MailAddress, to recipient: MailAddress, named name: String,
+        signedBy shopName: String = defaultShopName
+    ) -> SpoolFile {
         var message: MailMessage = MailMessage(
             id: id, from: sender, to: [recipient], subject: subject,
-            text: "Hello \(name),\n\n\(text)\n\n\(Self.signature)\n", unixSeconds: unixSeconds)
+            text: "Hello \(Self.oneLine(name)),\n\n\(text)\n\n-- \n\(shopName)\n", unixSeconds: unixSeconds)
         message.headers = [(Self.userHeader, userID)]
         return SpoolFile(name: fileName, text: message.bytes)
     }
@@ -44,7 +49,17 @@ struct ShopMail {
 
     /// Returns false for a file that still needs repair after a power failure.
     static func isComplete(_ file: [UInt8]) -> Bool {
-        !file.contains(0) && file.reversed().starts(with: "\n\(signature)\r\n".utf8.reversed())
+        func ends(with text: String) -> Bool { file.reversed().starts(with: text.utf8.reversed()) }
+        guard !file.contains(0) else { return false }
+        // The files of 0.2.0 have no mark, and always this name.
+        guard let mark = file.ranges(of: signatureMark).last else { return ends(with: "\n\(defaultShopName)\r\n") }
+        // The signature is one line, and `=` would continue it.
+        return mark.upperBound < file.count && ends(with: "\r\n") && !ends(with: "=\r\n")
+    }
+
+    /// Returns a user's text without line breaks and control characters, so that it cannot pose as a part of the mail.
+    private static func oneLine(_ text: String) -> String {
+        text.utf8.allSatisfy { (0x20..<0x7F).contains($0) } ? text : text.plainLine(separator: " ").withoutControls
     }
 
     private static func header(_ name: String, in file: [UInt8]) -> String? {
@@ -57,31 +72,45 @@ struct ShopMail {
 }
 
 extension ShopMail {
-    init(_ event: OrderEvent) {
+    /// - Parameters:
+    ///   - contents: nil if the order service cannot supply them.
+    ///   - origin: the public URL of the shop.
+    init(_ event: OrderEvent, contents: OrderContents?, origin: String) {
         let outcome: String = event.isRefund && event.total > 0 ? "refunded" : event.kind.rawValue
+        let lines: [OrderLine] = event.lines ?? contents?.lines ?? []
+        let total: String = Money(event.total).text(in: event.currency)
+        var text: String = "\(Self.news(of: event, total: total, lines: lines))\n\nOrder \(event.orderID):\n"
+        for line in lines {
+            text += "  \(line.quantity) x \(Self.oneLine(line.name)): \(Money(line.total).text(in: event.currency))\n"
+        }
+        text += "  Total: \(total)\n"
+        if let address = contents?.address {
+            text += "\nDelivery address:\n"
+            for row in address.rows { text += "  \(Self.oneLine(row))\n" }
+        }
+        text += "\nView your order:\n\(origin)\(OrderPages.path(of: event.orderID))"
         self.init(
-            id: event.id, userID: event.userID, subject: "Your order \(event.orderID) was \(outcome)",
-            text: Self.text(about: event), unixSeconds: event.time / 1000)
+            id: event.id, userID: event.userID, subject: "Your order \(event.orderID) was \(outcome)", text: text,
+            unixSeconds: event.time / 1000)
     }
 
-    private static func text(about event: OrderEvent) -> String {
-        let total: String = Money(event.total).text(in: event.currency)
+    private static func news(of event: OrderEvent, total: String, lines: [OrderLine]) -> String {
+        switch event.kind {
+        case .placed: "We have received your order."
+        case .confirmed where event.total == 0: "Your order is confirmed. It is free, so there is nothing to pay."
+        case .confirmed: "Your order is confirmed. We have charged \(total) to your card."
+        case .cancelled where event.isRefund && event.total > 0:
+            "Your order was cancelled. We have refunded \(total) to your card." + reason(of: event, lines: lines)
+        case .cancelled: "Your order was cancelled, and you pay nothing." + reason(of: event, lines: lines)
+        }
+    }
+
+    /// Returns the reason for a cancellation after a line break, or nothing if there is none.
+    private static func reason(of event: OrderEvent, lines: [OrderLine]) -> String {
         // The stored reason of a refund begins with a word that the mail would repeat, and that is wrong for a free order.
         let word: String = Refund.reasonPrefix
-        let reason: String = event.reason.map { $0 == word + "." ? "" : "\n" + $0.trimmingPrefix(word + ": ") } ?? ""
-        switch event.kind {
-        case .placed:
-            var text: String = "We have received your order:\n\n"
-            for line in event.lines ?? [] {
-                text += "  \(line.quantity) x \(line.name): \(Money(line.total).text(in: event.currency))\n"
-            }
-            return text + "\nTotal: " + total
-        case .confirmed where event.total == 0:
-            return "Your order is confirmed. It is free, so there is nothing to pay."
-        case .confirmed: return "Your order is confirmed. We have charged \(total) to your card."
-        case .cancelled where event.isRefund && event.total > 0:
-            return "Your order was cancelled. We have refunded \(total) to your card." + reason
-        case .cancelled: return "Your order was cancelled, and you pay nothing." + reason
-        }
+        guard let reason = event.reason, reason != word + "." else { return "" }
+        return "\n"
+            + oneLine(event.isRefund ? String(reason.trimmingPrefix(word + ": ")) : lines.namingProduct(in: reason))
     }
 }

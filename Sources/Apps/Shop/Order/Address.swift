@@ -20,6 +20,9 @@ struct Address: Codable, Sendable, Equatable {
     /// The fields in the order of an envelope.
     var fields: [String] { [name, street, postalCode ?? "", city, country] }
 
+    /// The lines of an envelope.
+    var rows: [String] { [name, street, postalCode.map { "\($0) \(city)" } ?? city, country] }
+
     /// The address on one line.
     var text: String { fields.filter { !$0.isEmpty }.joined(separator: ", ") }
 

@@ -71,7 +71,7 @@ final class OpenOrders: Sendable {
     func accepted() { state.withLock { $0.queue.counts.accepted += 1 } }
 
     func ended(_ saga: SagaStatus) {
-        guard saga.name != RefundSaga.name else { return }
+        guard !RefundSaga.names.contains(saga.name) else { return }
         let (remembered, watched) = state.withLock { state in
             state.queue.counts.ended += 1
             return (state.remembered(saga.id)?.end, state.watchers[saga.id]?.end)

@@ -7,7 +7,7 @@ struct Order: Codable, Sendable, Equatable {
         case pending
         /// Paid, and its goods have left the stock. Final, unless it is refunded.
         case confirmed
-        /// Nothing was sold: no money kept, no goods held, the cart given back unless it was refunded. Final.
+        /// Nothing was sold: no money kept, no goods held, the cart given back. A refund may leave out the last two. Final.
         case cancelled
     }
 
@@ -56,5 +56,13 @@ struct OrderLine: Codable, Sendable, Equatable {
     var isSound: Bool {
         let (product, overflow) = unitPrice.multipliedReportingOverflow(by: quantity)
         return unitPrice >= 0 && quantity > 0 && !overflow && product == total
+    }
+}
+
+extension [OrderLine] {
+    /// Returns the reason for a cancellation, in which a product has its name instead of its ID.
+    func namingProduct(in reason: String) -> String {
+        guard let line = first(where: { reason.contains("“\($0.productID)”") }) else { return reason }
+        return reason.replacing("“\(line.productID)”", with: "“\(line.name)”")
     }
 }

@@ -32,7 +32,10 @@ enum OrderHost {
         var services: [any Service] = [config, Pace(config: config, desk: desk)]
         if let shards { services.append(shards.set) }
         for service in desk.services {
-            service.coordinator.register(RefundSaga.definition(service, client: platform.client, copies: sites?.copies))
+            for restocks in [true, false] {
+                service.coordinator.register(
+                    RefundSaga.definition(restocks: restocks, service, client: platform.client, copies: sites?.copies))
+            }
             platform.app.showInConsole(service.coordinator)
             let relay: OutboxRelay = platform.runtime.outboxRelay(
                 from: service.store.database, of: platform.part.rawValue,

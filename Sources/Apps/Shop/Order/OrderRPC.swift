@@ -2,7 +2,7 @@ import ApusRPC
 
 /// The internal methods of the order service.
 enum OrderRPC {
-    struct OrderKey: Codable, Sendable {
+    struct OrderKey: Codable, Hashable, Sendable {
         let orderID: String
         let userID: String
     }
@@ -23,6 +23,11 @@ enum OrderRPC {
     static let search: RPCMethod<OrderFilter, OrderBatch> = RPCMethod("shop.Orders.Search", .safe)
     /// Returns false if the order already has a refund.
     static let refund: RPCMethod<Refund.Request, Bool> = RPCMethod("shop.Orders.Refund", .idempotent)
+    /// A method of its own, because 0.2.0 would ignore the request's `restock`, and must reject the call instead.
+    static let refundWithoutRestock: RPCMethod<Refund.Request, Bool> = RPCMethod(
+        "shop.Orders.RefundWithoutRestock", .idempotent)
+    /// See `OrderDesk.contents`.
+    static let contents: RPCMethod<[OrderKey], [OrderContents]> = RPCMethod("shop.Orders.Contents", .safe)
     /// Takes the ID of a deleted user, at that user's partition. It fails with 409 while the user has an open order.
     static let forget: RPCMethod<String, NoContent> = RPCMethod("shop.Orders.Forget", .idempotent)
 
@@ -34,6 +39,7 @@ enum OrderRPC {
             service.on(overdue) { try await orders.overdue(limit: min($0, OrderRoutes.maxRecent)) }
             service.on(status) { try await orders.status(of: $0) }
             service.on(steps) { try await orders.service(of: $0.userID).order($0.orderID, of: $0.userID).steps ?? [] }
+            service.on(contents) { try await orders.contents(of: $0) }
             service.on(intervene) { try await orders.intervene($0) }
             service.on(outboxLength) { _ in try await orders.outboxLength() }
         }

@@ -3,16 +3,17 @@ import ApusSecurity
 
 /// Reads orders together with their addresses and refunds.
 extension OrderStore {
+    /// `refunds.*` has `restock` unless the data is that of 0.2.0. It is last, so `reason` and `ended_at` are the order's.
     private static let detailColumns: SQLQuery = """
         orders.*, recipient, street, postal_code, city, country, trace_id,
-        refunds.reason AS refund_reason, requested_by, requested_at, refunds.ended_at AS refunded_at
+        refunds.reason AS refund_reason, refunds.ended_at AS refunded_at, refunds.*
         """
     private static let detailTables: SQLQuery = """
         orders LEFT JOIN refunds ON refunds.order_id = id
         LEFT JOIN order_addresses ON order_addresses.user_id = orders.user_id AND order_addresses.order_id = id
         """
     /// Keeps a batch below the size limit of an RPC message.
-    private static let maxBatchLines: Int = 1_000
+    static let maxBatchLines: Int = 1_000
 
     /// Returns an order as its buyer sees it, or nil if the user has no such order.
     func record(_ id: String, of user: String) async throws -> OrderRecord? {
@@ -24,7 +25,21 @@ extension OrderStore {
             """)
         var record: OrderRecord? = try Self.order(rows).map { try Self.record(of: $0, rows[0]) }
         record?.refund?.requestedBy = nil
+        record?.refund?.restock = nil
         return record
+    }
+
+    /// Returns those of the orders that exist.
+    func records(_ ids: [String]) async throws -> [OrderRecord] {
+        @Sendable func read(_ connection: any SQLConnection) throws -> [OrderRecord] {
+            let rows: [SQLRow] = try connection.query(
+                "SELECT \(Self.detailColumns) FROM \(Self.detailTables) WHERE id IN (\(list: ids))")
+            return try zip(Self.orders(rows, in: connection), rows).map { try Self.record(of: $0, $1) }
+        }
+        let found: [OrderRecord] = try await database.read(read)
+        if found.count == Set(ids).count { return found }
+        // A transaction reads from the primary, and a replica might not have an order yet.
+        return try await database.transaction(read)
     }
 
     /// Returns the newest orders that match, including the copies of a partition move.
@@ -61,7 +76,8 @@ extension OrderStore {
             record.refund = try Refund(
                 status: end == nil ? .pending : .done, reason: row.decode("refund_reason", as: String?.self),
                 requestedBy: row.decode("requested_by", as: String.self),
-                requestedAt: WallClock.text(milliseconds: start), endedAt: end.map(WallClock.text(milliseconds:)))
+                requestedAt: WallClock.text(milliseconds: start), endedAt: end.map(WallClock.text(milliseconds:)),
+                restock: Refund.restocks(row))
         }
         return record
     }

@@ -108,7 +108,10 @@ extension OrderStore {
     /// How many orders have ended in the second before `time`.
     func endedCount(before time: Int64) async throws -> Int {
         try await database.query(
-            "SELECT COUNT(*) FROM apus_sagas WHERE ended_at_ms BETWEEN \(time - 999) AND \(time) AND name <> \(RefundSaga.name)"
+            """
+            SELECT COUNT(*) FROM apus_sagas
+            WHERE ended_at_ms BETWEEN \(time - 999) AND \(time) AND name NOT IN (\(list: RefundSaga.names))
+            """
         )[0].decode(at: 0)
     }
 

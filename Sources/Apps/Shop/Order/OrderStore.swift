@@ -13,7 +13,7 @@ struct OrderStore: Sendable {
 
     static let migrations =
         tables + Outbox.migrations + [saleTables, OrderDraft.migration, addressMigration, refundMigration]
-        + [Outbox.setAsideMigration]
+        + [Outbox.setAsideMigration, restockMigration]
 
     private static let tables = [
         SQLMigration(

@@ -84,12 +84,18 @@ struct OrderView: Sendable {
             }
             if order.status == .cancelled, let reason = order.reason { text.member("reason", reason) }
             if let refund = record.refund {
-                text.member(
-                    "refund",
-                    fields: [
+                text.key("refund")
+                text.object { text in
+                    text.members([
                         "ended_at": refund.endedAt, "reason": refund.reason, "requested_at": refund.requestedAt,
-                        "requested_by": refund.requestedBy, "status": refund.status.rawValue,
+                        "requested_by": refund.requestedBy,
                     ])
+                    if let restock = refund.restock {
+                        text.key("restock")
+                        text.literal(String(restock))
+                    }
+                    text.member("status", refund.status.rawValue)
+                }
             }
             if let site { text.member("site", site) }
             text.member("status", order.status.rawValue)
@@ -107,9 +113,11 @@ extension JSONText {
     /// Writes an object with those of the fields that have a value.
     fileprivate mutating func member(_ name: String, fields: KeyValuePairs<String, String?>) {
         key(name)
-        object { text in
-            for case (let field, let value?) in fields { text.member(field, value) }
-        }
+        object { $0.members(fields) }
+    }
+
+    fileprivate mutating func members(_ fields: KeyValuePairs<String, String?>) {
+        for case (let field, let value?) in fields { member(field, value) }
     }
 }
 

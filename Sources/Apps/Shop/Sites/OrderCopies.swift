@@ -57,11 +57,11 @@ struct OrderCopies: Sendable {
     }
 
     /// Publishes one of this site's orders as refunded.
-    func publishRefund(of id: String, in orders: OrderStore, reason: String) async throws {
+    func publishRefund(of id: String, in orders: OrderStore, reason: String, restocks: Bool) async throws {
         guard var found = try await orders.database.transaction({ try OrderStore.find(id, in: $0) }) else { return }
         found.order.status = .cancelled
         found.order.reason = reason
-        try await publish(OrderCopy(found.order, key: found.key, home: site))
+        try await publish(OrderCopy(found.order, key: found.key, home: site, restocks: restocks))
     }
 
     /// Removes the personal data from the copies of a deleted user's orders.
@@ -132,7 +132,7 @@ struct OrderCopies: Sendable {
             guard isLost else { return try Self.markDuplicates(of: copy, at: site, connection) }
             try connection.execute("UPDATE order_copies SET is_lost = 1 WHERE id = \(id)")
             // An order that may have been confirmed keeps its pieces.
-            for line in copy.order.lines where copy.stage != .cancelled && copy.stage != .duplicate {
+            for line in copy.order.lines where copy.isSold || copy.stage < .cancelled {
                 try connection.execute(
                     "INSERT INTO lost_lines VALUES (\(id), \(line.productID), \(line.quantity)) ON CONFLICT DO NOTHING")
             }

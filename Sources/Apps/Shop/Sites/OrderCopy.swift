@@ -28,10 +28,16 @@ struct OrderCopy: Codable, Sendable, Equatable {
     let key: String?
     private(set) var order: Order
     private(set) var stage: Stage
+    /// False if it was refunded and its units stayed sold, and otherwise nil.
+    let restock: Bool?
 
-    init(_ order: Order, key: String?, home: String) {
+    init(_ order: Order, key: String?, home: String, restocks: Bool = true) {
         (self.order, self.key, self.home, stage) = (order, key, home, Stage(order.status, reason: order.reason))
+        restock = restocks ? nil : false
     }
+
+    /// Whether its units have left the stock for good.
+    var isSold: Bool { stage == .confirmed || restock == false }
 
     var anonymized: OrderCopy {
         var copy: OrderCopy = self

@@ -136,7 +136,9 @@ extension SiteOrders {
             return try await copies.publish(OrderCopy(own, key: copy.key, home: site.name))
         }
         let isLost = own == nil || (stage == .cancelled && copy.stage == .confirmed)
-        if stage == .confirmed, copy.stage == .duplicate { try await refund(copy.order, reason: copy.order.reason) }
+        if stage == .confirmed, copy.stage == .duplicate {
+            try await refund(copy.order, reason: copy.order.reason, restock: copy.restock)
+        }
         try await copies.checked(copy, isLost: isLost)
         guard isLost else { return }
         logger.warning("an order that this site had lost came back from another site", metadata: ["order": "\(id)"])
@@ -149,10 +151,11 @@ extension SiteOrders {
         try await refund(copy.order, reason: "\(OrderCopy.duplicateReason)\(original).")
     }
 
-    private func refund(_ order: Order, reason: String?) async throws {
+    private func refund(_ order: Order, reason: String?, restock: Bool? = nil) async throws {
+        let request: Refund.Request = Refund.Request(
+            order: order, reason: reason, requestedBy: "site \(site.name)", restock: restock)
         do {
-            guard try await desk.refund(Refund.Request(order: order, reason: reason, requestedBy: "site \(site.name)"))
-            else { return }
+            guard try await desk.refund(request) else { return }
             logger.notice("refunding an order to agree with the other sites", metadata: ["order": "\(order.id)"])
         } catch let problem as Problem where problem.slug == "order-cancelled" {
             // An earlier release has refunded it, and stopped before it published that.

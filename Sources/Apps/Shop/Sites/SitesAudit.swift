@@ -71,7 +71,7 @@ struct SitesAudit: Sendable {
     /// Checks each site's excerpt of the same range of order IDs, and adds them to the totals.
     mutating func add(_ books: [Books]) {
         let excerpts = Self.excerpts(books)
-        for order in Self.confirmed(in: excerpts) {
+        for order in Self.sold(in: excerpts) {
             ordered.add(order.quantities)
             for (_, site) in excerpts where site.lost.contains(order.id) {
                 lostUnits[site.name, default: [:]].add(order.quantities)
@@ -89,27 +89,27 @@ struct SitesAudit: Sendable {
 
     /// Checks each site's excerpt of the same range of Idempotency-Keys.
     mutating func addKeys(_ books: [Books]) {
-        orderFindings.add(Books(orders: Self.confirmed(in: Self.excerpts(books))).checkKeys(), to: .keys)
+        let confirmed: [Books.Order] = Self.sold(in: Self.excerpts(books)).filter { $0.status == "confirmed" }
+        orderFindings.add(Books(orders: confirmed).checkKeys(), to: .keys)
     }
 
     private static func excerpts(_ books: [Books]) -> [Excerpt] {
         books.compactMap { books in books.site.map { (books, $0) } }
     }
 
-    /// Returns each confirmed order once, sorted by ID.
-    private static func confirmed(in excerpts: [Excerpt]) -> [Books.Order] {
-        var confirmed: [Books.Order] = []
+    /// Returns each order whose units count as sold once, sorted by ID.
+    private static func sold(in excerpts: [Excerpt]) -> [Books.Order] {
+        var sold: [Books.Order] = []
         for (books, site) in excerpts {
-            confirmed += books.soldOrders.filter { !site.lost.contains($0.id) }
-            confirmed += site.lost.compactMap { site.copies[$0] }.filter { $0.stage == .confirmed }.map(
-                Books.Order.init)
+            sold += books.soldOrders.filter { !site.lost.contains($0.id) }
+            sold += site.lost.compactMap { site.copies[$0] }.filter(\.isSold).map(Books.Order.init)
         }
         let names = excerpts.map(\.site.name)
         let orphans = excerpts.flatMap(\.site.copies.values).filter { !names.contains($0.home) }
         // The latest stage counts, because one site may not have heard of a refund.
         let latest = Dictionary(orphans.map { ($0.order.id, $0) }) { $0.stage < $1.stage ? $1 : $0 }
-        confirmed += latest.values.filter { $0.stage == .confirmed }.map(Books.Order.init)
-        return confirmed.sorted { $0.id < $1.id }
+        sold += latest.values.filter(\.isSold).map(Books.Order.init)
+        return sold.sorted { $0.id < $1.id }
     }
 
     private func checkStock() -> [Discrepancy] {

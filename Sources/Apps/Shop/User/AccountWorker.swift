@@ -73,7 +73,7 @@ struct AccountWorker: Sendable {
         }
         guard let account, account.acceptsReset(token: token, now: now) else { return }
         let text: String = """
-            Somebody has asked to reset the password of your account at the Apus Shop.
+            Somebody has asked to reset the password of your account.
             Open this link to choose a new one. It works once, within an hour:
 
             \(try await publicURL.text)/store/reset?token=\(token)

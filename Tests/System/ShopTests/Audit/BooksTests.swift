@@ -194,6 +194,14 @@ struct BooksTests {
         #expect(report.text.contains("Refunds"))
     }
 
+    @Test(arguments: [true, false]) func `a refund without a restock must leave its units sold`(isOpen: Bool) {
+        for isReleased in [false, true] {
+            var books = refunded(money: true, stock: isReleased, isOpen: isOpen)
+            books.refunds["A"]?.restocks = false
+            #expect(books.discrepancies().isEmpty == !isReleased, "\(books.discrepancies())")
+        }
+    }
+
     @Test func `a refund that kept the money or the stock is found`() {
         let money = findings { $0 = refunded(money: false, stock: true, isOpen: false) }
         #expect(money.contains("order A: is cancelled: its balance should be 0.00 EUR and is 3.00 EUR"))

@@ -109,6 +109,17 @@ struct LiveAuditorTests {
         #expect(try await breaches().count == (skipped == nil ? 0 : 1))
     }
 
+    @Test func `a refund without a restock is a breach only if its units were released`() async throws {
+        try await sell("00A")
+        try await database.transaction { try AuditedRows.beginRefund(of: "00A", $0) }
+        try await database.execute("INSERT INTO ledger VALUES ('R', '00A', 'refund', -10, 'EUR', 0)")
+        try await database.execute("UPDATE orders SET status = 'cancelled'")
+        try await database.execute("UPDATE refunds SET ended_at = 1, restock = 0")
+        #expect(try await breaches() == [])
+        _ = try await InventoryStore(database: database).release(orderID: "00A", token: .max, now: 0)
+        #expect(try await breaches() == ["order 00A: was refunded without a restock, but no stock was sold for it"])
+    }
+
     @Test func `retention is no breach, but a change of its totals is`() async throws {
         try await sell("00A")
         try await database.execute("DELETE FROM apus_sagas")

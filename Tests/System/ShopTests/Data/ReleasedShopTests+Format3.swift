@@ -14,6 +14,11 @@ extension ReleasedShopTests {
         // Nothing listens on this port, so the mails stay in the queue.
         let smtp = "smtp://127.0.0.1:\(try await freePorts(1)[0])"
         let shop = try await open("format-3/shop-data", arguments: Self.publicURL + ["--smtp", smtp])
+        // The commands read the refunds before a start has added the column of format 8.
+        let list: String = try await shop.command(["orders", "list", "--status", "confirmed"]).output
+        let id = String(try #require(list.firstMatch(of: /[0-9A-Z]{26}/), "\(list)").output)
+        let refund = try await shop.command(["orders", "refund", id, "--no-restock"])
+        #expect(refund.status == 1 && refund.output.contains("earlier release"), "\(refund)")
         try await shop.start()
         let contents = try await Format3Shop(at: shop)
         try await contents.checkBuyersAndProducts(at: shop)

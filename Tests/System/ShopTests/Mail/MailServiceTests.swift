@@ -47,8 +47,8 @@ struct MailServiceTests {
         throws
     {
         let json: String = Self.event.replacing(#""placed""#, with: kind).replacing("300", with: "\(total)")
-        let mail: ShopMail = ShopMail(try OrderEvent(Message(json)))
-        #expect(mail.subject.hasSuffix(subject) && mail.text.hasSuffix(text))
+        let mail: ShopMail = ShopMail(try OrderEvent(Message(json)), contents: nil, origin: "")
+        #expect(mail.subject.hasSuffix(subject) && mail.text.contains(text + "\n\n"))
     }
 
     @Test func `every instance erases a deleted account, and drops its later events`() async throws {
@@ -90,7 +90,9 @@ struct MailServiceTests {
             """
         let read = try await ForeignProgram(["python3", "-X", "utf8", "-c", script, file]).run()
         #expect(
-            read.hasPrefix("ada@example.com|None|Your order A1 was placed|2023-11-14 22:13:20+00:00|Hello \(name),"))
+            read.hasPrefix(
+                "ada@example.com|None|Your order A1 was placed|2023-11-14 22:13:20+00:00|Hello \(name.replacing("\r\n", with: "")),"
+            ))
         #expect(read.contains("2 x Mug: 3.00 EUR"))
     }
 
@@ -111,6 +113,14 @@ struct MailServiceTests {
         let failures = try await service().send(texts.map { Message($0) })
         #expect((failures[0] as? PoisonMessage)?.description.contains(reason) == true, "\(failures)")
         #expect(failures.count == 1)
+        #expect(try Mails.names(in: data.path) == ["B2.placed.eml"])
+    }
+
+    @Test func `a mail waits for its order's partition, and delays no other`() async throws {
+        var service = try service()
+        service.findOrders = { keys in [keys[0]: .failure(Problem.unavailable("No owner."))] }
+        let failures = try await service.send([Self.event, Self.event.replacing("A1", with: "B2")].map { Message($0) })
+        #expect(failures.count == 1 && failures[0] is Problem)
         #expect(try Mails.names(in: data.path) == ["B2.placed.eml"])
     }
 

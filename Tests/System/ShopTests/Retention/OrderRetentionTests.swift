@@ -114,6 +114,17 @@ import Testing
         #expect(try await shop.counts() == [0, 0, 0])
     }
 
+    @Test func `the records of a refund without a restock are removed, and its units stay sold`() async throws {
+        let shop = try await RetainingShop(.sqlite)
+        let id = try await shop.sell()
+        try await shop.orders.database.execute(
+            "INSERT INTO refunds (order_id, requested_by, requested_at, ended_at, restock) VALUES (\(id), '', 0, 0, 0)")
+        try await shop.orders.database.execute("UPDATE orders SET status = 'cancelled'")
+        try await shop.pass()
+        #expect(try await shop.counts() == [0, 0, 0])
+        #expect(try await shop.sold() == 2)
+    }
+
     @Test func `a refund returns units whose reservation another partition has removed`() async throws {
         try await LendingInventories.run(stock: 10) { shop in
             #expect(try await shop.reserve("a", at: 2, units: 3) == .held)

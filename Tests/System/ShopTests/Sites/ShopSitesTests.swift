@@ -146,11 +146,21 @@ extension LiveTests {
             }
             let lost = try await buyers[0].at(sites.b).buy(3, Self.print, key: "lost")
             #expect(lost.status == "confirmed" && lost.site == "a")
+            // The backup has neither refund, and only one of the orders. No unit of them may go on sale again.
+            let kept = try #require(await buyers[1].orders().first)
+            for (buyer, id) in [(buyers[0], lost.id), (buyers[1], kept.id)] {
+                try await LiveShop.expect(
+                    0, "do not go on sale", "orders", "refund", id, "--no-restock", "--data", sites.a.data)
+                try await eventually { try await buyer.at(sites.b).orders().first?.status == "cancelled" }
+            }
             try await sites.a.kill()
             try FileManager.default.removeItem(atPath: sites.a.data)
             try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", sites.a.data)
             try await sites.start()
             let last = try await Customer("last", client: .shared, url: sites.a.url)
+            try await eventually {
+                try await sites.a.command(["orders", "show", kept.id]).output.contains("Status: refunded")
+            }
             #expect(try await last.buy(1, Self.print, key: "last").status == "confirmed")
             #expect(try await last.buy(1, Self.print, key: "too-many").status == "cancelled")
 

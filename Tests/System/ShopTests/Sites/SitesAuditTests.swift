@@ -100,6 +100,16 @@ struct SitesAuditTests {
                 "order B: is confirmed at a, and cancelled at its home b"))
     }
 
+    @Test func `a lost order that was refunded without a restock must be written off, and frees its key`() throws {
+        var order = copy("L", home: "a").order
+        (order.status, order.reason) = (.cancelled, Refund.orderReason(nil))
+        let found = try audit { a, _ in
+            a.site?.copies["L"] = OrderCopy(order, key: "a", home: "a", restocks: false)
+            a.site?.lost = ["L"]
+        }
+        #expect(found == ["product mug at a: lost orders bought 3, but only 0 are written off"])
+    }
+
     @Test func `a lost order must be written off, and one without a copy is named`() throws {
         let lost = try audit { a, _ in
             a.site?.copies["L"] = copy("L", home: "a")

@@ -29,9 +29,12 @@ struct OrderAdmin: Sendable {
         return page
     }
 
+    /// - Parameter typed: an order's ID, or pasted text that has it.
     /// - Throws: `Problem` 404, 409 `order-at-another-site` or `order-lost`, or 503.
     func order(_ typed: String) async throws -> OrderRecord {
-        guard let id = Identifiers.recordID(typed) else { throw OrderService.unknownOrder }
+        guard let id = Identifiers.orderID(in: typed) ?? Identifiers.recordID(typed) else {
+            throw OrderService.unknownOrder
+        }
         if let record = try await batch(OrderFilter(orderID: id)).records.first { return record }
         guard let copy = try await copies?.query("SELECT home, is_lost FROM order_copies WHERE id = \(id)").first else {
             throw OrderService.unknownOrder
@@ -50,14 +53,16 @@ struct OrderAdmin: Sendable {
 
     /// Starts the refund of an order, and returns false if it already has one.
     ///
+    /// - Parameter restock: whether the units go on sale again.
     /// - Throws: `Problem` 422 for an invalid reason, or as `order` and `OrderStore.beginRefund`.
-    func refund(_ id: String, reason typed: String?, by merchant: String) async throws -> Bool {
+    func refund(_ id: String, reason typed: String?, restock: Bool, by merchant: String) async throws -> Bool {
         let reason: String = typed?.plainLine(separator: " ") ?? ""
         var errors: FieldErrors = FieldErrors()
         errors.check(line: reason, "reason", maxLength: Refund.maxReasonLength)
         try errors.throwIfAny()
         return try await beginRefund(
-            Refund.Request(order: order(id).order, reason: reason.isEmpty ? nil : reason, requestedBy: merchant))
+            Refund.Request(
+                order: order(id).order, reason: reason.isEmpty ? nil : reason, requestedBy: merchant, restock: restock))
     }
 
     /// Returns the newest results of all databases, with their buyers.

@@ -8,6 +8,7 @@ struct OrderAdminHost: Sendable {
     let routes: OrderAdminRoutes
     private let desk: OrderDesk
     private let refund: PartitionedMethod<Refund.Request, Bool>
+    private let refundWithoutRestock: PartitionedMethod<Refund.Request, Bool>
     private let forget: PartitionedMethod<String, NoContent>
 
     init(_ platform: ShopPlatform, desk: OrderDesk, copies: OrderCopies?, merchants: MerchantGuard) {
@@ -15,9 +16,13 @@ struct OrderAdminHost: Sendable {
         let partition: Partition? = platform.partition
         let name: String = ShopPart.order.rawValue
         self.desk = desk
-        refund = PartitionedMethod(
-            OrderRPC.refund, in: partition, service: name, client: client.routed, key: { $0.order.userID },
-            work: { try await desk.refund($0) })
+        func refunding(by method: RPCMethod<Refund.Request, Bool>) -> PartitionedMethod<Refund.Request, Bool> {
+            PartitionedMethod(
+                method, in: partition, service: name, client: client.routed, key: { $0.order.userID },
+                work: { try await desk.refund($0) })
+        }
+        refund = refunding(by: OrderRPC.refund)
+        refundWithoutRestock = refunding(by: OrderRPC.refundWithoutRestock)
         forget = PartitionedMethod(
             OrderRPC.forget, in: partition, service: name, client: client.routed, key: { $0 },
             work: {
@@ -32,13 +37,16 @@ struct OrderAdminHost: Sendable {
                     OrderRPC.search, filter, of: name, partitions: client.directory.partitions(of: name).numbers,
                     timeout: Self.partitionTimeout)
             },
-            beginRefund: { [refund] in try await refund($0) }, copies: copies?.database)
+            beginRefund: { [refund, refundWithoutRestock] request in
+                request.restock == false ? try await refundWithoutRestock(request) : try await refund(request)
+            }, copies: copies?.database)
         routes = OrderAdminRoutes(admin: admin, merchants: merchants)
     }
 
     func add(to service: inout RPCService) {
         service.on(OrderRPC.search) { try await desk.search($0) }
         service.on(OrderRPC.refund) { try await refund.receive($0) }
+        service.on(OrderRPC.refundWithoutRestock) { try await refundWithoutRestock.receive($0) }
         service.on(OrderRPC.forget) { try await forget.receive($0) }
     }
 }

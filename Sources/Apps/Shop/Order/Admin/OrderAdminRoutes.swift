@@ -27,7 +27,8 @@ struct OrderAdminRoutes: Sendable {
             let merchant: String = try await merchants.authorize(request)
             let id: String = try context.identifier("id")
             let body: Refund.Body? = try await request.decodeIfPresent(as: Refund.Body.self, context: context)
-            let isNew: Bool = try await admin.refund(id, reason: body?.reason, by: merchant)
+            let isNew: Bool = try await admin.refund(
+                id, reason: body?.reason, restock: body?.restock ?? true, by: merchant)
             return try await show(id, status: isNew ? .accepted : .ok)
         }
     }

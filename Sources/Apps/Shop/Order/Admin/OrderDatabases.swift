@@ -80,7 +80,7 @@ struct OrderDatabases: Sendable {
         for stored in orders where stored.schema.partition == map.partition(of: request.order.userID) {
             let store: OrderStore = OrderStore(database: stored.database)
             guard try await store.order(request.order.id) != nil else { continue }
-            guard migrated.contains(stored.fileName) else {
+            guard migrated.contains(stored.fileName), try await Self.canStore(request, in: stored.database) else {
                 throw AppError("this data is from an earlier release; start the shop with this release first")
             }
             return try await store.beginRefund(
@@ -88,5 +88,11 @@ struct OrderDatabases: Sendable {
                 at: WallClock.system.milliseconds)
         }
         throw OrderService.unknownOrder
+    }
+
+    private static func canStore(_ request: Refund.Request, in database: any SQLDatabase) async throws -> Bool {
+        guard request.restock == false else { return true }
+        let group: String = OrderStore.restockMigration.group
+        return try await !database.query(#"SELECT 1 FROM apus_migrations WHERE "group" = \#(group)"#).isEmpty
     }
 }

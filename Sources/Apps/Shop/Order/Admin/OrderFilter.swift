@@ -66,13 +66,21 @@ extension OrderFilter {
         }
         let time: String = "a day in UTC such as 2026-03-31, or a time such as 2026-03-31T14:30:00+02:00"
         buyer = try read("buyer", "an e-mail address or a user ID") {
-            EmailAddress($0)?.text ?? Identifiers.recordID($0)
+            EmailAddress(Self.address(in: $0))?.text ?? Identifiers.recordID($0)
         }
         status = try read("status", "pending, confirmed, cancelled or refunded") { Status(rawValue: $0.lowercased()) }
         from = try read("from", time, Self.period)?.lowerBound
         to = try read("to", time, Self.period)?.upperBound
         cursor = try read("cursor", "the cursor that the previous page returned") { ULID($0)?.description }
         if let from, let to, from > to { throw Problem.badRequest("\"to\" must not be before \"from\".", field: "to") }
+    }
+
+    /// Returns the address in what mail programs copy: `Ada <ada@example.com>` or `mailto:ada@example.com`.
+    private static func address(in pasted: String) -> String {
+        guard pasted.last == ">", let start = pasted.lastIndex(of: "<") else {
+            return String(pasted.trimmingPrefix("mailto:"))
+        }
+        return String(pasted[start...].dropFirst().dropLast())
     }
 
     /// Returns the milliseconds since 1970 that a day or an RFC 3339 time covers.

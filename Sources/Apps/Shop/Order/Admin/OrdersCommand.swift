@@ -14,6 +14,8 @@ struct OrdersCommand: AsyncParsableCommand {
             """,
         subcommands: [List.self, Show.self, Export.self, RefundOrder.self])
 
+    private static var idHelp: ArgumentHelp { "The number of the order, or the subject or link of its mail." }
+
     struct FilterFlags: ParsableArguments {
         @Option(help: ArgumentHelp("Only the orders of this buyer.", valueName: "email|id"))
         var buyer: String?
@@ -69,7 +71,7 @@ struct OrdersCommand: AsyncParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Show an order with its buyer, address and lines.")
 
-        @Argument(help: "The ID of the order.") var id: String
+        @Argument(help: OrdersCommand.idHelp) var id: String
         @OptionGroup var source: DataOptions
 
         func run() async throws {
@@ -81,7 +83,9 @@ struct OrdersCommand: AsyncParsableCommand {
                 "Reason": order.reason ?? record.refund?.reason, "Buyer": order.userID, "Name": record.buyer?.name,
                 "E-mail": record.buyer?.email, "Address": record.address?.text,
                 "Refund requested": record.refund?.requestedAt, "Refund requested by": record.refund?.requestedBy,
-                "Refund completed": record.refund?.endedAt, "Total": Money(order.total).text(in: order.currency),
+                "Refund completed": record.refund?.endedAt,
+                "Refund restocks": record.refund?.restock.map { $0 ? "yes" : "no" },
+                "Total": Money(order.total).text(in: order.currency),
             ]
             for case (let name, let value?) in facts {
                 StandardStream.output.print("\(name): \(value.withoutControls)")
@@ -123,35 +127,47 @@ struct OrdersCommand: AsyncParsableCommand {
         private static let timeoutSeconds: Int = 15
 
         static let configuration: CommandConfiguration = CommandConfiguration(
-            commandName: "refund", abstract: "Cancel a confirmed order, and return its money and its stock.",
+            commandName: "refund", abstract: "Cancel a confirmed order, and return its money.",
             discussion: """
                 Stores the refund, and waits up to \(timeoutSeconds) seconds for the shop to complete it. A shop that is not \
-                running completes it at its next start. Repeating the command refunds nothing twice.
+                running completes it at its next start. Repeating the command refunds nothing twice, and does not \
+                change the first choice about the stock.
                 """)
 
-        @Argument(help: "The ID of the order.") var id: String
+        @Argument(help: OrdersCommand.idHelp) var id: String
         @Option(help: "The reason, which the buyer sees.") var reason: String?
+        @Flag(
+            inversion: .prefixedNo,
+            help: "Whether the units go on sale again. Use --no-restock for damaged or lost goods.")
+        var restock: Bool = true
         @OptionGroup var source: DataOptions
 
         func run() async throws { print(try await source.withOrders { try await refund(in: $0) }) }
 
         private func refund(in data: OrderDatabases) async throws -> String {
-            let isNew: Bool = try await data.admin.refund(id, reason: reason, by: "command line")
+            let isNew: Bool = try await data.admin.refund(id, reason: reason, restock: restock, by: "command line")
             let isRunning: Bool = try await data.isShopRunning()
             let deadline: ContinuousClock.Instant = .now + .seconds(Self.timeoutSeconds)
-            repeat {
-                let order: Order = try await data.admin.order(id).order
+            while true {
+                let record: OrderRecord = try await data.admin.order(id)
+                let order: Order = record.order
+                let stock: String =
+                    record.refund?.restock == false
+                    ? "The units do not go on sale again." : "The units go on sale again."
                 if order.status == .cancelled {
                     let amount: String = Money(order.total).text(in: order.currency)
-                    return "Order \(order.id) was \(isNew ? "" : "already ")refunded: \(amount)."
+                    return "Order \(order.id) was \(isNew ? "" : "already ")refunded: \(amount). \(stock)"
                 }
                 guard isRunning else {
-                    return "The refund is stored. The shop is not running, and will complete it at its next start."
+                    return
+                        "The refund is stored. The shop is not running, and will complete it at its next start. \(stock)"
+                }
+                guard .now < deadline else {
+                    return
+                        "The refund is stored, but not complete yet. The shop keeps trying; check it with `shop orders show`. \(stock)"
                 }
                 try await Task.sleep(for: .milliseconds(100))
-            } while .now < deadline
-            return
-                "The refund is stored, but not complete yet. The shop keeps trying; check it with `shop orders show`."
+            }
         }
     }
 

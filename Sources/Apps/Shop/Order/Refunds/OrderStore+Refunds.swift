@@ -12,6 +12,11 @@ extension OrderStore {
             "CREATE INDEX refunds_open ON refunds (order_id) WHERE ended_at IS NULL",
         ])
 
+    /// Version 0.2.0 names the columns that it inserts, so its refunds get the default.
+    static let restockMigration: SQLMigration = SQLMigration(
+        "restock", group: "order-restock",
+        statements: ["ALTER TABLE refunds ADD COLUMN restock BIGINT NOT NULL DEFAULT 1"])
+
     /// Stores a refund and its saga in one commit, and returns false if the order already has one.
     ///
     /// - Throws: `Problem` 404, or 409 `order-pending` or `order-cancelled`.
@@ -36,7 +41,10 @@ extension OrderStore {
                 INSERT INTO refunds (order_id, reason, requested_by, requested_at)
                 VALUES (\(id), \(request.reason), \(request.requestedBy), \(now))
                 """)
-            try RefundSaga.enqueue(for: order, with: coordinator, in: connection)
+            // The command also inserts into the data of 0.2.0, which lacks this column.
+            let restocks: Bool = request.restock != false
+            if !restocks { try connection.execute("UPDATE refunds SET restock = 0 WHERE order_id = \(id)") }
+            try RefundSaga.enqueue(for: order, restocks: restocks, with: coordinator, in: connection)
             return true
         }
     }
@@ -48,7 +56,7 @@ extension OrderStore {
         }
     }
 
-    /// Cancels an order whose money and stock are back.
+    /// Cancels an order whose refund has made all its calls.
     static func endRefund(_ ending: Ending, reason: String, in connection: any SQLConnection) throws {
         try connection.execute("UPDATE refunds SET ended_at = \(ending.time) WHERE order_id = \(ending.id)")
         try end([ending], as: .cancelled, isRefund: true, in: connection) {
@@ -78,9 +86,9 @@ extension OrderStore {
             defer { pass.end() }
             try await database.transaction { connection in
                 // The row above may have been an outdated copy, because it was read without a pass.
-                let open: SQLQuery = "SELECT 1 FROM refunds WHERE order_id = \(id) AND ended_at IS NULL"
-                guard try connection.queryOne(open) != nil else { return }
-                try RefundSaga.enqueue(for: order, with: coordinator, in: connection)
+                let open: SQLQuery = "SELECT restock FROM refunds WHERE order_id = \(id) AND ended_at IS NULL"
+                guard let row = try connection.queryOne(open) else { return }
+                try RefundSaga.enqueue(for: order, restocks: Refund.restocks(row), with: coordinator, in: connection)
             }
             coordinator.wake()
         }

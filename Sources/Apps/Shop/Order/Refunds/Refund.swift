@@ -1,4 +1,6 @@
-/// The return of a confirmed order's money and stock. Other sites than the order's own know only its status.
+import ApusSQL
+
+/// The return of a confirmed order's money, with or without its stock. Only the order's own site has its details.
 struct Refund: Codable, Sendable {
     enum Status: String, Codable, Sendable, CaseIterable {
         case pending, done
@@ -7,12 +9,16 @@ struct Refund: Codable, Sendable {
     /// The body of `POST /admin/orders/{id}/refund`.
     struct Body: Codable, Sendable {
         let reason: String?
+        /// False leaves the units sold, as for damaged goods. By default they go on sale again.
+        var restock: Bool?
     }
 
     struct Request: Codable, Sendable {
         let order: Order
         let reason: String?
         let requestedBy: String
+        /// As in `Body`.
+        var restock: Bool?
     }
 
     /// In characters.
@@ -27,13 +33,19 @@ struct Refund: Codable, Sendable {
     /// In RFC 3339, like `endedAt`.
     var requestedAt: String?
     var endedAt: String?
+    /// Whether the units go on sale again. Shown only to the merchant.
+    var restock: Bool?
 
     enum CodingKeys: String, CodingKey {
         case status, reason
         case requestedBy = "requested_by"
         case requestedAt = "requested_at"
         case endedAt = "ended_at"
+        case restock
     }
+
+    /// Returns false only if the row's column `restock` is 0. The data of 0.2.0 lacks that column.
+    static func restocks(_ row: SQLRow) -> Bool { row["restock"] != .integer(0) }
 
     /// Returns the reason that an order gets from the reason of its refund.
     static func orderReason(_ reason: String?) -> String {

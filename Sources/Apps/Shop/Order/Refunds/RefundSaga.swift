@@ -1,13 +1,13 @@
 import ApusApp
 import ApusSecurity
 
-/// The saga that refunds a confirmed order: it returns the money, then the stock, and then cancels the order.
+/// The saga that refunds a confirmed order: it returns the money, then the stock if that is wanted, and then cancels the order.
 ///
 /// It has no compensation. Its steps are idempotent, and are retried until they succeed.
 enum RefundSaga {
     private typealias Body = SagaStep<OrderSagaState>.Body
 
-    static let name: String = "refund"
+    static let names: [String] = [true, false].map(name(restocks:))
     private static let idSuffix: String = ".refund"
     /// The tokens of the order's own saga come from another counter, and none of its calls may follow a refund.
     private static let fencingToken: Int64 = .max
@@ -18,34 +18,44 @@ enum RefundSaga {
     /// Returns the order that a saga refunds, or nil for the ID of another saga.
     static func orderID(of id: String) -> String? { id.hasSuffix(idSuffix) ? String(id.dropLast(idSuffix.count)) : nil }
 
-    static func definition(_ service: OrderService, client: PeerClient, copies: OrderCopies?) -> Saga<OrderSagaState> {
-        saga { state, _ in
+    static func definition(restocks: Bool, _ service: OrderService, client: PeerClient, copies: OrderCopies?)
+        -> Saga<OrderSagaState>
+    {
+        saga(restocks: restocks) { state, _ in
             guard state.total > 0 else { return }
             _ = try await client.call(
                 PaymentRPC.refund, Fenced(request: state.orderID, fencingToken: fencingToken), of: .payment)
-        } restock: { [store = service.store, clock = service.clock] state, context in
+        } end: { [store = service.store, clock = service.clock] state, context in
             let id: String = state.orderID
-            _ = try await client.call(
-                InventoryRPC.takeBack, Fenced(request: state.reservation, fencingToken: fencingToken), of: .inventory)
+            if restocks {
+                _ = try await client.call(
+                    InventoryRPC.takeBack, Fenced(request: state.reservation, fencingToken: fencingToken),
+                    of: .inventory)
+            }
             let reason: String = Refund.orderReason(try await store.refundReason(of: id))
             // After the commit, nothing would retry this.
-            try await copies?.publishRefund(of: id, in: store, reason: reason)
+            try await copies?.publishRefund(of: id, in: store, reason: reason, restocks: restocks)
             let ending: OrderStore.Ending = OrderStore.Ending(id: id, time: clock.milliseconds)
             context.atCommit { try OrderStore.endRefund(ending, reason: reason, in: $0) }
         }
     }
 
     /// Stores the saga without an owner. The coordinator that claims it supplies the actions.
-    static func enqueue(for order: Order, with coordinator: SagaCoordinator, in connection: any SQLConnection) throws {
+    static func enqueue(
+        for order: Order, restocks: Bool, with coordinator: SagaCoordinator, in connection: any SQLConnection
+    ) throws {
         try coordinator.enqueue(
-            saga(repay: { _, _ in }, restock: { _, _ in }), id: id(of: order.id),
+            saga(restocks: restocks, repay: { _, _ in }, end: { _, _ in }), id: id(of: order.id),
             state: OrderSagaState(order, cartVersion: 0, cardToken: ""), in: connection)
     }
 
-    private static func saga(repay: @escaping Body, restock: @escaping Body) -> Saga<OrderSagaState> {
+    /// A coordinator claims only the sagas that it knows, so one of 0.2.0 cannot put the units on sale by mistake.
+    private static func name(restocks: Bool) -> String { restocks ? "refund" : "refund-without-restock" }
+
+    private static func saga(restocks: Bool, repay: @escaping Body, end: @escaping Body) -> Saga<OrderSagaState> {
         Saga(
-            name,
-            steps: [("repay", repay), ("restock", restock)].map {
+            name(restocks: restocks),
+            steps: [("repay", repay), (restocks ? "restock" : "cancel", end)].map {
                 SagaStep($0, retry: OrderSaga.untilAnswered, classify: OrderSaga.classify, action: $1)
             })
     }

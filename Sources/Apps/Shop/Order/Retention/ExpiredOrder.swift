@@ -5,6 +5,8 @@ struct ExpiredOrder: Sendable {
     let isConfirmed: Bool
     /// Whether it was confirmed and later cancelled, by the merchant or as a duplicate.
     let isRefunded: Bool
+    /// False if it was refunded, and its units stayed sold.
+    let restocks: Bool
     let total: Int64
     /// Nil once the saga is removed.
     let sagaPhase: String?
@@ -23,7 +25,7 @@ struct ExpiredOrder: Sendable {
         }
         return balance == (isConfirmed ? total : 0)
             && (sagaPhase == nil || sagaPhase == (wasSold ? "succeeded" : "compensated"))
-            && matches(reservation, isConfirmed ? ["committed"] : ["released", "expired"])
+            && matches(reservation, isConfirmed || !restocks ? ["committed"] : ["released", "expired"])
             && matches(checkout, wasSold ? ["taken"] : ["restored"])
     }
 }

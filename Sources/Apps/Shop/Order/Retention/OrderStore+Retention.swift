@@ -23,7 +23,7 @@ extension OrderStore {
             try connection.query(each: ids) {
                 """
                 SELECT product_id, quantity, orders.user_id, orders.status, orders.total, orders.reason, saga.phase,
-                    refunds.ended_at
+                    refunds.ended_at, refunds.restock
                 FROM orders JOIN order_lines ON order_lines.order_id = orders.id
                     LEFT JOIN apus_sagas AS saga ON saga.id = orders.id LEFT JOIN refunds ON refunds.order_id = orders.id
                 WHERE orders.id = \($0) AND orders.status <> 'pending' AND orders.ended_at < \(cutoff)
@@ -37,7 +37,8 @@ extension OrderStore {
             let isDuplicate: Bool = OrderCopy.Stage(.cancelled, reason: try row.decode(at: 5)) == .duplicate
             var order: ExpiredOrder = try ExpiredOrder(
                 id: id, userID: row.decode(at: 2), isConfirmed: row.values[3] == .text("confirmed"),
-                isRefunded: isDuplicate || row.values[7] != .null, total: row.decode(at: 4),
+                isRefunded: isDuplicate || row.values[7] != .null, restocks: Refund.restocks(row),
+                total: row.decode(at: 4),
                 sagaPhase: row.decode(at: 6, as: String?.self))
             for line in rows { order.quantities[try line.decode(at: 0), default: 0].add(try line.decode(at: 1)) }
             return order

@@ -9,7 +9,7 @@ struct MerchantOrderList: Sendable {
     let client: PeerClient
 
     func add(to routes: StoreRoutes) {
-        routes.get(Self.path, for: .merchant) { .page(try await Self.page($0)) }
+        routes.get(Self.path, for: .merchant) { try await Self.search($0) }
         routes.get(Self.exportPath, for: .merchant) { .response(try await export($0)) }
     }
 
@@ -22,18 +22,37 @@ struct MerchantOrderList: Sendable {
         return try await OrderCSV(filter, from: admin).download
     }
 
-    private static func page(_ request: StoreRequest) async throws -> StorePage {
+    /// Lists the orders that match, or leads to the order whose number is in the field `buyer`.
+    private static func search(_ request: StoreRequest) async throws -> StoreRoutes.Outcome {
         var request: StoreRequest = request
-        var found: HTML?
+        let orderID: String? = Identifiers.orderID(in: request["buyer"])
+        var list: OrderAPI.ListResponse = OrderAPI.ListResponse(orders: [], nextCursor: nil)
         do {
-            found = try await results(request)
-        } catch let problem as Problem {
-            guard ["buyer", "from", "to"].contains(where: { problem.fieldErrors[$0] != nil }) else { throw problem }
+            list = try await request.api.get(
+                .order, QueryFields.url(filtered("/admin/orders", by: request), ["cursor": request["cursor"]]))
+        } catch let problem as Problem where problem.fieldErrors["buyer"] != nil {
+            if orderID == nil {
+                request.problem = .badRequest(
+                    "This must be an e-mail address, an order number or a buyer’s ID.", field: "buyer")
+            }
+        } catch let problem as Problem where problem.fieldErrors["from"] != nil || problem.fieldErrors["to"] != nil {
             request.problem = problem
         }
-        return StorePage(
-            title: "Orders", tools: MerchantPages.tabs(path), content: "\(filters(request))\(found)",
-            problem: request.problem)
+        // The IDs of buyers and orders look alike.
+        if let orderID, list.orders.isEmpty {
+            do {
+                try await request.api.send("GET", .order, "/admin/orders/\(orderID)")
+                return .redirect(MerchantOrderPage.path(of: orderID))
+            } catch let problem as Problem where problem.status < 500 {
+                // A 409 names the site that has the order.
+                if problem.status != 404 { request.problem = problem }
+            }
+        }
+        let found: HTML? = request.problem == nil ? results(list, request) : nil
+        return .page(
+            StorePage(
+                title: "Orders", tools: MerchantPages.tabs(path), content: "\(filters(request))\(found)",
+                problem: request.problem))
     }
 
     private static func filters(_ request: StoreRequest) -> HTML {
@@ -43,7 +62,7 @@ struct MerchantOrderList: Sendable {
         let statuses: [(value: String, text: String)] = OrderFilter.Status.allCases.map { ($0.rawValue, $0.rawValue) }
         return """
             <form class='card' role='search' action='\(path)'><div class='filters'>
-            \(field("Buyer’s e-mail address or ID", "buyer", type: "search"))
+            \(field("Order number, or buyer’s e-mail address or ID", "buyer", type: "search"))
             \(HTML.select("Status", name: "status", [("", "any")] + statuses, chosen: request["status"]))
             \(field("From (UTC)", "from", type: "date"))\(field("To (UTC)", "to", type: "date"))</div>
             <p class='row'><button class='primary'>Filter</button><button formaction='\(exportPath)'>Export as CSV</button>
@@ -51,9 +70,7 @@ struct MerchantOrderList: Sendable {
             """
     }
 
-    private static func results(_ request: StoreRequest) async throws -> HTML {
-        let list: OrderAPI.ListResponse = try await request.api.get(
-            .order, QueryFields.url(filtered("/admin/orders", by: request), ["cursor": request["cursor"]]))
+    private static func results(_ list: OrderAPI.ListResponse, _ request: StoreRequest) -> HTML {
         let table: HTML = .table(
             ["Order", "Buyer", "Status", "Total"], list.orders, whenEmpty: "No orders were found."
         ) { order in

@@ -15,8 +15,12 @@ struct MerchantOrderPage: Sendable {
             .page(try await page($0))
         } submit: { request in
             let id: String = request.segment("id")
-            try await request.api.send(
-                "POST", .order, "/admin/orders/\(id)/refund", Refund.Body(reason: request["reason"]))
+            guard let restock = Bool(request["restock"]) else {
+                throw Problem(status: 422, detail: "Choose whether the units go on sale again.")
+            }
+            // An order service of 0.2.0 rejects the field, so it is sent only where it matters.
+            let body: Refund.Body = Refund.Body(reason: request["reason"], restock: restock ? nil : false)
+            try await request.api.send("POST", .order, "/admin/orders/\(id)/refund", body)
             return .redirect(Self.path(of: id))
         }
     }
@@ -29,11 +33,12 @@ struct MerchantOrderPage: Sendable {
             return .card("Buyer", "\($0.html)<p>\(HTML.link("All orders of this buyer", to: orders))</p>")
         }
         let reason: HTML? = order.shownReason.map { "<p><bdi>\($0)</bdi></p>" }
+        let stock: HTML? = order.refund?.restock.map { "<p>The units \($0 ? "go" : "do not go") on sale again.</p>" }
         return StorePage(
             title: "Order", subtitle: "\(order.id) · \(order.placedAt)",
             tools: MerchantPages.tabs(MerchantOrderList.path), isLive: order.isInProgress,
             content: """
-                <div class='columns'><section class='card' id='progress' aria-live='polite' data-live>\(order.progress)\(reason)
+                <div class='columns'><section class='card' id='progress' aria-live='polite' data-live>\(order.progress)\(reason)\(stock)
                 \(if: order.status == .confirmed && order.refund == nil, Self.refundForm(order, request))</section>
                 <div class='stack'>\(order.summary)\(buyer)</div></div>
                 """)
@@ -50,8 +55,18 @@ struct MerchantOrderPage: Sendable {
 
     /// The form is collapsed, so that one wrong click refunds nothing.
     private static func refundForm(_ order: OrderAPI.OrderResponse, _ request: StoreRequest) -> HTML {
+        // Neither is preselected, because the wrong one would sell goods that do not exist.
+        func choice(_ value: String, _ text: String, _ hint: String) -> HTML {
+            """
+            <label class='choice'><input type='radio' name='restock' value='\(value)' required\(if: request["restock"] == value, " checked")>
+            <span>\(text) <small>\(hint)</small></span></label>
+            """
+        }
         let fields: HTML = """
-            <p>The buyer gets \(HTML.price(Money(order.total))) back, and the units return to the stock. This cannot be undone.</p>
+            <p>The buyer gets \(HTML.price(Money(order.total))) back. This cannot be undone.</p>
+            <fieldset><legend>Do the units go on sale again?</legend>
+            \(choice("true", "Yes, return them to the stock", "They were not sent, or have come back intact."))
+            \(choice("false", "No, leave the stock as it is", "They are damaged or lost, or the buyer keeps them."))</fieldset>
             \(request.field("Reason (optional)", "reason", hint: "The buyer sees it in a mail and on the order’s page.", "maxlength='\(Refund.maxReasonLength)'"))
             <p><button class='danger'>Confirm the refund</button></p>
             """

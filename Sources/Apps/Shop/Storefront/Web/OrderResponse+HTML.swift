@@ -18,12 +18,7 @@ extension OrderAPI.OrderResponse {
     }
 
     /// The reason for a cancellation, in which a product has its name instead of its ID.
-    var shownReason: String? {
-        guard refund == nil, let line = lines.first(where: { reason?.contains("“\($0.productID)”") == true }) else {
-            return reason
-        }
-        return reason?.replacing("“\(line.productID)”", with: "“\(line.name)”")
-    }
+    var shownReason: String? { refund == nil ? reason.map(lines.namingProduct(in:)) : reason }
 
     var badge: HTML {
         if let refund { return .badge(refund.status == .done ? "Refunded" : "Refund pending", .warning) }
@@ -53,11 +48,7 @@ extension OrderAPI.OrderResponse {
                 total: Money($0.total))
         }
         let delivery: HTML? = address.map { address in
-            let rows: [HTML] = [
-                address.name, address.street, "\(address.postalCode ?? "") \(address.city)", address.country,
-            ].map { (row: String) in
-                "<p><bdi>\(row)</bdi></p>"
-            }
+            let rows: [HTML] = address.rows.map { "<p><bdi>\($0)</bdi></p>" }
             return .card("Delivery address", "<div>\(rows)</div>")
         }
         return "<div class='stack'>\(HTML.summary(of: items, total: Money(total)))\(delivery)</div>"

@@ -1,0 +1,50 @@
+import ApusApp
+
+/// The parts of an order that its mails need, and that its events lack.
+///
+/// An event has no address, because the log of events cannot erase it with an account.
+struct OrderContents: Codable, Sendable {
+    /// The most orders in one call.
+    static let maxCount: Int = 512
+
+    let key: OrderRPC.OrderKey
+    /// Empty if the user has no such order.
+    var lines: [OrderLine] = []
+    var address: Address?
+}
+
+extension OrderDesk {
+    /// Returns the contents of as many orders as fit into a response, without those of other partitions and unavailable shards.
+    ///
+    /// - Throws: `Problem` 422 for too many keys; the error of a shard, if there is nothing else to return.
+    func contents(of keys: [OrderRPC.OrderKey]) async throws -> [OrderContents] {
+        guard keys.count <= OrderContents.maxCount else {
+            throw FieldErrors.fail("keys", "must be at most \(OrderContents.maxCount)")
+        }
+        let byShard: [Int: [OrderRPC.OrderKey]] = try Dictionary(grouping: keys) {
+            try shards?.place(of: $0.userID).index ?? 0
+        }
+        var contents: [OrderContents] = []
+        var lineCount: Int = 0
+        var failure: (any Error)?
+        for (index, service) in services.enumerated() {
+            let store: OrderStore = service.store
+            guard let own = byShard[index]?.filter({ store.serves($0.userID) }), !own.isEmpty else { continue }
+            do {
+                let found: [OrderRecord] = try await store.records(own.map(\.orderID))
+                let records: [String: OrderRecord] = Dictionary(zip(found.map(\.order.id), found)) { first, _ in first }
+                // A move may have taken the rows away during the read.
+                for key in own where lineCount < OrderStore.maxBatchLines && store.serves(key.userID) {
+                    // Anybody can publish an event, and must not get another user's address by that.
+                    let record: OrderRecord? = records[key.orderID].flatMap { $0.order.userID == key.userID ? $0 : nil }
+                    contents.append(OrderContents(key: key, lines: record?.order.lines ?? [], address: record?.address))
+                    lineCount += record?.order.lines.count ?? 0
+                }
+            } catch {
+                failure = error
+            }
+        }
+        if let failure, contents.isEmpty { throw failure }
+        return contents
+    }
+}

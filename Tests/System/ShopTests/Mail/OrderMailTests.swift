@@ -1,0 +1,57 @@
+import ApusApp
+import Foundation
+import TestSupport
+import Testing
+
+@testable import shop
+
+struct OrderMailTests {
+    @Test func `a sender without a name signs with its domain`() throws {
+        let names = try ["a@nest.example", "<a@nest.example>", " Nest <a@b.example>"].map {
+            try MailSettings(from: $0).shopName()
+        }
+        #expect(names == ["nest.example", "nest.example", "Nest"])
+    }
+
+    @Test func `every mail of an order has its products, address and link, and the name of the shop`() async throws {
+        let parts: [ShopPart] = [.user, .auth, .inventory, .cart, .payment, .order, .mail]
+        try await ServiceBench.run(parts, mail: MailSettings(from: #""Nest, Feder & Cö" <nest@example.com>"#)) {
+            bench in
+            func file(_ name: String) async throws -> [UInt8] {
+                let url = bench.directory.appending(path: "mail/\(name).eml")
+                try await eventually { (try? Data(contentsOf: url))?.isEmpty == false }
+                return Array(try Data(contentsOf: url))
+            }
+            func text(_ name: String) async throws -> String {
+                String(decoding: try await file(name), as: UTF8.self).replacing("=\r\n", with: "").replacing(
+                    "\r\n", with: "\n")
+            }
+            let token = try await bench.newMerchant()
+            try await #require(bench.data[.inventory]).database.execute(
+                "UPDATE products SET name = \("Mug\r\nBcc: eve")")
+            let id = try await bench.orderMugs(2, token: token)
+            _ = try await bench.call("POST", .order, "/admin/orders/\(id)/refund", token: token)
+            for event in ["placed", "confirmed", "cancelled"] {
+                let mail = try await text("\(id).\(event)")
+                for part in [
+                    "2 x Mug Bcc: eve: 29.80 EUR", "Ada\n  Eaves 1\n  3011 Bern\n  CH\n", "/store/orders/\(id)\n",
+                ] {
+                    #expect(mail.contains(part), "\(mail)")
+                }
+                #expect(mail.hasSuffix("\nNest, Feder & C=C3=B6\n") && !mail.contains("Apus"), "\(mail)")
+            }
+            let whole = try await file("\(id).placed")
+            #expect((0...whole.count).filter { ShopMail.isComplete(Array(whole.prefix($0))) } == [whole.count])
+
+            try await #require(bench.data[.inventory]).database.execute(
+                "UPDATE products SET initial = initial - available, available = 0")
+            let tooMany = try await bench.orderMugs(1, token: token)
+            #expect(try await text("\(tooMany).cancelled").contains("Not enough =E2=80=9CMug Bcc: eve=E2=80=9D"))
+
+            _ = try await bench.call("POST", .user, "/users/password-resets", json: ["email": "ada@example.org"])
+            try await eventually { try Mails.names(in: bench.directory.path).contains { $0.hasSuffix(".reset.eml") } }
+            let reset = try #require(Mails.names(in: bench.directory.path).first { $0.hasSuffix(".reset.eml") })
+            #expect(try await !text(String(reset.dropLast(4))).contains("Apus"))
+        }
+    }
+}
