@@ -24,6 +24,8 @@ enum CartAPI {
         let total: Money
         /// True if the product is not for sale, and otherwise absent. The line then costs nothing, and blocks an order.
         var withdrawn: Bool?
+        /// The units in stock if they are fewer than `quantity`, and otherwise absent. They may change before an order.
+        var available: Int64?
 
         enum CodingKeys: String, CodingKey {
             case productID = "product_id"
@@ -32,11 +34,12 @@ enum CartAPI {
             case quantity
             case total
             case withdrawn
+            case available
         }
     }
 
     struct CartResponse: Codable, Hashable, Sendable {
-        let lines: [Line]
+        var lines: [Line]
         let total: Money
         let currency: String
         let version: Int64

@@ -4,6 +4,7 @@ import ApusConsistency
 import ApusHTTP
 import ApusHosting
 import ApusMesh
+import ApusPlacement
 import ApusRPC
 import ApusSites
 import ServiceLifecycle
@@ -24,13 +25,15 @@ enum CartHost {
                 settings: platform.site == nil ? CRDTStoreSettings() : ShopPart.cart.siteStoreSettings,
                 clock: platform.clock, logger: platform.logger)
         }
+        let totals: CartService.ProductLookup = { ids in
+            try await client.call(InventoryRPC.totals, ids, of: .inventory, at: .partition(StockPool.home)).products
+        }
         let service = CartService(
             database: platform.data.database, clock: platform.clock,
             display: platform.policy(ShopPolicies.cartPrices, ShopPolicies.display), caches: platform.caches,
-            replica: replica, partition: platform.partition, gate: RetentionGate(calling: client)
-        ) { ids in
-            try await client.call(InventoryRPC.products, ids, of: .inventory).products
-        }
+            replica: replica, partition: platform.partition, gate: RetentionGate(calling: client),
+            lookUp: { try await client.call(InventoryRPC.products, $0, of: .inventory).products },
+            totals: platform.partition == nil && platform.site == nil ? nil : totals)
         let routes = CartRoutes(service: service, verifier: verifier, door: platform.waitingRoom())
         var services: [any Service] = service.cache.map { [$0] } ?? []
         services +=

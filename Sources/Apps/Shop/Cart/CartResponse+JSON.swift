@@ -16,6 +16,7 @@ extension CartAPI.CartResponse {
             text.key("lines")
             text.array(lines) { text, line in
                 text.object { text in
+                    if let available = line.available { text.member("available", available) }
                     text.member("name", line.name)
                     text.member("product_id", line.productID)
                     text.member("quantity", line.quantity)

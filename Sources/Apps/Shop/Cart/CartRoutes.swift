@@ -14,7 +14,8 @@ struct CartRoutes: Sendable {
         router.get("/cart") { request, _ in
             Self.tagged(
                 try await service.cart(
-                    of: try await verifier.caller(of: request, needing: ShopScope.cart.rawValue).user))
+                    of: try await verifier.caller(of: request, needing: ShopScope.cart.rawValue).user, asksTotals: true)
+            )
         }
         router.post("/cart") { request, context in
             let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)

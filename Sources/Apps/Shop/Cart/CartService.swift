@@ -7,7 +7,12 @@ import ApusSecurity
 
 /// The users' carts, with the inventory's current names and prices.
 final class CartService: Sendable {
+    typealias ProductLookup = @Sendable (_ ids: [String]) async throws -> [Product]
+
     static var migrations: [SQLMigration] { CartStore.migrations }
+
+    /// After this time, a cart is shown without its shortages.
+    private static let totalsTimeout: Duration = .milliseconds(500)
 
     let store: CartStore
     let clock: WallClock
@@ -15,30 +20,37 @@ final class CartService: Sendable {
     /// Of the carts that are displayed.
     let cache: Cache<Cart>?
     private let gate: RetentionGate
+    private let totals: ProductLookup?
 
-    /// - Parameter lookUp: asks the inventory for those of up to `Cart.maxLines` products that exist.
+    /// - Parameters:
+    ///   - lookUp: asks the inventory for those of up to `Cart.maxLines` products that exist.
+    ///   - totals: does the same with the units of all partitions and sites; nil if `lookUp` already has all units.
     init(
         database: any SQLDatabase, clock: WallClock = .system,
         display: ResiliencePolicy = ResiliencePolicy(ShopPolicies.cartPrices, ShopPolicies.display),
         caches: ShopCaches = ShopCaches(), replica: CartReplica? = nil, partition: Partition? = nil,
         gate: RetentionGate = RetentionGate(),
-        lookUp: @escaping @Sendable ([String]) async throws -> [Product]
+        lookUp: @escaping ProductLookup, totals: ProductLookup? = nil
     ) {
         store = CartStore(database: database, replica: replica, partition: partition)
         cache = caches.carts(in: store)
         self.clock = clock
         self.gate = gate
+        self.totals = totals
         prices = CartPrices(display: display, clock: clock, lookUp: lookUp)
     }
 
     /// The cart for display: while the inventory is unavailable, with the last known names and prices.
     ///
+    /// - Parameter asksTotals: whether to ask for the stock of all partitions and sites if the local share is too small.
     /// - Throws: `Problem`: the inventory's, when it is unavailable and a product in the cart is not known here.
-    func cart(of userID: String) async throws -> CartAPI.CartResponse {
+    func cart(of userID: String, asksTotals: Bool = false) async throws -> CartAPI.CartResponse {
         // What arrives from other places does not invalidate the cache.
-        if store.replica == nil, let cart = try await cache?.shown(userID) { return try await shown(cart) }
+        if store.replica == nil, let cart = try await cache?.shown(userID) {
+            return try await shown(cart, asksTotals: asksTotals)
+        }
         let (cart, isCutOff) = try await store.reading(of: userID)
-        var response = try await shown(cart)
+        var response = try await shown(cart, asksTotals: asksTotals)
         if isCutOff { response.cutOff = true }
         return response
     }
@@ -75,7 +87,7 @@ final class CartService: Sendable {
             userID: userID, productID: productID, quantity: request.quantity, replaces: replacing,
             key: key.map { CartKeys.Use(key: $0, time: clock.milliseconds) })
         switch try await changing(userID, { try await store.add(addition) }) {
-        case .changed(let cart) where cart.lines.count == 1: return try shown(cart, by: found)
+        case .changed(let cart) where cart.lines.count == 1: return try await shown(cart, by: found)
         case .changed(let cart), .repeated(let cart): return try await shown(cart)
         case .keyReused: throw Problem.idempotencyKeyReuse(with: "another product or quantity")
         case .tooMany(let quantity):
@@ -177,18 +189,41 @@ final class CartService: Sendable {
         return try outcome.get()
     }
 
-    private func shown(_ cart: Cart) async throws -> CartAPI.CartResponse {
+    private func shown(_ cart: Cart, asksTotals: Bool = false) async throws -> CartAPI.CartResponse {
         guard !cart.lines.isEmpty else { return try priced(cart, by: []) }
-        return try shown(cart, by: try await prices.shown(cart.lines.map(\.productID)))
+        return try await shown(cart, by: prices.shown(cart.lines.map(\.productID)), asksTotals: asksTotals)
     }
 
-    private func shown(_ cart: Cart, by found: Degradable<KnownProducts.Found>) throws -> CartAPI.CartResponse {
+    private func shown(_ cart: Cart, by found: Degradable<KnownProducts.Found>, asksTotals: Bool = false) async throws
+        -> CartAPI.CartResponse
+    {
         var response = try priced(cart, by: found.value.products)
         if found.isDegraded {
             response.degraded = true
             response.pricedAt = WallClock.text(milliseconds: found.value.asOf)
+            return response
+        }
+        var short: [Product] = Self.lacking(found.value.products, for: cart)
+        if let totals, !short.isEmpty {
+            // Adding to a cart must not wait for the home partition, which every buyer of a sale would then call.
+            guard asksTotals else { return response }
+            let ids: [String] = short.map(\.id)
+            let all: [Product]? = try? await Deadline.within(Self.totalsTimeout) { try await totals(ids) }
+            short = Self.lacking(all ?? [], for: cart)
+        }
+        for product in short {
+            guard let index = response.lines.firstIndex(where: { $0.productID == product.id }) else { continue }
+            response.lines[index].available = product.available
         }
         return response
+    }
+
+    /// Returns the products for sale that have fewer units than the cart asks for.
+    private static func lacking(_ products: [Product], for cart: Cart) -> [Product] {
+        products.filter { product in
+            product.withdrawn != true
+                && cart.lines.contains { $0.quantity > product.available && $0.productID == product.id }
+        }
     }
 
     /// Prices the cart. A product that has not reached this site or partition yet is shown like a withdrawn one.

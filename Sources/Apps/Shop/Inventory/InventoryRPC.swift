@@ -6,6 +6,8 @@ import ApusSecurity
 /// and its cancel.
 enum InventoryRPC {
     static let products = RPCMethod<[String], InventoryAPI.ProductList>("shop.Inventory.Products", .safe)
+    /// Like `products`, with the units of all partitions and sites. Only the home partition knows those.
+    static let totals: RPCMethod<[String], InventoryAPI.ProductList> = RPCMethod("shop.Inventory.Totals", .safe)
     static let reserve = RPCMethod<Fenced<InventoryAPI.ReserveRequest>, Reservation.State>(
         "shop.Inventory.Reserve", .idempotent)
     /// The try of a TCC: a reservation without a lease. A method of its own, so that an older inventory refuses it.
@@ -54,6 +56,7 @@ enum InventoryRPC {
             service.on(products) {
                 InventoryAPI.ProductList(products: try await inventory.products(ids: $0, isLocal: true))
             }
+            service.on(totals) { InventoryAPI.ProductList(products: try await inventory.products(ids: $0)) }
             service.on(reserve) { try await inventory.reserve($0.request, token: $0.token, waits: true).state }
             service.on(hold) {
                 try await inventory.reserve($0.request, token: $0.token, waits: true, isTry: true).state

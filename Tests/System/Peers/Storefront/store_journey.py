@@ -55,6 +55,7 @@ class Journey:
         self.browse()
         self.sign_up()
         self.buy_by_keyboard()
+        self.ask_for_too_many()
         self.be_declined()
         self.order_once()
         self.reset_password()
@@ -98,16 +99,30 @@ class Journey:
         self.browser.reach("Place order for 49.00 EUR")
         self.record_order()
         self.window.check("order-confirmed", "Your order is confirmed.", "Eaves 1 3011 Bern")
-        assert "49.00 EUR" in self.mail(f"{self.orders[0]} was confirmed")
+        mail: str = self.mail(f"{self.orders[0]} was confirmed")
+        for part in "1 x Swift nest box: 49.00 EUR", "Eaves 1 3011 Bern", self.window.url + self.window.path():
+            assert part in mail, mail
+
+    def ask_for_too_many(self) -> None:
+        self.window.open("/store/products/first-light-print")
+        self.window.submit("Add to cart", quantity="11")
+        self.window.check("cart-shortage", "Only 10 left", "To check out, lower the quantity.")
+        self.window.submit("Remove")
+        self.browser.sees("Your cart is empty.")
 
     def be_declined(self) -> None:
         self.add_mug()
         self.open_checkout(DECLINED_CARD)
         self.window.submit("Place order for 14.90 EUR", **{"address.city": " "})
         self.window.check("checkout-error", "This must not be empty.")
-        self.window.submit("Place order for 14.90 EUR", **{"address.city": "Bern"})
+        self.end_session()
+        self.window.submit("Place order for 14.90 EUR", **{"address.city": "Thun"})
+        self.window.check("session-ended", "Your session has ended.")
+        self.window.submit("Log in", email=self.buyer, password=self.password)
+        self.browser.sees("You are logged in again.")
+        self.window.submit("Place order for 14.90 EUR")
         self.record_order()
-        self.window.check("order-declined", "was declined", "Create the order rolled back")
+        self.window.check("order-declined", "3011 Thun", "was declined", "Create the order rolled back")
 
     def order_once(self) -> None:
         """Orders the cart that the decline has restored, with a double click and a reload."""
@@ -182,11 +197,12 @@ class Journey:
         self.window.submit("Filter", buyer=self.buyer)
         self.window.check("merchant-orders", NAME, self.buyer)
         assert self.listed_orders() == self.orders
-        self.browser.click(self.orders[0])
+        self.window.submit("Filter", buyer=f"Your order {self.orders[0]} was confirmed")
         self.browser.click("Cancel and refund")
         self.window.check("merchant-order", "Take the payment done", "Eaves 1", "This cannot be undone.")
+        self.choose("false")
         self.window.submit("Confirm the refund", reason=REASON)
-        self.browser.sees(f"Refunded: {REASON}")
+        self.browser.sees(f"Refunded: {REASON}", "The units do not go on sale again.")
 
     def export(self) -> None:
         self.window.open("/merchant/orders?" + urllib.parse.urlencode({"buyer": self.buyer, "status": "refunded"}))
@@ -228,7 +244,15 @@ class Journey:
 
     def open_checkout(self, card: str) -> None:
         self.window.open("/store/checkout")
-        self.browser.call(self.browser.element(f"//input[@value='{card}']") + "/click")
+        self.choose(card)
+
+    def choose(self, value: str) -> None:
+        self.browser.call(self.browser.element(f"//input[@value='{value}']") + "/click")
+
+    def end_session(self) -> None:
+        for cookie in self.browser.devtools("Network.getCookies")["cookies"]:
+            if cookie["name"].endswith("-session"):
+                self.browser.devtools("Network.deleteCookies", name=cookie["name"], url=self.window.url)
 
     def record_order(self) -> None:
         self.browser.sees("Progress")

@@ -18,6 +18,7 @@ import Testing
         var cart = CartAPI.CartResponse(
             lines: Array(Self.lines.prefix(count)), total: Money(-1), currency: "EUR", version: 7)
         #expect(cart.json == (try JSONCoding.encode(cart)))
+        for index in cart.lines.indices { cart.lines[index].available = Int64(index) }
         cart.degraded = true
         cart.cutOff = false
         cart.pricedAt = "2026-01-01T00:00:00Z"

@@ -63,7 +63,9 @@ extension LiveTests {
             let statuses: [Int] = try await [first, second].map(\.status)
             #expect(statuses.sorted() == [200, 202])
             try await shop.kill()
-            try await command("orders", "refund", ids[1], "--reason", "Broken", says: "not running")
+            try await command(
+                "orders", "refund", "Your order \(ids[1]) was confirmed", "--reason", "Broken", "--no-restock",
+                says: "not running")
             try await command("orders", "refund", declined.id, says: "nothing to refund", status: 1)
             try await shop.start()
             if flags == ["--partitioned"] { try await command("reshard", "--to", "2") }
@@ -78,7 +80,17 @@ extension LiveTests {
             let rows: [Substring] = csv.text.split(whereSeparator: \.isNewline)
             #expect(csv.body.starts(with: [0xEF, 0xBB, 0xBF]) && rows.count == 4 && !csv.text.contains("\"="))
             try await command("orders", "export", says: rows.dropFirst().joined(separator: "\r\n"))
+            try await eventually {
+                try await ada.get("/admin/products/enamel-mug").decode(CatalogProduct.self).sold == 1
+            }
+
+            // A partition has only a share of the units.
+            #expect(try await ada.add("first-light-print", quantity: 10).status == 200)
+            #expect(try await !ada.get("/cart").text.contains("available"))
+            #expect(try await ada.add("first-light-print", quantity: 1).status == 200)
+            try await eventually { try await ada.get("/cart").text.contains(#""available":10,"#) }
             try await shop.stop()
+            try await command("orders", "refund", ids[1], says: "do not go on sale")
             try await command("orders", "refund", ids[0], says: "already refunded")
             try await command("audit", says: "The data is consistent.")
         }

@@ -19,6 +19,9 @@ final class FormClient: Sendable {
 
     var cookieHeader: String { cookies.withLock { $0.map { "\($0.key)=\($0.value)" }.joined(separator: "; ") } }
 
+    /// Drops the session's cookie, as a browser does when it expires.
+    func expireSession() { cookies.withLock { $0 = $0.filter { !$0.key.hasSuffix("-session") } } }
+
     func get(_ path: String) async throws -> RawResponse { try await send("GET \(path)") }
 
     /// Returns the first form in the content of a page, with its hidden fields.

@@ -98,11 +98,89 @@ struct StorefrontTests {
             #expect(list.orders.map(\.total) == [1_490, 1_490])
 
             try await browser.submit(Self.mug, ["quantity": "1"])
+            let last: FormClient.Form = try await browser.form(at: CheckoutPages.path)
             let inventory = try #require(bench.data[.inventory]).database
             try await inventory.execute("UPDATE products SET initial = initial - available, available = 0")
             let late: String = try #require(
-                await browser.submit(CheckoutPages.path, Self.checkout()).header("location"))
+                await browser.submit(last, Self.checkout()).header("location"))
             try await eventually { try await browser.get(late).bodyText.contains("Not enough “Enamel mug”") }
+        }
+    }
+
+    @Test func `the cart says when it asks for more than is in stock, and keeps the buyer from ordering it`()
+        async throws
+    {
+        try await ServiceBench.run(Self.parts) { bench in
+            let token = try await bench.newUser().tokens.accessToken
+            let inventory = try #require(bench.data[.inventory]).database
+            func stock(_ units: Int) async throws {
+                try await inventory.execute("UPDATE products SET initial = \(units), available = \(units)")
+            }
+            try await stock(2)
+            let added = try await bench.call(
+                "POST", .cart, "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 5])
+            #expect(added.status == 200 && String(decoding: added.body, as: UTF8.self).contains(#""available":2,"#))
+
+            let browser = try FormClient(bench)
+            try await browser.submit(LoginPages.path, Self.person)
+            let page = try await browser.get(CartPages.path).bodyText
+            #expect(page.contains("Only 2 left") && !page.contains(CheckoutPages.path))
+            #expect(try await browser.get(CheckoutPages.path).header("location") == CartPages.path)
+            try await browser.submit(CartPages.path, ["quantity": "2"])
+            let form = try await browser.form(at: CheckoutPages.path)
+
+            // A checkout that is shown again keeps its address, whatever has happened to the cart.
+            try await stock(0)
+            let soldOut = try await browser.submit(form, Self.checkout(city: "")).bodyText
+            #expect(soldOut.contains("“Enamel mug” is sold out") && soldOut.contains("value='Eaves 1'"))
+            try await inventory.execute("UPDATE products SET withdrawn = 1")
+            let withdrawn = try await browser.submit(form, Self.checkout()).bodyText
+            #expect(withdrawn.contains("no longer sold") && withdrawn.contains("value='Eaves 1'"))
+        }
+    }
+
+    @Test func `a form survives the end of its session and the login, and is not sent by that`() async throws {
+        try await ServiceBench.run(Self.parts) { bench in
+            let token = try await bench.newUser().tokens.accessToken
+            _ = try await bench.orderMugs(1, token: token)
+            let browser = try FormClient(bench)
+            try await browser.submit(LoginPages.path, Self.person)
+            try await browser.submit(Self.mug, ["quantity": "1"])
+            let form = try await browser.form(at: CheckoutPages.path)
+            let typed = Self.checkout(.isSlow, city: "Zürich + 1=2")
+            func hasInput(_ page: RawResponse) -> Bool {
+                ["value='Zürich + 1=2'", "\(TestCard.isSlow.rawValue)' checked"].allSatisfy(page.bodyText.contains)
+                    && !page.bodyText.contains("<i>")
+            }
+
+            // The user has logged in again in another tab.
+            try await browser.submit(LoginPages.path, Self.person)
+            let outdated = try await browser.submit(form, typed)
+            #expect(outdated.status == 403 && hasInput(outdated))
+
+            // The session has ended at the server, and the browser still has its cookie.
+            let current = try await browser.form(at: CheckoutPages.path)
+            let access = try #require(browser.cookieHeader.firstMatch(of: /-session=[^:]+:([^;]+)/)).1
+            _ = try await bench.call("POST", .auth, "/auth/logout", token: String(access))
+            bench.clock.advance(seconds: 7_200)
+            let login = try FormClient.form(in: await browser.submit(current, typed))
+            let foreign = try await browser.submit(current, typed.merging(["csrf": "forged"]) { $1 })
+            #expect(foreign.header("location")?.hasPrefix(LoginPages.path) == true)
+            let wrong = try await browser.submit(login, ["email": "ada@example.org", "password": "wrong"])
+            #expect(wrong.bodyText.contains("the password is wrong"))
+            let restored = try await browser.submit(FormClient.form(in: wrong), Self.person)
+            #expect(restored.status == 200 && hasInput(restored) && restored.bodyText.contains("send it again"))
+            #expect(!restored.bodyText.contains(ServiceBench.password))
+            let order = try #require(await browser.submit(FormClient.form(in: restored), typed).header("location"))
+            #expect(try await browser.get(order).bodyText.contains("Zürich + 1=2"))
+
+            // A password is not held, and the browser's history cannot repeat the login.
+            let account = try await browser.form(at: AccountPages.path)
+            browser.expireSession()
+            let change = try await browser.submit(account, ["current_password": "a", "new_password": "b"])
+            #expect(change.header("location")?.hasPrefix(LoginPages.path) == true)
+            try await browser.submit(login, Self.person)
+            #expect(!browser.cookieHeader.contains("-session"))
         }
     }
 

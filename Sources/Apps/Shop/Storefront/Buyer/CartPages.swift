@@ -31,20 +31,18 @@ enum CartPages {
             return StorePage(title: "Your cart", content: .nothingYet("Your cart is empty."))
         }
         let lines: [HTML] = cart.lines.map { line in
+            let isTyped: Bool = request.isPost && request["product"] == line.productID
             let quantity: HTML = """
-                <input type='number' name='quantity' value='\(Int(line.quantity))' min='0' max='\(Int(Cart.maxQuantity))' required \
+                <input type='number' name='quantity' value='\(isTyped ? request["quantity"] : String(line.quantity))' min='0' max='\(Int(Cart.maxQuantity))' required \
                 aria-label='Quantity of \(line.name)'><button class='quiet' aria-label='Update \(line.name)'>Update</button>
                 """
             let controls: HTML = """
-                \(HTML.hidden("product", line.productID))\(line.withdrawn == true ? HTML.badge("No longer sold", .bad) : quantity)
-                <button class='quiet' name='remove' value='1' formnovalidate aria-label='Remove \(line.name)'>Remove</button>
+                \(HTML.hidden("product", line.productID))\(if: line.withdrawn != true, quantity)
+                <button class='quiet' name='remove' value='1' formnovalidate aria-label='Remove \(line.name)'>Remove</button>\(line.badge)
                 """
             return line.html(controls: request.form(path, class: "row", controls))
         }
-        let next: HTML =
-            cart.hasWithdrawnLine
-            ? .notice("To check out, remove the products that are no longer sold.", .warning)
-            : .action("Check out", to: CheckoutPages.path)
+        let next: HTML = cart.obstacle.map { .notice($0, .warning) } ?? .action("Check out", to: CheckoutPages.path)
         return StorePage(
             title: "Your cart",
             content: """
@@ -57,10 +55,24 @@ enum CartPages {
 }
 
 extension CartAPI.CartResponse {
-    var hasWithdrawnLine: Bool { lines.contains { $0.withdrawn == true } }
+    /// The change that the buyer must make before the checkout, or nil if the cart can be ordered.
+    var obstacle: String? {
+        if lines.contains(where: { $0.withdrawn == true }) {
+            return "To check out, remove the products that are no longer sold."
+        }
+        guard let line = lines.first(where: { $0.available != nil }), let available = line.available else { return nil }
+        return available == 0
+            ? "“\(line.name)” is sold out. To check out, remove it."
+            : "The shop has only \(available) of “\(line.name)”. To check out, lower the quantity."
+    }
 }
 
 extension CartAPI.Line {
+    fileprivate var badge: HTML? {
+        if withdrawn == true { return .badge("No longer sold", .bad) }
+        return available.map { $0 == 0 ? .badge("Sold out", .bad) : .badge("Only \($0) left", .warning) }
+    }
+
     func html(controls: HTML = "") -> HTML {
         """
         <li>\(ProductArt.picture(of: productID))<div><a href='\(ProductPages.path(of: productID))'><bdi>\(name)</bdi></a>

@@ -38,7 +38,11 @@ struct CheckoutPages: Sendable {
         var request: StoreRequest = request
         let cart: CartAPI.CartResponse = try await request.api.cart()
         if cart.lines.isEmpty { return try await withoutCart(request) }
-        if cart.hasWithdrawnLine { return .redirect(CartPages.path) }
+        if cart.obstacle != nil, !request.isPost { return .redirect(CartPages.path) }
+        // Leaving this page would lose the address that the buyer has typed.
+        let next: HTML? = cart.obstacle.map {
+            "\(HTML.notice($0, .warning))<a href='\(CartPages.path)' target='_blank'>Change the cart in a new tab</a>"
+        }
         // After a failure the order may exist, so the key stays unless it is known to belong to an earlier order.
         var key: String = request.isPost ? request["key"] : Identifiers.next(at: clock)
         if request.problem?.slug == "idempotency-key-reuse" {
@@ -50,7 +54,7 @@ struct CheckoutPages: Sendable {
         let fields: HTML = """
             \(HTML.hidden("key", key))\(HTML.hidden("cart", CartTag.of(cart)))\(HTML.hidden("total", String(cart.total.minorUnits)))
             <div class='stack'>\(Self.addressFields(request, address))\(if: cart.total != .zero, Self.cards(request))</div>
-            <div class='stack'>\(HTML.summary(of: cart.lines, total: cart.total))
+            <div class='stack'>\(HTML.summary(of: cart.lines, total: cart.total))\(next)
             <button class='primary'>Place order for \(HTML.price(cart.total))</button></div>
             """
         return .page(

@@ -44,8 +44,26 @@ enum LoginPages {
         }
     }
 
-    private static func logIn(_ request: StoreRequest) async throws -> StoreRoutes.Outcome {
+    /// Logs in with the form's `email` and `password`.
+    static func startSession(_ request: StoreRequest) async throws {
         try await request.api.logIn(email: request["email"], password: request["password"])
+    }
+
+    /// Returns the login that responds to a form whose session has ended. It is posted to the target of that form.
+    static func page(holding form: HeldForm, _ request: StoreRequest) -> StorePage {
+        // Leaving this page would lose the form.
+        let fields: HTML = """
+            \(form.input)\(request.emailField)\(request.passwordField("Password", "password"))<button class='primary'>Log in</button>
+            <p><a href='\(AccountPages.forgotPath)' target='_blank'>Forgot your password? Reset it in a new tab</a></p>
+            """
+        return StorePage(
+            title: "Log in", subtitle: "Your session has ended. Log in to continue with what you have entered.",
+            isNarrow: true, content: request.form(request.target, class: "card", fields),
+            problem: request.problem ?? Problem(status: 401))
+    }
+
+    private static func logIn(_ request: StoreRequest) async throws -> StoreRoutes.Outcome {
+        try await startSession(request)
         do {
             if !request["add"].isEmpty { try await CartPages.add(request["add"], from: request) }
             return .redirect(request["next"])

@@ -3,6 +3,7 @@ import ApusConsole
 import ApusSecurity
 import ApusText
 import HTTPTypes
+import NIOCore
 
 /// A request from a browser, with its fields and a client that calls the API in its name.
 struct StoreRequest: Sendable {
@@ -11,8 +12,12 @@ struct StoreRequest: Sendable {
     let api: StoreClient
     let publicURL: String
     /// The value of the CSRF cookie.
-    let secret: String
-    var fields: QueryFields?
+    var secret: String
+    private(set) var fields: QueryFields?
+    /// The URL-encoded form that `fields` was read from.
+    private(set) var formText: String = ""
+    /// A message for the page that responds to this request.
+    var notice: String?
     /// The reason why the submitted form was rejected, while its page is rendered again.
     var problem: Problem?
 
@@ -23,6 +28,14 @@ struct StoreRequest: Sendable {
 
     /// A parameter of the path, or a field of the query or form; empty if absent.
     subscript(name: String) -> String { context.parameters.get(name) ?? fields?[name] ?? "" }
+
+    /// Reads `fields` from the query and a URL-encoded form.
+    ///
+    /// - Throws: `Problem` 400.
+    mutating func read(form text: String) async throws {
+        fields = try await QueryFields(Request(head: http.head, body: .init(buffer: ByteBuffer(string: text))), context)
+        formText = text
+    }
 
     /// Returns a field as one escaped segment of an API path.
     func segment(_ name: String) -> String { ServiceRequest.pathSegment(self[name]) }
@@ -38,19 +51,16 @@ struct StoreRequest: Sendable {
         Secrets.digest(secret) + (api.session.map { "." + Secrets.digest("csrf " + $0.refreshToken) } ?? "")
     }
 
-    /// Checks the origin as well as the token, because a page on another port of this host can set cookies.
+    /// Returns whether the form is one that the shop has shown to this browser.
+    ///
+    /// It checks the origin as well as the token, because a page on another port of this host can set cookies.
     ///
     /// - Parameter bindsSession: false also accepts a form from before a login or logout in another tab.
-    /// - Throws: `Problem` 403.
-    func checkCSRF(bindsSession: Bool) throws {
+    func isOwnForm(bindsSession: Bool) -> Bool {
         func compared(_ token: String) -> [UInt8] {
             Array(token.utf8.prefix { bindsSession || $0 != UInt8(ascii: ".") })
         }
         let isOwn: Bool = SameOrigin.holds(for: http) != false || http.headers[.origin] == publicURL
-        guard isOwn, Secrets.equal(compared(self["csrf"]), compared(csrfToken)) else {
-            throw Problem(
-                "form-expired", status: 403,
-                detail: "Nothing was changed. Open the form again, and check that cookies are allowed for this shop.")
-        }
+        return isOwn && Secrets.equal(compared(self["csrf"]), compared(csrfToken))
     }
 }

@@ -2,6 +2,7 @@ import ApusApp
 import ApusConsole
 import ApusSecurity
 import HTTPTypes
+import NIOCore
 
 /// Adds pages and forms to a router, with the session, the CSRF check, the layout and error pages.
 struct StoreRoutes {
@@ -18,6 +19,15 @@ struct StoreRoutes {
     }
 
     typealias Handler = @Sendable (StoreRequest) async throws -> Outcome
+
+    private static let foreignForm: Problem = Problem(
+        "form-expired", status: 403,
+        detail: "Nothing was changed. Open the form again, and check that cookies are allowed for this shop.")
+    private static let formOfEarlierSession: Problem = Problem(
+        "form-expired", status: 403,
+        detail:
+            "Nothing was changed, because you have logged in again since you opened this form. Check it, and send it again."
+    )
 
     let router: Router<ServiceContext>
     let client: PeerClient
@@ -41,13 +51,16 @@ struct StoreRoutes {
             let cookies: StoreCookies = StoreCookies(publicURL: origin)
             let session: StoreSession? = cookies.session.value(in: http).flatMap { StoreSession(cookie: $0) }
             let secret: String? = cookies.csrf.value(in: http)
+            let firstSecret: String = secret ?? Secrets.newToken()
             var request: StoreRequest = StoreRequest(
                 http: http, context: context, api: StoreClient(client, session: session), publicURL: origin,
-                secret: secret ?? Secrets.newToken())
+                secret: firstSecret)
             let outcome: Outcome = try await Self.outcome(of: &request, access, show: show, submit: submit)
             var response: Response = await Self.response(outcome, to: request, notices: cookies.notice)
             // A form of another site arrives without the cookie, and must not replace it.
-            if secret == nil, !request.isPost { response.addCookie(cookies.csrf.header(setting: request.secret)) }
+            if secret == nil && !request.isPost || request.secret != firstSecret {
+                response.addCookie(cookies.csrf.header(setting: request.secret))
+            }
             if request.api.session != session {
                 response.addCookie(
                     cookies.session.header(
@@ -63,10 +76,25 @@ struct StoreRoutes {
     {
         let deadline: Deadline = Deadline(after: StoreClient.timeout, from: TimeSource.continuous.now())
         do {
-            request.fields = try await QueryFields(request.http, request.context)
-            try await deadline.run { [request] in try await authorize(request, for: access) }
-            if let submit {
+            let body: ByteBuffer = try await request.http.body.collect(upTo: request.context.maxUploadSize)
+            try await request.read(form: String(buffer: body))
+            let held: HeldForm? = access == .anyone ? nil : HeldForm(inLoginOf: request)
+            if let held {
                 do {
+                    try await deadline.run { [request] in try await LoginPages.startSession(request) }
+                } catch let problem as Problem {
+                    request.problem = problem
+                    return .page(LoginPages.page(holding: held, request))
+                }
+                try await held.restore(to: &request)
+            }
+            try await deadline.run { [request] in
+                try await authorize(request, for: access, checksForm: request.isPost && held == nil)
+            }
+            // The user may have logged in as somebody else, so a form from before a login is only shown again.
+            if let submit, held == nil {
+                do {
+                    guard access == .anyone || request.isOwnForm(bindsSession: true) else { throw formOfEarlierSession }
                     return try await deadline.run { [request] in try await submit(request) }
                 } catch let problem as Problem {
                     request.problem = problem
@@ -74,6 +102,10 @@ struct StoreRoutes {
             }
             return try await deadline.run { [request] in try await show(request) }
         } catch is StoreClient.LoginRequiredError {
+            request.problem = nil
+            if access != .anyone, let held = HeldForm(of: request) {
+                return .page(LoginPages.page(holding: held, request))
+            }
             return .redirect(LoginPages.url(LoginPages.path, from: request))
         } catch {
             guard error is Problem || error is ResilienceError else { throw error }
@@ -82,9 +114,9 @@ struct StoreRoutes {
         }
     }
 
-    private static func authorize(_ request: StoreRequest, for access: Access) async throws {
+    private static func authorize(_ request: StoreRequest, for access: Access, checksForm: Bool) async throws {
         guard access == .anyone || request.api.session != nil else { throw StoreClient.LoginRequiredError() }
-        if request.isPost { try request.checkCSRF(bindsSession: access != .anyone) }
+        if checksForm, !request.isOwnForm(bindsSession: false) { throw foreignForm }
         if access == .merchant, try await request.api.user().merchant != true {
             throw Problem.forbidden(
                 "This page is for merchants. The operator adds one with “shop merchants add EMAIL”.")
@@ -96,7 +128,7 @@ struct StoreRoutes {
         case .page(let page):
             let bytes: [UInt8]? = notices.value(in: request.http).flatMap { Base64URL.decode($0.utf8) }
             let notice: String? = bytes.map { String(decoding: $0, as: UTF8.self) }
-            var response: Response = await StoreLayout.response(page, to: request, notice: notice)
+            var response: Response = await StoreLayout.response(page, to: request, notice: request.notice ?? notice)
             if notice != nil { response.addCookie(notices.header(setting: nil)) }
             return response
         case .redirect(let target, let notice):
