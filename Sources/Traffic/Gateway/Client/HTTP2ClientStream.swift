@@ -12,6 +12,8 @@ final class HTTP2ClientStream: Downstream {
     private var pending: ByteBuffer?
     /// Until when the client may leave the rest of a complete response untaken.
     private var restDue = NIODeadline.distantFuture
+    /// The `stallTimeout` of the request, once that has ended.
+    private var restTimeout: TimeAmount?
     /// When a client that takes its response slowly is checked again.
     private var nextCheck: NIODeadline = .distantPast
     private var unsentWatch: UnsentWatch = UnsentWatch()
@@ -73,7 +75,7 @@ final class HTTP2ClientStream: Downstream {
     /// its turn, so the progress of the connection counts for it.
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
-        let limit = request?.stallTimeout ?? connection.worker.timeouts.stall
+        let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }
@@ -111,6 +113,8 @@ final class HTTP2ClientStream: Downstream {
         connection.willSend()
         guard connection.http2.sendData(piece, on: id) == .full else { return }
         isWritable = false
+        // Without a sample now, the first check would take the position for progress.
+        _ = outputMoves(at: .now())
         connection.worker.noteBuffered(connection.channel, plus: connection.http2.queuedBytes)
     }
 
@@ -118,7 +122,10 @@ final class HTTP2ClientStream: Downstream {
         let ended = request.take()
         connection.end(id, last: pending.take(), trailers: trailers)
         guard connection.http2.queuedBytes > 0 else { return }
-        restDue = .now() + (ended?.stallTimeout ?? connection.worker.timeouts.stall)
+        let now: NIODeadline = .now()
+        restTimeout = ended?.stallTimeout
+        restDue = now + (restTimeout ?? connection.worker.timeouts.stall)
+        _ = outputMoves(at: now)
         connection.wake(at: restDue)
     }
 
