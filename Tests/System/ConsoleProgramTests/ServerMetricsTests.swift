@@ -50,9 +50,14 @@ import Testing
 
         let rules: String = try await bench.run("apus rules show")
         let own: Substring = rules[try #require(rules.firstRange(of: "apus-configuration")).lowerBound...]
-        // The tests of the mesh have its gauge.
+        // These series need a mesh, certificates or a receiver, which the servers of this test lack.
+        let absent: [String] = [
+            "apus_mesh_policy_refused", "apus_gateway_acme_failures",
+            "apus_gateway_certificate_expiry_timestamp_seconds",
+            "apus_gateway_tls_faults", #"apus_alert_notices_total{outcome="failed"}"#,
+        ]
         let selectors: Set<String> = Set(own.matches(of: /apus_\w+(?:\{[^}]*\})?/).map { String($0.0) })
-            .subtracting(["apus_mesh_policy_refused"])
+            .subtracting(absent)
         #expect(selectors.count > 20)
         var missing: [String] =
             selectors.sorted() + [
