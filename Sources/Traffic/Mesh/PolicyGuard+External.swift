@@ -32,13 +32,13 @@ extension PolicyGuard {
             do {
                 switch try await providers.ask(provider, message, about: subject) {
                 case .allow(let changes): grant.merge(changes)
+                case .deny(let response) where response.isFailure:
+                    errorResponse = response
+                    throw MeshError("it sent an error response with status \(response.status)")
                 case .deny(let response):
                     let status = response.status >= 400 ? response.status : 403
                     return .failure(
                         deny(status, "RBAC: access denied by the authorization service", response: response))
-                case .error(let response):
-                    errorResponse = response
-                    throw MeshError("it sent an error response with status \(response.status)")
                 }
             } catch {
                 // A caller must not get through by giving the check no time.

@@ -37,7 +37,9 @@ package struct HostMesh: Sendable {
     package struct Reply: Sendable {
         package typealias HeaderEdits = (removed: [String], added: [(name: String, value: String)])
 
-        /// Returns the changes of a response, given whether that has a header of a name.
+        /// The headers that are added to any response.
+        package var headers: [(name: String, value: String)] = []
+        /// Returns further changes of a response, given whether that has a header of a name.
         package var headerEdits: (@Sendable (_ has: (String) -> Bool) -> HeaderEdits)?
         /// Replaces the problem of a refusal.
         package var denial: (status: Int, body: [UInt8])?
@@ -45,10 +47,10 @@ package struct HostMesh: Sendable {
         package init() {}
 
         func editHeaders(of response: inout Response) {
-            guard let headerEdits else { return }
-            let (removed, added) = headerEdits { name in response.headers.contains { $0.name.canonicalName == name } }
+            let (removed, added): HeaderEdits =
+                headerEdits?({ name in response.headers.contains { $0.name.canonicalName == name } }) ?? ([], [])
             for name in removed.compactMap({ HTTPField.Name($0) }) { response.headers[name] = nil }
-            for (name, value) in added {
+            for (name, value) in headers + added {
                 if let name = HTTPField.Name(name) { response.headers.append(HTTPField(name: name, value: value)) }
             }
         }

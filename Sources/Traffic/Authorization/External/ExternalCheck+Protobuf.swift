@@ -34,7 +34,9 @@ extension ExternalCheck {
     private func decision(_ response: WireMessage, about subject: Subject) throws -> ExternalDecision {
         // Envoy also requires a status other than OK, but a service that forgets that does not mean to allow.
         guard try response.messages(5).isEmpty else {
-            return .error(try Self.reply(response.message(5), defaultStatus: statusOnError))
+            var reply: ExternalResponse = try Self.reply(response.message(5), defaultStatus: statusOnError)
+            reply.isFailure = true
+            return .deny(reply)
         }
         guard try response.message(1).number(1) == 0 else {
             return .deny(try Self.reply(response.message(2), defaultStatus: 403))
@@ -52,11 +54,11 @@ extension ExternalCheck {
         grant.added = kept + added
         var removal = ExternalGrant()
         removal.removed = try allowed.messages(5).map { $0.text.lowercased() }
-        removal.clientHeaders = try Self.changes(allowed.messages(6), defaultAction: .append)
+        removal.clientChanges = try Self.changes(allowed.messages(6), defaultAction: .append)
         grant.merge(removal)
         // The request was allowed only with all of its changes.
         guard try (allowed.messages(7) + allowed.messages(8)).isEmpty,
-            (grant.added + grant.clientHeaders.map(\.header)).allSatisfy(Self.isValid)
+            (grant.added + grant.clientChanges.map(\.header)).allSatisfy(Self.isValid)
         else {
             let text = "The authorization service sets an invalid header, or changes the query, which is not supported."
             return .deny(ExternalResponse(status: 500, headers: [], body: Array(text.utf8)))

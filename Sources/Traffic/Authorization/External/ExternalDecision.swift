@@ -5,6 +5,8 @@ public struct ExternalResponse: Hashable, Sendable {
     /// A name can occur several times.
     public var headers: [MeshVerdict.Admission.Header]
     public var body: [UInt8]
+    /// Whether the service could not decide, so that a check which fails open allows the request.
+    package var isFailure: Bool = false
 }
 
 /// The changes with which a request is allowed.
@@ -13,7 +15,13 @@ package struct ExternalGrant: Sendable {
     package var removed: [String] = []
     package var added: [ExternalCheck.Header] = []
     /// For the response.
-    package var clientHeaders: [ExternalHeaderChange] = []
+    package var clientChanges: [ExternalHeaderChange] = []
+
+    /// The headers that `clientChanges` gives a response without its own. Headers that are set here are appended.
+    package var clientHeaders: [ExternalCheck.Header] {
+        get { clientChanges.resolved { _ in false }.added }
+        set { clientChanges = newValue.map { ExternalHeaderChange(header: $0) } }
+    }
 
     package init() {}
 
@@ -33,15 +41,13 @@ package struct ExternalGrant: Sendable {
     package mutating func merge(_ later: ExternalGrant) {
         added = added.filter { !later.removed.contains($0.name) } + later.added
         removed += later.removed
-        clientHeaders += later.clientHeaders
+        clientChanges += later.clientChanges
     }
 }
 
 package enum ExternalDecision: Sendable {
     case allow(ExternalGrant)
     case deny(ExternalResponse)
-    /// The service could not decide. The client gets this response, unless the check fails open.
-    case error(ExternalResponse)
 }
 
 extension ExternalCheck {
@@ -70,7 +76,7 @@ extension ExternalCheck {
         }
         var grant = ExternalGrant()
         grant.added = selected(by: upstreamHeaders)
-        grant.clientHeaders = selected(by: clientHeadersOnAllow).map { ExternalHeaderChange(header: $0) }
+        grant.clientHeaders = selected(by: clientHeadersOnAllow)
         grant.removed = grant.added.flatMap { [$0.name, $0.name.replacing("-", with: "_")] }
         if isForwardAuth { grant.removed += upstreamHeaders.map { $0.lowercased() }.filter(Self.credentials.contains) }
         for header in headers where header.name == Self.removalHeader {

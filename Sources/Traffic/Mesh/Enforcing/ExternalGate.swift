@@ -72,8 +72,8 @@ extension MeshVerdict {
         admission.addedHeaders =
             grant.added.filter { !admission.removedHeaders.contains($0.name) } + admission.addedHeaders
         admission.removedHeaders += grant.removed
-        admission.responseChanges = grant.clientHeaders
-        admission.responseHeaders = grant.clientHeaders.resolved { _ in false }.added
+        admission.responseChanges = grant.clientChanges
+        admission.responseHeaders = grant.clientHeaders
         return .allow(admission)
     }
 }

@@ -59,7 +59,7 @@ extension HostMesh.Reply {
             }
         }
         guard case .deny(let denial) = verdict, let response = denial.response else { return }
-        headerEdits = { _ in ([], response.headers.map { ($0.name, $0.value) }) }
+        headers = response.headers.map { ($0.name, $0.value) }
         self.denial = (response.status, response.body)
     }
 }

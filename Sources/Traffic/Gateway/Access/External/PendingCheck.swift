@@ -68,8 +68,9 @@ final class PendingCheck: ExchangeObserver {
             if !grant.removed.isEmpty {
                 request.edit(HeadEdits(remove: grant.removed, add: grant.added.map { ($0.name, $0.value) }))
             }
-            request.editResponse(grant.clientHeaders)
+            request.editResponse(grant.clientChanges)
             return .pass
+        case .deny(let reply) where reply.isFailure: return failed(with: OwnResponse(reply, to: request))
         case .deny(var denial):
             if denial.status == 401, let url = check.signInURL, !request.isGRPC {
                 let location = url + (url.hasSuffix("=") ? URLCoding.escape(subject.url) : "")
@@ -79,7 +80,6 @@ final class PendingCheck: ExchangeObserver {
                 denial.body = []
             }
             return .answer(OwnResponse(denial, to: request))
-        case .error(let reply): return failed(with: OwnResponse(reply, to: request))
         case nil:
             let problem = Problem(status: check.statusOnError, detail: "The authorization service is unavailable.")
             return failed(with: OwnResponse(problem))
