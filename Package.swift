@@ -783,7 +783,7 @@ house.tests(
     on: [
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
         "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore", "Etcd", "PostgresStore",
-        "PostgresBroker", "Observability",
+        "PostgresBroker", "Observability", "GRPC",
     ], support: ["TestSupport", "TestTiers"],
     using: [.argumentParser, .crypto, .httpTypes, .lifecycle, .logging, .nioCore])
 house.tests("Bank", on: ["bank", "Testing"], support: ["TestSupport", "TestTiers"])

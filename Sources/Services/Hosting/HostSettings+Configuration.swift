@@ -31,7 +31,7 @@ extension HostSettings {
 
     /// Reads the settings in `config`; the others keep their defaults.
     ///
-    /// Keys: `host`, `port`, `rpcPort`, `advertisedHost`, `zone`, `allowedHosts`, `allowedOrigins`,
+    /// Keys: `host`, `port`, `rpcPort`, `advertisedHost`, `zone`, `allowedHosts`, `allowedOrigins`, `trustedProxies`,
     /// `maxBodyBytes`, `maxHeaderBytes`, `maxTargetBytes`,
     /// `maxConcurrentRequests`, `minConcurrentRequests`, `maxRequestsPerSecond`, `maxRequestBurst`, `maxConnections`,
     /// `requestTimeoutSeconds`, `readTimeoutSeconds`, `idleTimeoutSeconds`, `deregistrationDelaySeconds`,
@@ -64,6 +64,7 @@ extension HostSettings {
         let perSecond: Int? = reader.number("maxRequestsPerSecond", in: HostKey.rate)
         let burst: Int? = reader.number("maxRequestBurst", in: HostKey.rate)
         rateLimit = perSecond.map { RateLimiter.Configuration(permits: $0, per: .seconds(1), burst: burst) }
+        reader.read("trustedProxies", in: 0...100, into: &trustedProxies)
         reader.read("maxConnections", in: Self.connections, into: &maxConnections)
         reader.read("requestTimeoutSeconds", into: &requestTimeout)
         reader.read("readTimeoutSeconds", into: &readTimeout)

@@ -100,6 +100,14 @@ public struct HostSettings: Sendable {
     /// registration on the loopback says whose loopback that is.
     package var sharedRegistry: ServiceRegistry?
 
+    /// The routes with limits of their own, by `RequestRules.key`. They need `requestsOnEventLoop` to be off.
+    package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]
+    /// Whether dates in the JSON of responses have milliseconds.
+    package var hasMillisecondDates: Bool = false
+    /// The number of proxies in front of the host that append to `X-Forwarded-For`.
+    var trustedProxies: Int = 0
+    var needsRequestRules: Bool { hasMillisecondDates || !routeLimits.isEmpty }
+
     /// Set by `init(environment:)`.
     var processVariables: ProcessVariables = ProcessVariables()
 

@@ -59,6 +59,7 @@ extension ServiceHost {
         var (grpc, middleware) = (
             services(by: "grpc"), [GRPCTracing.carrying, GatewayRules.ReflectionGuard()] as [any GRPCServerMiddleware]
         )
+        if settings.needsRequestRules { grpc = grpc.map { $0.within(RequestRules(settings: settings)) } }
         if let mesh {
             grpc = grpc.map { $0.within(HostMesh.CallGuard(mesh: mesh)) }
             middleware.append(HostMesh.StandardGuard(mesh: mesh, declared: Set(rpc.map(\.name))))
@@ -83,11 +84,16 @@ extension ServiceHost {
             wanted: ServiceAddress(host: settings.host, port: server.port), address: rpcAddress)
     }
 
-    /// One server for all connections; in the mesh one for each, since its calls are judged by who is at the other end.
+    /// Returns one server for all connections, or one for each if its calls depend on who is at the other end.
     private func perConnection<Server: Sendable>(
         _ services: [RPCService], _ make: @escaping @Sendable ([RPCService]) -> Server
     ) -> @Sendable (any NIOCore.Channel) throws -> Server {
-        guard let mesh = settings.mesh else { return { [shared = make(services)] _ in shared } }
+        guard let mesh = settings.mesh else {
+            guard settings.needsRequestRules else { return { [shared = make(services)] _ in shared } }
+            return { [settings] channel in
+                make(services.map { $0.within(RequestRules(settings: settings, peer: channel.remoteAddress)) })
+            }
+        }
         return { channel in
             guard let peer = MutualPeer.of(channel) else { throw ChannelError.ioOnClosedChannel }
             return make(services.map { $0.within(HostMesh.CallGuard(mesh: mesh, peer: peer)) })
@@ -99,7 +105,7 @@ extension ServiceHost {
         var (all, described): ([GRPCService], [RPCService]) = ([], [])
         for service in services {
             do {
-                all.append(try GRPCService(service))
+                all.append(try GRPCService(service, bindsHead: settings.needsRequestRules))
                 described.append(service)
                 rpcHealth.set(service.name, isServing: true)
             } catch {

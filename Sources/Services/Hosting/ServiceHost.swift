@@ -108,6 +108,7 @@ public struct ServiceHost: Service {
         self.store = store ?? ownStore!
         let router = Router(context: ServiceContext.self, options: .autoGenerateHeadEndpoints)
         router.add(middleware: ProblemMiddleware())
+        if settings.needsRequestRules { router.add(middleware: RequestRules(settings: settings)) }
         Self.addStandardRoutes(to: router, health: health, metrics: self.metrics)
         try routes(router)
         if !rpc.isEmpty { Self.addRoutes(of: rpc, named: name, to: router, describesProto: settings.rpcPort != nil) }

@@ -17,7 +17,7 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
     public func encode(
         _ value: some Encodable, from request: Request, context: some RequestContext
     ) throws -> Response {
-        let bytes = try JSONCoding.encode(value)
+        let bytes = try MillisecondDates.encode(value) ?? JSONCoding.encode(value)
         return Response(
             status: .ok, headers: [.contentType: "application/json"],
             body: ResponseBody(byteBuffer: ByteBuffer(bytes: bytes)))
@@ -28,7 +28,9 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
     ) async throws -> Value {
         try checkMediaType(of: request)
         let buffer = try await request.body.collect(upTo: limit)
-        return try JSONCoding.decode(type, from: buffer.readableBytesView, strictly: strictly)
+        return try JSONCoding.listingCases {
+            try JSONCoding.decode(type, from: buffer.readableBytesView, strictly: strictly)
+        }
     }
 
     /// A body without a type is taken for JSON: there is nothing else that it could be here.
@@ -79,6 +81,7 @@ extension Request {
         -> Value
     {
         try ServiceJSON.checkMediaType(of: self)
-        return try JSONCoding.decodeQuickly(type, from: Array(buffer: await body.collect(upTo: context.maxUploadSize)))
+        let bytes: [UInt8] = Array(buffer: try await body.collect(upTo: context.maxUploadSize))
+        return try JSONCoding.listingCases { try JSONCoding.decodeQuickly(type, from: bytes) }
     }
 }

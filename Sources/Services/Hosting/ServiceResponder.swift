@@ -32,6 +32,7 @@ final class ServiceResponder: Sendable {
     let crossSite: CrossSiteGuard
     private let hasLongPolls: Bool
     private let authenticate: Caller.Authenticate?
+    private let hasRouteLimits: Bool
 
     /// What Hummingbird calls the route of a request that has none.
     private static let unmatched = "NotFound"
@@ -52,6 +53,7 @@ final class ServiceResponder: Sendable {
             hosts: host.settings.allowedHosts + [host.settings.host, host.settings.advertisedHost].compactMap(\.self),
             origins: host.settings.allowedOrigins)
         hasLongPolls = host.settings.hasLongPolls
+        hasRouteLimits = !host.settings.routeLimits.isEmpty
         authenticate = host.settings.authenticate
         self.metrics = metrics
     }
@@ -70,9 +72,11 @@ final class ServiceResponder: Sendable {
         to request: Request, _ arrival: RequestArrival, from source: ApplicationRequestContextSource,
         control: ConnectionControl, peer: MutualPeer?
     ) async -> Response {
+        var (arrival, maxBodyBytes) = (arrival, control.maxBodyBytes)
+        if hasRouteLimits { maxBodyBytes = await applyLimits(of: request, to: &arrival, source, control) }
         let (start, priority) = (arrival.start, arrival.priority)
         let context = ServiceContext(
-            source: source, trace: arrival.trace, deadline: arrival.deadline, maxUploadSize: control.maxBodyBytes)
+            source: source, trace: arrival.trace, deadline: arrival.deadline, maxUploadSize: maxBodyBytes)
         let terms = Terms(
             control: control, peer: peer,
             rejection: peer?.identity == nil ? crossSiteRejection(of: request, on: source.channel) : nil,
@@ -87,6 +91,23 @@ final class ServiceResponder: Sendable {
         }
         ended(request, context, status: answer.status, after: time.now() - start)
         return answer
+    }
+
+    /// Gives a request the timeout of its route, and returns its body limit. A connection admits the largest of all routes.
+    private func applyLimits(
+        of request: Request, to arrival: inout RequestArrival, _ source: ApplicationRequestContextSource,
+        _ control: ConnectionControl
+    ) async -> Int {
+        let (port, trace): (HostSettings, TraceContext) = (settings.current, arrival.trace)
+        let probe = ServiceContext(source: source, trace: trace, deadline: nil, maxUploadSize: 0)
+        // This records the route in the context, and runs no handler.
+        _ = await table.methods(at: (try? spelling.respelled(request)) ?? request, context: probe)
+        let route: String = RequestRules.key(request.method.rawValue, probe.endpointPath ?? Self.unmatched)
+        let (maxBodyBytes, timeout): (Int?, Duration?) = port.routeLimits[route] ?? (nil, nil)
+        if let timeout { arrival = .init(request.headers, at: arrival.start, timeout: timeout, isDirect: false) }
+        arrival.trace = trace
+        control.waitsForBody = timeout != nil
+        return maxBodyBytes ?? port.maxBodyBytes
     }
 
     private func ended(_ request: Request, _ context: ServiceContext, status: HTTPResponse.Status, after took: Duration)

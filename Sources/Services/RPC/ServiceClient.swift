@@ -20,7 +20,7 @@ import Synchronization
 ///
 /// A call to a partitioned service goes to the owner of `PartitionRoute.current`. Each partition has its own policy state.
 public final class ServiceClient: Sendable {
-    let directory: ServiceDirectory
+    package let directory: ServiceDirectory
     let http: HTTPClient
     let settings: ServiceClientSettings
     let time: TimeSource

@@ -24,6 +24,7 @@ public final class ComponentContext: @unchecked Sendable {
         var exposedRoutes: [AppDescription.Route] = []
         /// The audiences of the exposed methods by name, and those of routes by method and path.
         var audiences: [String: Audience] = [:]
+        var limits: [RequestLimit] = []
         var jobs: [String] = []
         var sagaIDRetention: Duration? = .seconds(365 * 86_400)
         var internalRoutes: [(Router<ServiceContext>) throws -> Void] = []
@@ -110,6 +111,11 @@ public final class ComponentContext: @unchecked Sendable {
         partitionKey = key
         keyedDatabase = partition.map { KeyedDatabase(database, of: $0) }
         router.add(middleware: KeyedRoutes(key, in: environment))
+    }
+
+    /// Puts a limit outside all middleware of its route, and so before a request is sent to a partition.
+    func limitRoute(by limit: RequestLimit) {
+        router = RouteCollection(context: ServiceContext.self).add(middleware: limit).addRoutes(router)
     }
 
     /// Drops the handlers once a host has them. They hold this context, which would otherwise outlive its partition.

@@ -8,7 +8,9 @@ extension AppContract {
             let components: [ComponentEntry] = zip(app.components, contexts)
                 .sorted { $0.0.name < $1.0.name }
                 .map { ComponentEntry($0.0, builtIn: $0.1, catalog: catalog) }
-            return AppContract(application: app.name, components: components, types: catalog.definitions())
+            return AppContract(
+                application: app.name, components: components, types: catalog.definitions(),
+                hasMillisecondDates: app.hasMillisecondDates ? true : nil)
         }
     }
 }
@@ -50,6 +52,7 @@ extension AppContract.ComponentEntry {
         settings = parts.settings.sorted { $0.key < $1.key }.map {
             AppContract.SettingEntry(name: $0.key, type: $0.schema)
         }
+        limits = parts.limits.isEmpty ? nil : parts.limits.map(\.rule).sorted { $0.name < $1.name }
         partitionKey = component.partitionKey.map { AppContract.Key($0) }
         migrations = component.migrations.map {
             AppContract.Migration(

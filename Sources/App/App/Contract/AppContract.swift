@@ -18,6 +18,7 @@ package struct AppContract: Codable, Equatable, Sendable {
         var settings: [SettingEntry]
         var partitionKey: Key?
         var migrations: [Migration]
+        var limits: [RequestLimit.Rule]?
     }
 
     struct Method: ContractEntry {
@@ -131,6 +132,7 @@ package struct AppContract: Codable, Equatable, Sendable {
     var application: String
     var components: [ComponentEntry]
     var types: [Definition]
+    var hasMillisecondDates: Bool?
 
     /// Returns whether a group of migrations belongs to Apus. Such a group has only its own tables, and databases do not
     /// compare its checksums.

@@ -34,6 +34,9 @@ struct ContractComparison {
                 "The existing data belongs to the application `\(old.application)`, not to `\(new.application)`. "
                     + "Set `App.name` to the old name.")
         }
+        if old.hasMillisecondDates != new.hasMillisecondDates {
+            reject("The precision of dates changed. Check that existing clients read both forms.")
+        }
         for before in old.components {
             guard let after = new.components[named: before.name] else {
                 reject(
@@ -77,6 +80,11 @@ struct ContractComparison {
                 reject(
                     "\(callers) call the method `\(method.name)` of `\(before.name)`. Keep it until nothing calls it.")
             }
+        }
+        if before.limits != after.limits { allow("The limits of `\(before.name)` changed.") }
+        for rule in before.limits ?? [] where rule.ignoresUnknownMembers == true {
+            if after.limits?[named: rule.name]?.ignoresUnknownMembers == true { continue }
+            reject("Existing clients may send unknown members to `\(rule.name)`. Keep `ignoresUnknownMembers`.")
         }
         for added in after.methods.missing(from: before.methods) { allow("The method `\(added.name)` is new.") }
     }

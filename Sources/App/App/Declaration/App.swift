@@ -28,6 +28,8 @@ public protocol App: SendableMetatype {
     static func services(_ app: AppContext) throws -> [any Service]
     /// The middleware around all requests to the public HTTP port. The default is none.
     static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { get }
+    /// Whether dates in responses have milliseconds; the default is false. Stored data and fingerprints do not change.
+    static var hasMillisecondDates: Bool { get }
 }
 
 extension App {
@@ -37,6 +39,7 @@ extension App {
     public static var commands: [any ParsableCommand.Type] { [] }
     public static func services(_ app: AppContext) throws -> [any Service] { [] }
     public static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { [] }
+    public static var hasMillisecondDates: Bool { false }
 
     static var layout: DataLayout {
         var layout = DataLayout(application: name, schemas: components.map { $0.schema })

@@ -74,6 +74,7 @@ extension Component {
     /// Builds the component, and checks what it has declared.
     package static func install(in app: ComponentContext) async throws {
         if let partitionKey { app.follow(partitionKey) }
+        app.router.add(middleware: CallerProblems(logger: app.logger))
         try await build(app)
         if let secret = app.parts.secrets.first(where: { !secrets.contains($0) }) {
             throw AppError("\(Self.self) reads the secret \(secret.name); add it to `static let secrets: [Secret]`")
@@ -87,6 +88,7 @@ extension Component {
             app.serveForwardedEvents()
             app.serveForwardedRoutes()
         }
+        try app.applyRequestRules()
         ComponentTables.schedulePurge(in: app, subscriptions: eventSubscriptions)
         try app.finishBuilding()
         let listed = Set(subscriptions.flatMap(\.topics))

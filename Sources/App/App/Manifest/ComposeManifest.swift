@@ -44,7 +44,7 @@ struct ComposeManifest {
         var variables: [String] = ["APUS_INSTANCE: \(workload.instance)"]
         if plan.settings.processes {
             variables += [
-                "APUS_INTERNAL_HOST: \(workload.name)",
+                "APUS_INTERNAL_HOST: \(workload.name)", "APUS_TRUSTED_PROXIES: ${APUS_TRUSTED_PROXIES:-1}",
                 "DATABASE_URL: postgres://app:\(Self.postgresPassword)@postgres/app",
                 // An installation that has this password has its events and settings in these servers, and must keep them.
                 "# To use RabbitMQ and etcd, set RABBITMQ_PASSWORD and COMPOSE_PROFILES=engines in .env.",

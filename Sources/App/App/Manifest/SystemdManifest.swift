@@ -61,7 +61,7 @@ struct SystemdManifest {
         }
         if plan.settings.processes {
             let shared: String = "$${APUS_ENDPOINTS:-$${DATABASE_URL_FILE:-$${DATABASE_URL:?set it in \(file)}}}"
-            environment.append("ExecStartPre=/bin/sh -c ': \"\(shared)\"'")
+            environment += ["ExecStartPre=/bin/sh -c ': \"\(shared)\"'", "Environment=APUS_TRUSTED_PROXIES=1"]
         }
         return unit(
             workload.name, port: address.port,

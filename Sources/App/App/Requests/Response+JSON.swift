@@ -10,7 +10,8 @@ extension Response {
     public static func json(
         _ value: some Encodable, status: HTTPResponse.Status = .ok, cacheControl: String = "no-store"
     ) throws -> Response {
-        json(encoded: try JSONCoding.encodeQuickly(value), status: status, cacheControl: cacheControl)
+        let bytes: [UInt8] = try MillisecondDates.encode(value) ?? JSONCoding.encodeQuickly(value)
+        return json(encoded: bytes, status: status, cacheControl: cacheControl)
     }
 
     /// Returns a response with JSON that is already encoded.

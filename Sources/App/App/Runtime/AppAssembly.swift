@@ -26,6 +26,8 @@ struct AppAssembly: Sendable {
         var settings = settings
         try settings.data.secrets.load(chosen.flatMap { $0.secrets })
         settings.data.isPartitioned = chosen.contains { $0.partitionKey != nil }
+        // The owner of a partition encodes the responses of its plain routes.
+        settings.host.hasMillisecondDates = settings.data.isPartitioned && app.hasMillisecondDates
         runtime = try await AppRuntime(
             app.layout, subscriptions: app.components.flatMap { $0.eventSubscriptions }, settings: settings,
             logger: logger)

@@ -17,6 +17,11 @@ package enum PublicPort {
         health checks: @escaping @Sendable (ComponentContext) -> [HealthRegistry] = { [$0.health] }
     ) throws -> ServiceHost {
         try checkDistinctRoutes(of: components)
+        var settings: HostSettings = settings
+        for limit in components.flatMap(\.parts.limits) {
+            settings.routeLimits[limit.route] = (limit.rule.maxBodyBytes, limit.timeout)
+        }
+        settings.hasMillisecondDates = app.hasMillisecondDates
         let logger = components[0].logger
         // It outlasts the checks of the components, so that their reasons are shown.
         let health = HealthRegistry(timeout: .seconds(3))

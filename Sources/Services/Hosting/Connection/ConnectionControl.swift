@@ -14,6 +14,7 @@ final class ConnectionControl: Sendable {
         var deadline = MonotonicTime.distantFuture
         var directTask: Task<Void, Never>?
         var response: Response?
+        var waitsForBody: Bool = false
     }
 
     private let state = Locked(State())
@@ -25,6 +26,12 @@ final class ConnectionControl: Sendable {
 
     /// Whether the client will not read an answer any more.
     var isGone: Bool { state.withLock { $0.isGone } }
+
+    /// Whether the body of the current request may take as long as its handler runs, instead of the read timeout.
+    var waitsForBody: Bool {
+        get { state.withLock { $0.waitsForBody && $0.task != nil } }
+        set { state.withLock { $0.waitsForBody = newValue } }
+    }
 
     /// The task of a direct request that waits, or the worker. The connection's task does not end before it.
     var directTask: Task<Void, Never>? {

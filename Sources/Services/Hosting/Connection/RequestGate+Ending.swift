@@ -78,8 +78,8 @@ extension RequestGate {
         expires = nil
         switch reading {
         case .head: fail(.headTimeout, context)
-        case .body where !isReadWanted:
-            // It is not the client who is slow: the handler has not taken what there is.
+        case .body where !isReadWanted || control.waitsForBody:
+            // The handler has not taken what there is, or has a timeout of its own.
             expire(in: limits.readTimeout, context)
         case .body: fail(.bodyTimeout, context)
         case .idle, .paused, .discarding: cut(context)

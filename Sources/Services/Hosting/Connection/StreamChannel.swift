@@ -166,7 +166,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
         if let takenBy, takenBy <= now { return gate.http2.reset(stream, .cancel) }
         if let moment = readBy, moment <= now {
             // It is not the client who is slow while the handler has not taken what there is.
-            if unreadBytes > 0 { readBy = due(limits.readTimeout) } else { fail(.bodyTimeout) }
+            if unreadBytes > 0 || control.waitsForBody { readBy = due(limits.readTimeout) } else { fail(.bodyTimeout) }
         }
         gate.wake(at: min(readBy ?? .distantFuture, takenBy ?? .distantFuture))
     }

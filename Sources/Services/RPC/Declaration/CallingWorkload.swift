@@ -4,6 +4,6 @@ package import ApusGRPC
 public enum CallingWorkload {
     /// In a handler, the SPIFFE id that the caller has proven; nil for a call in clear text, and outside the mesh.
     @TaskLocal public static var id: String?
-    /// Of a call by gRPC in the mesh, for the middleware that judges it.
+    /// The head of a call by gRPC, in the mesh and for a service that asks for it.
     @TaskLocal package static var grpcHead: GRPCRequestHead?
 }

@@ -2,12 +2,16 @@ import NIOCore
 
 /// A call as it came by a wire, which knows how its values are written.
 protocol RPCPayload: Sendable {
+    /// The size of the encoded input. The default is 0, for a payload that no client sends.
+    var byteCount: Int { get }
     /// - Throws: `Problem` that names the field.
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value
     func encode(_ value: some Encodable) throws -> ByteBuffer
 }
 
 extension RPCPayload {
+    var byteCount: Int { 0 }
+
     /// - Throws: `Problem` 502: an answer that does not fit is no fault of whoever called.
     func decodeAnswer<Value: Decodable>(_ type: Value.Type) throws -> Value {
         do {

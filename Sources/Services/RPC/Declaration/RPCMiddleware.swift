@@ -59,6 +59,19 @@ extension RPCService {
         }
     }
 
+    /// Returns a service in which one method has `limit` around its calls, and its own rules for the input.
+    package func limiting(_ name: String, by limit: any MethodMiddleware, maxBytes: Int?, isStrict: Bool) -> Self {
+        replacingBodies { signature, body in
+            guard signature.name == name, case .unary(let call) = body else { return body }
+            return .unary { payload in
+                if let maxBytes, payload.byteCount > maxBytes { throw Problem.payloadTooLarge(limit: maxBytes) }
+                var json: JSONPayload? = isStrict ? nil : payload as? JSONPayload
+                json?.isStrict = false
+                return try await limit.run { [json] in try await call(json ?? payload) }
+            }
+        }
+    }
+
     func replacingBodies(_ wrap: (RPCSignature, RPCHandler.Body) -> RPCHandler.Body) -> RPCService {
         var service = self
         service.handlers = handlers.map { handler in

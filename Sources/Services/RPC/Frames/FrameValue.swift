@@ -17,6 +17,7 @@ struct FrameValue: RPCPayload {
 
     let bytes: ByteBuffer
 
+    var byteCount: Int { bytes.readableBytes }
     var isByName: Bool { (bytes.peekInteger(as: UInt8.self) ?? 0) & Self.byNameFlag != 0 }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {

@@ -5,6 +5,7 @@ import NIOCore
 struct GRPCPayload: RPCPayload {
     let bytes: ByteBuffer
     let codings: GRPCCodings
+    var byteCount: Int { bytes.readableBytes }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value { try codings.decode(type, from: bytes) }
     func encode(_ value: some Encodable) throws -> ByteBuffer { try codings.encode(value) }

@@ -8,7 +8,10 @@ extension GRPCService {
     /// along whole as a detail.
     ///
     /// - Throws: `TypeSchema.Unknown` for a type that protobuf cannot have.
-    public init(_ service: RPCService) throws(TypeSchema.Unknown) {
+    public init(_ service: RPCService) throws(TypeSchema.Unknown) { try self.init(service, bindsHead: false) }
+
+    /// - Parameter bindsHead: whether calls have `CallingWorkload.grpcHead` also outside the mesh.
+    package init(_ service: RPCService, bindsHead: Bool) throws(TypeSchema.Unknown) {
         var methods: [(RPCHandler, GRPCCodings)] = []
         for handler in service.handlers {
             methods.append((handler, try GRPCCodings(handler)))
@@ -20,13 +23,13 @@ extension GRPCService {
                     own.unary(raw: handler.signature.method) { bytes, call in
                         let codings: GRPCCodings = codings.adapted(to: call.head)
                         try codings.check(bytes)
-                        return try await Self.answering(call) {
+                        return try await Self.answering(call, bindsHead) {
                             try await body(GRPCPayload(bytes: bytes, codings: codings))
                         }
                     }
                 case .streaming(let body):
                     own.stream(raw: handler.signature.method) { requests, replies, call in
-                        try await Self.answering(call) {
+                        try await Self.answering(call, bindsHead) {
                             try await body(
                                 GRPCStreamPayload(
                                     requests: requests, replies: replies, codings: codings.adapted(to: call.head)))
@@ -38,13 +41,13 @@ extension GRPCService {
     }
 
     private static func answering<Value>(
-        _ call: GRPCServerCall, _ body: () async throws -> Value
+        _ call: GRPCServerCall, _ bindsHead: Bool, _ body: () async throws -> Value
     ) async throws -> Value {
         let fields =
             call.head.text("authorization") == nil ? [] : call.head.metadata.texts(named: BearerToken.fieldName)
         return try await GatewayRules.applying(GatewayRules(call.head)) {
             try await CallCredentials.receiving(fields) {
-                guard call.head.peer.mesh != nil else { return try await prioritized(call, body) }
+                guard bindsHead || call.head.peer.mesh != nil else { return try await prioritized(call, body) }
                 return try await CallingWorkload.$grpcHead.withValue(call.head) { try await prioritized(call, body) }
             }
         }

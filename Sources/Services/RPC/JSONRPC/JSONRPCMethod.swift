@@ -16,7 +16,9 @@ struct JSONRPCMethod: Sendable {
     }
 
     func run(_ params: JSONFragment?) async throws -> ByteBuffer {
-        try await call(try input(params))
+        var payload: JSONPayload = try input(params)
+        payload.byteCount = params?.bytes.count ?? 0
+        return try await call(payload)
     }
 
     /// Parameters by position are the fields of the input in their order, or the input itself when it has none.

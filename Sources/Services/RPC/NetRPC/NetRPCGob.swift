@@ -52,6 +52,7 @@ struct NetRPCGob {
 /// The arguments of a call, or its result, in gob.
 struct NetRPCGobPayload: RPCPayload {
     let value: GobValue
+    var byteCount: Int { value.bytes.readableBytes }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
         do {

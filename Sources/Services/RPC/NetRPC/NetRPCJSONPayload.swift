@@ -4,6 +4,7 @@ import NIOCore
 /// The argument of a call, or its result, in JSON as Go's `encoding/json` reads and writes it.
 struct NetRPCJSONPayload: RPCPayload {
     let json: JSONFragment
+    var byteCount: Int { json.bytes.count }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
         do {

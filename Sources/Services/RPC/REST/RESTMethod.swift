@@ -70,8 +70,29 @@ package struct RESTMethod: Sendable {
             return JSONPayload(input: try single(Self.pairs(query)), name: RESTValue.name)
         }
         let members = given.map { (name: $0.name, value: RESTValue.json($0.value, as: field($0.name))) }
-        let others = route.usesQuery ? try self.members(Self.pairs(query)) : try self.members(of: body)
-        return JSONPayload(input: .object(members + others))
+        guard route.usesQuery else {
+            let others: [(name: String, value: JSONFragment)] = try self.members(of: body).filter {
+                try !repeats(path, $0.name, $0.value.isNull ? "" : $0.value.string ?? $0.value.source)
+            }
+            return JSONPayload(input: .object(members + others))
+        }
+        let pairs: [(name: String, value: String)] = try Self.pairs(query).filter {
+            try !repeats(path, $0.name, $0.value) && (!$0.value.isEmpty || RESTValue.canBeEmpty(field($0.name)))
+        }
+        // Links and proxies add parameters of their own, such as `utm_source`.
+        var payload = JSONPayload(input: .object(members + (try self.members(pairs))), isStrict: false)
+        if case .structure? = schema { payload.emptyMembers = Set(pairs.filter(\.value.isEmpty).map(\.name)) }
+        return payload
+    }
+
+    /// Returns whether a member of the query or the body is one of the path, and throws if it has another value there.
+    private func repeats(_ path: [String], _ name: String, _ value: @autoclosure () -> String) throws -> Bool {
+        guard let index = route.members.firstIndex(of: name) else { return false }
+        let (text, given): (String, String) = (value(), path[index])
+        // Swift writes a UUID in upper case, and most other languages in lower case.
+        let isSameID: Bool = UUID(uuidString: text)?.uuidString == given.uppercased()
+        if text.isEmpty || text == given || isSameID { return true }
+        throw Problem.unprocessable("\"\(name)\" differs from its value in the path.", field: name)
     }
 
     private var hasMembers: Bool {
@@ -87,14 +108,15 @@ package struct RESTMethod: Sendable {
 
     /// An input without members.
     private func single(_ pairs: [(name: String, value: String)]) throws -> JSONFragment {
-        if let other = pairs.first(where: { $0.name != RESTValue.name }) { throw Self.unknown(other.name) }
-        return try value(RESTValue.name, pairs.map(\.value), as: schema)
+        let values: [String] = pairs.filter { $0.name == RESTValue.name }.map(\.value)
+        return try value(RESTValue.name, values.filter { !$0.isEmpty || RESTValue.canBeEmpty(schema) }, as: schema)
     }
 
     private func members(_ pairs: [(name: String, value: String)]) throws -> [(name: String, value: JSONFragment)] {
         var (names, values): ([String], [String: [String]]) = ([], [:])
         for (name, value) in pairs {
-            if route.members.contains(name) { throw Self.unknown(name) }
+            // An unknown parameter may be repeated.
+            if values[name] != nil, schema != nil, field(name) == nil { continue }
             if values[name] == nil { names.append(name) }
             values[name, default: []].append(value)
         }
@@ -131,21 +153,13 @@ package struct RESTMethod: Sendable {
         }
     }
 
-    private static func unknown(_ name: String) -> Problem {
-        Problem(
-            "unknown-field", status: 422, title: "Unknown Field", detail: "Unknown member \"\(name)\".",
-            extensions: ["field": .string(name)])
-    }
-
     // MARK: The body
 
     private func members(of body: ByteBuffer) throws -> [(name: String, value: JSONFragment)] {
         guard body.readableBytes > 0 else { return [] }
         let json = try Self.checked(body)
         guard json.isObject else { throw Problem.unprocessable("The body must be an object.") }
-        let members = json.members
-        if let twice = members.first(where: { route.members.contains($0.name) }) { throw Self.unknown(twice.name) }
-        return members
+        return json.members
     }
 
     private static func checked(_ body: ByteBuffer) throws -> JSONFragment {

@@ -17,18 +17,23 @@ enum RESTValue {
         return element
     }
 
+    /// Returns whether an empty parameter is a value, or an element of a list. Otherwise it is absent.
+    static func canBeEmpty(_ schema: TypeSchema?) -> Bool {
+        [.string, .bytes, nil].contains(element(of: schema) ?? schema)
+    }
+
     /// What does not fit becomes a string, which the type then refuses with the name of the field.
     static func json(_ text: String, as schema: TypeSchema?) -> JSONFragment {
         let type = if case .enumeration(let enumeration)? = schema { enumeration.rawValue } else { schema }
         switch type {
-        case .string, .bytes, .date, .decimal, nil: return JSONFragment(string: text)
+        case .string, .bytes, .date, nil: return JSONFragment(string: text)
         default: break
         }
         guard let json = JSONFragment(checking: text) else { return JSONFragment(string: text) }
         let fits =
             switch type {
             case .bool: text == "true" || text == "false"
-            case .integer, .float, .double: json.isNumber && json.bytes.count == text.utf8.count
+            case .integer, .float, .double, .decimal: json.isNumber && json.bytes.count == text.utf8.count
             default: true
             }
         return fits ? json : JSONFragment(string: text)

@@ -24,6 +24,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
+    /// Whether enums have their cases even if they are not `CaseIterable`. Such a schema would change their form in protobuf.
+    @TaskLocal static var findsAllCases: Bool = false
 
     /// Whether nothing that `type` decodes is a class; false when that cannot be learned.
     static func hasOnlyValues(_ type: any Decodable.Type) -> Bool {
@@ -67,7 +69,8 @@ final class SchemaRecorder {
         _ type: Value.Type, _ around: [ObjectIdentifier]
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?)? {
         guard let rawType = TypeSchema.leaf(Value.RawValue.self) else { return nil }
-        let cases = (type as? any CaseIterable.Type).map { allCases(of: $0) } ?? []
+        let listed: [Any]? = (type as? any CaseIterable.Type).map { allCases(of: $0) }
+        let cases: [Any] = listed ?? (findsAllCases ? TypeMetadata.cases(of: type).map { $0.value as Any } : [])
         let first = cases.first as? Value ?? (rawType.empty as? Value.RawValue).flatMap(Value.init(rawValue:))
         guard let value = first ?? firstCase(of: type) else { return nil }
         let values = cases.compactMap { $0 as? Value }

@@ -2,19 +2,36 @@ import NIOCore
 
 /// A call whose values are JSON: that of REST and of JSON-RPC.
 struct JSONPayload: RPCPayload {
-    let input: JSONFragment
+    var input: JSONFragment
     /// Where an input without members stood, such as "id" in a path: errors name it.
     var name: String?
+    var isStrict: Bool = true
+    /// Members that were empty in a query. They are absent if their type rejects an empty string, as `UUID` does.
+    var emptyMembers: Set<String> = []
+    /// It stays 0 for REST, where the host limits the body.
+    var byteCount: Int = 0
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
         if let value = JSONCoding.decodeIfUsual(type, from: Array(input.bytes)) { return value }
-        guard let name else { return try JSONCoding.decode(type, fromChecked: input.bytes, strictly: true) }
-        let named = JSONFragment.object([(name: name, value: input)])
-        return try JSONCoding.decode([String: Value].self, fromChecked: named.bytes, strictly: true)[name]!
+        if let name { return try decode([String: Value].self, from: .object([(name: name, value: input)]))[name]! }
+        do {
+            return try decode(type, from: input)
+        } catch let problem as Problem {
+            var rest: JSONPayload = self
+            let field: String = problem.extensions["field"]?.stringValue ?? ""
+            guard rest.emptyMembers.remove(field) != nil else { throw problem }
+            rest.input = .object(input.members.filter { $0.name != field })
+            return try rest.decode(type)
+        }
+    }
+
+    private func decode<Value: Decodable>(_ type: Value.Type, from json: JSONFragment) throws -> Value {
+        try JSONCoding.listingCases { try JSONCoding.decode(type, fromChecked: json.bytes, strictly: isStrict) }
     }
 
     /// Nothing is `null`.
     func encode(_ value: some Encodable) throws -> ByteBuffer {
-        ByteBuffer(bytes: value is NoContent ? JSONFragment.null.bytes : try JSONFragment(encoding: value).bytes)
+        if value is NoContent { return ByteBuffer(bytes: JSONFragment.null.bytes) }
+        return ByteBuffer(bytes: try MillisecondDates.encode(value) ?? JSONCoding.encodeQuickly(value))
     }
 }

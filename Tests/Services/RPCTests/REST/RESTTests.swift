@@ -55,6 +55,14 @@ import Testing
         #expect(search == Catalog.Search(shop: "a+b", text: "a b"))
     }
 
+    @Test func `unknown and empty parameters are ignored, and the path may be repeated`() async throws {
+        let search: Catalog.Search = try await ask(
+            "GET", "/shops/a/products?text=&inStock=false&page=&colour=red&shop=a")
+        #expect(search == Catalog.Search(shop: "a"))
+        #expect(try await ask("GET", "/count?other=1&value=&value=5") == 1)
+        #expect(try await ask("PUT", "/products/5", #"{"id":5,"name":"x"}"#) == Catalog.Change(id: 5, name: "x"))
+    }
+
     @Test func `the rest of the input is the body`() async throws {
         let change: Catalog.Change = try await ask("PUT", "/products/5", #"{"name":"x","price":2}"#)
         #expect(change == Catalog.Change(id: 5, name: "x", price: 2))
@@ -73,16 +81,15 @@ import Testing
     @Test(arguments: [
         ("GET", "/shops/a/products?text=a&inStock=yes", "", "inStock"),
         ("GET", "/shops/a/products?text=a&inStock=true&page=two", "", "page"),
-        ("GET", "/shops/a/products?text=a&inStock=true&page=", "", "page"),
+        ("GET", "/shops/a/products?text=a&inStock=", "", "inStock"),
         ("GET", "/shops/a/products?text=a&inStock=true&page=1&page=2", "", "page"),
         ("GET", "/shops/a/products?text=a&inStock=true&order=size", "", "order"),
         ("GET", "/shops/a/products?text=a&inStock=true&sizes=1&sizes=b", "", "sizes[1]"),
         ("GET", "/shops/a/products?text=a&inStock=true&range=1", "", "range"),
-        ("GET", "/shops/a/products?text=a&inStock=true&colour=red", "", "colour"),
         ("GET", "/shops/a/products?text=a&inStock=true&shop=b", "", "shop"), ("GET", "/shops/a/products", "", "text"),
         ("PUT", "/products/x", #"{"name":"x"}"#, "id"), ("PUT", "/products/1", #"{"name":1}"#, "name"),
         ("PUT", "/products/1", #"{"name":"x","id":2}"#, "id"), ("PUT", "/products/1", "", "name"),
-        ("PUT", "/products/1", #"{"name":"x","size":2}"#, "size"), ("GET", "/count?other=1", "", "other"),
+        ("PUT", "/products/1", #"{"name":"x","size":2}"#, "size"),
         ("GET", "/products/x", "", "id"), ("GET", "/count?value=1&value=x", "", "value[1]"),
     ])
     func `what is wrong is named`(method: String, target: String, body: String, field: String) async throws {

@@ -1,17 +1,17 @@
 /// Reads the cases and stored properties of a type from the Swift runtime. `Mirror` shows them only for a value.
 ///
 /// The offsets are those of Swift's stable ABI for 64 bits: `swift/ABI/Metadata.h` and `swift/RemoteInspection/Records.h`.
-enum TypeMetadata {
+package enum TypeMetadata {
     private typealias InjectTag = @convention(c) (UnsafeMutableRawPointer, UInt32, UnsafeRawPointer) -> Void
 
     private static let structKind: UInt = 0x200
     private static let enumKind: UInt = 0x201
     private static let hasEnumWitnesses: UInt32 = 0x20_0000
 
-    static func isEnum(_ type: any Any.Type) -> Bool { metadata(of: type).load(as: UInt.self) == enumKind }
+    package static func isEnum(_ type: any Any.Type) -> Bool { metadata(of: type).load(as: UInt.self) == enumKind }
 
     /// Returns the names of the cases of an enum, those with associated values first. Other types have none.
-    static func caseNames(of type: any Any.Type) -> [String] {
+    package static func caseNames(of type: any Any.Type) -> [String] {
         guard isEnum(type), let fields = target(of: descriptor(of: type) + 16) else { return [] }
         let recordSize = Int(fields.load(fromByteOffset: 10, as: UInt16.self))
         let count = Int(fields.load(fromByteOffset: 12, as: UInt32.self))
@@ -22,7 +22,7 @@ enum TypeMetadata {
     }
 
     /// Returns the cases of an enum without associated values, in the order of their declaration. Other types have none.
-    static func cases<Value>(of type: Value.Type) -> [(name: String, value: Value)] {
+    package static func cases<Value>(of type: Value.Type) -> [(name: String, value: Value)] {
         guard isEnum(type) else { return [] }
         let payloadCases: UInt32 = descriptor(of: type).load(fromByteOffset: 20, as: UInt32.self) & 0xFF_FFFF
         let witnesses: UnsafeRawPointer = metadata(of: type).load(fromByteOffset: -8, as: UnsafeRawPointer.self)
@@ -40,7 +40,7 @@ enum TypeMetadata {
     }
 
     /// Returns the types of the stored properties of a struct or a class, by name.
-    static func storedProperties(of type: any Any.Type) -> [String: any Any.Type] {
+    package static func storedProperties(of type: any Any.Type) -> [String: any Any.Type] {
         guard type is AnyClass || metadata(of: type).load(as: UInt.self) == structKind else { return [:] }
         var properties: [String: any Any.Type] = [:]
         for index in 0..<propertyCount(of: type) {

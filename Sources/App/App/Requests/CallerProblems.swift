@@ -1,0 +1,20 @@
+/// Maps the errors of a component's handlers that their caller has caused: a duplicate key, and an exceeded rate limit.
+struct CallerProblems: RouterMiddleware {
+    let logger: Logger
+
+    func handle(
+        _ request: Request, context: ServiceContext,
+        next: @concurrent (Request, ServiceContext) async throws -> Response
+    ) async throws -> Response {
+        do { return try await next(request, context) } catch { throw problem(for: error) }
+    }
+
+    func problem(for error: any Error) -> any Error {
+        if let error = error as? ResilienceError, error.code == .rateLimited {
+            return Problem.tooManyRequests("The rate limit is exceeded.", retryAfter: error.retryAfter ?? .seconds(1))
+        }
+        guard (error as? SQLError)?.code == .uniqueViolation else { return error }
+        logger.info("a request has a duplicate key", metadata: ["error": "\(error)"])
+        return Problem("duplicate-key", status: 409, title: "Duplicate Key", detail: "This already exists.")
+    }
+}

@@ -1,0 +1,59 @@
+import ApusPrimitives
+
+extension ComponentContext {
+    /// Sets the limits of a method that this component exposes. They apply to clients, and not to peers.
+    ///
+    /// - Parameters:
+    ///   - maxBodyBytes: 0 to 2^30, or nil for the limit of the port. A longer input gets 413.
+    ///   - timeout: at least 1 ms, or nil for the timeout of the port. It includes the upload. A slower request gets 504.
+    ///   - rate: for each user or anonymous address, at all replicas together. Further requests get 429, and never wait.
+    ///   - ignoresUnknownMembers: whether JSON may have members that the input lacks. Otherwise they get 422.
+    public func configure<Input, Output>(
+        _ method: RPCMethod<Input, Output>, maxBodyBytes: Int? = nil, timeout: Duration? = nil,
+        rate: RateLimiter.Configuration? = nil, ignoresUnknownMembers: Bool = false
+    ) {
+        let rule = RequestLimit.Rule(
+            name: method.signature.name, maxBodyBytes: maxBodyBytes, timeoutMilliseconds: timeout?.milliseconds,
+            rate: rate, ignoresUnknownMembers: ignoresUnknownMembers)
+        add(rule, at: RequestRules.key(method.signature.restMethod, method.signature.restPath))
+    }
+
+    /// Sets the limits of a plain route of this component, such as "PUT /photos/{id}", like those of a method.
+    public func configure(
+        _ route: String, maxBodyBytes: Int? = nil, timeout: Duration? = nil, rate: RateLimiter.Configuration? = nil
+    ) {
+        let rule = RequestLimit.Rule(
+            name: route, maxBodyBytes: maxBodyBytes, timeoutMilliseconds: timeout?.milliseconds, rate: rate)
+        add(rule, at: RequestRules.key(String(route.prefix { $0 != " " }), String(route.drop { $0 != "/" })))
+    }
+
+    private func add(_ rule: RequestLimit.Rule, at route: String) {
+        let limit = RequestLimit(rule, at: route, in: environment)
+        declare("the limits of \(route)") { $0.limits.append(limit) }
+    }
+
+    /// Puts `CallerProblems` around the methods, and the limits around the exposed methods and the routes.
+    func applyRequestRules() throws {
+        let problems = CallerProblems(logger: logger)
+        var exposed: [RPCService] = parts.exposed.map { $0.mappingErrors(problems.problem) }
+        for limit in parts.limits {
+            let (name, bytes): (String, Int?) = (limit.rule.name, limit.rule.maxBodyBytes)
+            let routes: [AppDescription.Route] = Array(publicRoutes.dropFirst(parts.exposedRoutes.count))
+            if routes.contains(where: { RequestRules.key($0.method, $0.path) == limit.route }) {
+                limitRoute(by: limit)
+            } else if parts.audiences[name] == nil {
+                throw AppError("\(instance.component) has no exposed method or plain route '\(name)'")
+            }
+            guard (0...1 << 30).contains(bytes ?? 0), limit.rule.timeoutMilliseconds ?? 1 > 0 else {
+                throw AppError("'\(name)' needs a body limit of 0 to 2^30 bytes, and a timeout of at least 1 ms")
+            }
+            let isStrict: Bool = limit.rule.ignoresUnknownMembers != true
+            exposed = exposed.map { $0.limiting(name, by: limit, maxBytes: bytes, isStrict: isStrict) }
+            // The private ports get the requests for partitions, whose encoding may be longer than the client's.
+            hostSettings.maxBodyBytes = max(hostSettings.maxBodyBytes, 2 * (bytes ?? 0))
+            hostSettings.requestTimeout = max(hostSettings.requestTimeout, limit.timeout ?? .zero)
+        }
+        declare { $0.exposed = exposed }
+        declare { $0.methods = $0.methods.map { $0.mappingErrors(problems.problem) } + $0.limits.compactMap(\.counter) }
+    }
+}

@@ -1,0 +1,57 @@
+import ApusGRPC
+package import ApusPrimitives
+package import ApusRPC
+import HTTPTypes
+package import Hummingbird
+import NIOCore
+
+/// Gives handlers the client's address and the format of dates, and limits their bodies to `ServiceContext.maxUploadSize`.
+package struct RequestRules: RouterMiddleware, RPCMiddleware {
+    /// The client of the current request or call.
+    @TaskLocal package static var clientAddress: IPAddress?
+    private static let forwardedFor: HTTPField.Name = HTTPField.Name("x-forwarded-for")!
+
+    let settings: HostSettings
+    /// The other end of the one connection that it serves; nil for HTTP and gRPC, whose requests have it.
+    var peer: SocketAddress?
+
+    /// Returns the key of a route in `HostSettings.routeLimits`. It ignores the names of parameters, and takes HEAD for GET.
+    package static func key(_ method: String, _ path: String) -> String {
+        let parts: [String] = RouterPath(path).components.map(\.description)
+        let pattern: String = parts.map { $0.first == "{" && $0.last == "}" ? "*" : $0 }.joined(separator: "/")
+        return "\(method == "HEAD" ? "GET" : method) /\(pattern)"
+    }
+
+    package func handle(
+        _ request: Request, context: ServiceContext,
+        next: @concurrent (Request, ServiceContext) async throws -> Response
+    ) async throws -> Response {
+        var request: Request = request
+        let (limit, count): (Int, Locked<Int>) = (context.maxUploadSize, Locked(0))
+        let length: Int? = request.headers[.contentLength].flatMap { Int($0) }
+        guard length ?? 0 <= limit else { throw Problem.payloadTooLarge(limit: limit) }
+        let counting: @Sendable (ByteBuffer) throws -> ByteBuffer = { chunk in
+            count.withLock { $0 += chunk.readableBytes }
+            if count.withLock({ $0 }) <= limit { return chunk } else { throw Problem.payloadTooLarge(limit: limit) }
+        }
+        if length == nil { request.body = RequestBody(asyncSequence: request.body.map(counting)) }
+        let fields: [String] = request.headers[values: Self.forwardedFor]
+        return try await run(for: context.remoteAddress, fields) { try await next(request, context) }
+    }
+
+    package func run<T: Sendable>(_: RPCSignature, _ call: @escaping @Sendable () async throws -> T) async throws -> T {
+        let head: GRPCRequestHead? = CallingWorkload.grpcHead
+        let fields: [String] = head?.metadata.texts(named: Self.forwardedFor.canonicalName) ?? []
+        return try await run(for: peer ?? head?.peer.address, fields) { try await call() }
+    }
+
+    private func run<T>(for peer: SocketAddress?, _ fields: [String], _ body: () async throws -> T) async throws -> T {
+        // Each proxy appends the address of its peer. The client may have made up all earlier ones.
+        let hops: [Substring] = fields.flatMap { $0.split { $0 == "," || $0 == " " } }.suffix(settings.trustedProxies)
+        let hop: String = hops.count == settings.trustedProxies ? String(hops.first ?? "") : ""
+        let host: String = HostPort(hop)?.host ?? peer?.ipAddress ?? ""
+        return try await Self.$clientAddress.withValue(IPAddress(hop) ?? IPAddress(droppingZone: host)) {
+            try await MillisecondDates.$isOn.withValue(settings.hasMillisecondDates) { try await body() }
+        }
+    }
+}
