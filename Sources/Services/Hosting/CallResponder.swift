@@ -17,6 +17,7 @@ final class CallResponder: MethodMiddleware {
     /// "frames", "grpc" and so on, for the metrics.
     private let wire: String
     private let settings: LiveSettings
+    private let ownTimeout: Duration?
     private let policy: ResiliencePolicy
     private let metrics: RequestMetrics
     private let logger: Logger
@@ -28,6 +29,7 @@ final class CallResponder: MethodMiddleware {
         logger: Logger
     ) {
         self.method = method
+        ownTimeout = settings.current.routeLimits[RequestRules.key(method.restMethod, method.restPath)]?.timeout
         (self.wire, self.settings, self.policy, self.metrics, self.logger) = (wire, settings, policy, metrics, logger)
     }
 
@@ -117,7 +119,7 @@ final class CallResponder: MethodMiddleware {
     private func admitted(at start: MonotonicTime, _ call: @Sendable () async throws -> ByteBuffer) async throws
         -> ByteBuffer
     {
-        let timeout = settings.requestTimeout
+        let timeout = ownTimeout ?? settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
         let isHurried = left.map { $0 < min(ServiceResponder.fairTime, timeout) } ?? false
         // The policy enforces the caller's deadline, so a later one of the host adds nothing.

@@ -34,7 +34,8 @@ final class RequestLimit: MethodMiddleware, RouterMiddleware {
     init(_ rule: Rule, at route: String, in environment: ComponentEnvironment) {
         (self.rule, self.route, self.environment) = (rule, route, environment)
         limiter = rule.rate.map { Locked(KeyedRateLimiter(configuration: KeyedRateLimit($0, maxKeys: 100_000))) }
-        method = RPCMethod("ApusLimits.Take" + route.utf8.map { String($0, radix: 16) }.joined())
+        let name: [String] = route.map { $0.isLetter && $0.isASCII ? "\($0)" : $0.utf8.map { "_\($0)" }.joined() }
+        method = RPCMethod("ApusLimits." + name.joined())
         var calls = ServiceClientSettings()
         calls.balancing = .consistentHash
         calls.policy = ResiliencePolicy.Configuration(deadline: .seconds(1))

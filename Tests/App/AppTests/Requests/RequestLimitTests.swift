@@ -33,6 +33,9 @@ struct RequestLimitTests {
                 #expect(try await port.send(line, chunks, headers: ["Transfer-Encoding: chunked"]).status == 413)
             }
             #expect(try await Int(port.send("POST /Photos/Render", "0").bodyText) ?? 0 > 60)
+            let frames = FrameClient(host: "127.0.0.1", port: port.rpc)
+            #expect(try await Caller.withToken("ada") { try await frames.call(Photo.render, 0) } > 60)
+            await frames.close()
             #expect(try await port.send("POST /Photos/Glance", "3600").status == 504)
             #expect(try await port.batch("Photos.Glance", ["[3600]"]) == [504])
         }
