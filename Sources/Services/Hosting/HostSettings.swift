@@ -2,6 +2,7 @@ public import ApusCoordination
 public import ApusHTTP
 public import ApusRPC
 public import ApusResilience
+package import HTTPTypes
 public import Logging
 
 /// The settings of one service. The defaults suit a small service on one machine.
@@ -99,6 +100,9 @@ public struct HostSettings: Sendable {
     /// A registry that the hosts of a process share, and that the caller runs. Replicas on other machines read its store, so a
     /// registration on the loopback says whose loopback that is.
     package var sharedRegistry: ServiceRegistry?
+
+    /// Returns the CORS headers for an origin: none if it is not allowed, and nil if the router's middleware decides.
+    package var corsHeaders: (@Sendable (_ origin: String) -> HTTPFields?)?
 
     /// The routes with limits of their own, by `RequestRules.key`. They need `requestsOnEventLoop` to be off.
     package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]

@@ -22,22 +22,21 @@ extension ServiceResponder {
         }
     }
 
-    /// Lets a page read an error, whose response is made outside the service's CORS middleware.
-    func addCORSHeaders(to response: inout Response, of request: Request, _ context: ServiceContext) async {
-        guard !response.headers.contains(.accessControlAllowOrigin),
-            request.headers.first(where: { $0.name.canonicalName == "sec-fetch-site" })?.value != "same-origin",
-            let headers = await corsHeaders(for: request, context)
+    /// Lets a page read an error, whose response is made outside the middleware. `known` is from the cross-site check.
+    func addCORSHeaders(_ known: HTTPFields?, to response: inout Response, of request: Request) {
+        guard let origin = request.headers[.origin], !response.headers.contains(.accessControlAllowOrigin),
+            let headers = known ?? settings.current.corsHeaders?(origin)
         else { return }
         for name in [
-            HTTPField.Name.accessControlAllowOrigin, .accessControlAllowCredentials, .accessControlExposeHeaders, .vary,
-        ] {
-            response.headers[fields: name] += headers[fields: name]
-        }
+            HTTPField.Name.accessControlAllowOrigin, .accessControlAllowCredentials, .accessControlExposeHeaders,
+        ] { response.headers[name] = headers[name] }
+        response.headers.append(HTTPField(name: .vary, value: "Origin"))
     }
 
-    /// Asks the service's own CORS middleware or routes as a browser's preflight would. Returns nil unless they allow the origin.
+    /// Returns nil unless CORS allows the origin. If the settings leave that open, it asks the router as a preflight would.
     func corsHeaders(for request: Request, _ context: ServiceContext) async -> HTTPFields? {
         guard let origin = request.headers[.origin] else { return nil }
+        if let headers = settings.current.corsHeaders?(origin) { return headers.isEmpty ? nil : headers }
         var head = request.head
         head.method = .options
         head.headerFields = [

@@ -77,18 +77,18 @@ final class ServiceResponder: Sendable {
         let (start, priority) = (arrival.start, arrival.priority)
         let context = ServiceContext(
             source: source, trace: arrival.trace, deadline: arrival.deadline, maxUploadSize: maxBodyBytes)
+        let rejection: CrossSiteGuard.Rejection? =
+            peer?.identity == nil ? crossSiteRejection(of: request, on: source.channel) : nil
+        let cors: HTTPFields? = rejection == .crossSite ? await corsHeaders(for: request, context) : nil
         let terms = Terms(
-            control: control, peer: peer,
-            rejection: peer?.identity == nil ? crossSiteRejection(of: request, on: source.channel) : nil,
+            control: control, peer: peer, rejection: cors == nil ? rejection : nil,
             deadline: arrival.deadline, isHurried: arrival.isHurried, isDirect: arrival.isDirect)
         var answer = await TraceContext.$current.withValue(arrival.trace) {
             // Each binding is copied into the handler's task.
             guard priority != RequestPriority.current else { return await self.answer(request, context, terms) }
             return await RequestPriority.$current.withValue(priority) { await self.answer(request, context, terms) }
         }
-        if answer.status.code >= 400, terms.rejection != .foreignHost, request.headers.contains(.origin) {
-            await addCORSHeaders(to: &answer, of: request, ServiceContext(source: source))
-        }
+        if answer.status.code >= 400, terms.rejection == nil { addCORSHeaders(cors, to: &answer, of: request) }
         ended(request, context, status: answer.status, after: time.now() - start)
         return answer
     }
@@ -132,11 +132,7 @@ final class ServiceResponder: Sendable {
         var request = request
         var reply = HostMesh.Reply()
         do {
-            if let rejection = terms.rejection {
-                guard rejection == .crossSite, await corsHeaders(for: request, context) != nil else {
-                    throw Problem.forbidden(rejection.detail)
-                }
-            }
+            if let rejection = terms.rejection { throw Problem.forbidden(rejection.detail) }
             var answer: Response
             if let mesh, let peer = terms.peer, !Self.isHealthOrMetrics(request) {
                 var context = context
@@ -231,11 +227,13 @@ final class ServiceResponder: Sendable {
 
     private func problem(of error: any Error, _ request: Request, _ context: ServiceContext) async -> Problem {
         // Hummingbird's CORS middleware wraps errors in an internal type, whose status is 500 unless it knows theirs.
-        if error is any HTTPResponseError,
+        if error is any HTTPResponseError, String(describing: type(of: error)) == "EditedHTTPError",
             let inner = Mirror(reflecting: error).descendant("originalError") as? any Error,
-            String(describing: type(of: error)) == "EditedHTTPError"
+            let fields = Mirror(reflecting: error).descendant("additionalHeaders") as? HTTPFields
         {
-            return await problem(of: inner, request, context)
+            var edited: Problem = await problem(of: inner, request, context)
+            for field in fields { edited.headers[field.name.canonicalName] = field.value }
+            return edited
         }
         if error is ClientWentAway { return Problem(status: 499, title: "Client Closed Request") }
         if let error = error as? HTTPError, error.status == .notFound, error.body == nil,

@@ -15,9 +15,21 @@ public struct CORSSettings: Sendable {
         self.exposedHeaders = ["Location", "Retry-After", "WWW-Authenticate"] + exposedHeaders
         self.allowsCredentials = allowsCredentials
     }
+
+    /// Returns the headers of a response to a page of this origin, or nil unless it is allowed.
+    func headers(for origin: String) -> HTTPFields? {
+        let isAllowed: Bool = origins.contains { pattern in
+            guard let star = pattern.firstIndex(of: "*") else { return origin == pattern }
+            return origin.hasPrefix(pattern[..<star]) && origin.hasSuffix(pattern[star...].dropFirst())
+        }
+        var headers: HTTPFields = [.accessControlAllowOrigin: origin]
+        headers[.accessControlExposeHeaders] = exposedHeaders.joined(separator: ", ")
+        headers[.accessControlAllowCredentials] = allowsCredentials ? "true" : nil
+        return isAllowed ? headers : nil
+    }
 }
 
-/// Responds to preflights, and marks responses. The host gives errors the headers of a preflight.
+/// Responds to preflights, and marks responses. The host marks errors, through `HostSettings.corsHeaders`.
 struct CORSHandler: RouterMiddleware {
     typealias Context = ServiceContext
 
@@ -39,9 +51,9 @@ struct CORSHandler: RouterMiddleware {
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
-        let origin: String? = request.headers[.origin].flatMap { allows($0) ? $0 : nil }
+        let headers: HTTPFields? = request.headers[.origin].flatMap { settings.headers(for: $0) }
         var response: Response = .noContent
-        if origin != nil, request.method == .options, let method = request.headers[.accessControlRequestMethod] {
+        if headers != nil, request.method == .options, let method = request.headers[.accessControlRequestMethod] {
             response.headers[.accessControlAllowMethods] = method
             response.headers[.accessControlAllowHeaders] = request.headers[.accessControlRequestHeaders]
             response.headers[.accessControlMaxAge] = String(Self.maxAgeSeconds)
@@ -49,17 +61,7 @@ struct CORSHandler: RouterMiddleware {
             response = try await next(request, context)
         }
         response.headers.append(HTTPField(name: .vary, value: "Origin"))
-        guard let origin else { return response }
-        response.headers[.accessControlAllowOrigin] = origin
-        response.headers[.accessControlExposeHeaders] = settings.exposedHeaders.joined(separator: ", ")
-        response.headers[.accessControlAllowCredentials] = settings.allowsCredentials ? "true" : nil
+        for field in headers ?? HTTPFields() { response.headers[field.name] = field.value }
         return response
-    }
-
-    private func allows(_ origin: String) -> Bool {
-        settings.origins.contains { pattern in
-            guard let star = pattern.firstIndex(of: "*") else { return origin == pattern }
-            return origin.hasPrefix(pattern[..<star]) && origin.hasSuffix(pattern[star...].dropFirst())
-        }
     }
 }

@@ -1,4 +1,5 @@
 package import ApusObservability
+import HTTPTypes
 
 /// The port for clients, which has only the exposed methods and the routes of a process's components.
 package enum PublicPort {
@@ -39,7 +40,10 @@ package enum PublicPort {
         }
         try app.checkSessions(of: components)
         var cors: CORSSettings = app.cors
+        // Without `App.cors`, a middleware of the application may allow further origins.
+        let unlisted: HTTPFields? = cors.origins.isEmpty ? nil : HTTPFields()
         cors.origins += corsOrigins
+        if !cors.origins.isEmpty { settings.corsHeaders = { [cors] in cors.headers(for: $0) ?? unlisted } }
         let peerProblems = PeerProblems(detail: "A part of the application is unavailable.", logger: logger)
         let methods = RPCService.merged(components.flatMap(\.parts.exposed)).map(peerProblems.around)
         return try ServiceHost(

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusTesting
 import HTTPTypes
 import Testing
@@ -7,9 +8,51 @@ struct CORSTests {
         origins: ["https://app.example", "https://*.preview.example"], exposedHeaders: ["ETag"], allowsCredentials: true
     )
 
+    @TaskLocal static var ownMiddleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = []
+
     struct Site: App {
         static let components: [any Component.Type] = [PublicPortTests.Counter.self]
         static var cors: CORSSettings { settings }
+        static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { ownMiddleware }
+    }
+
+    final class PreflightCounter: RouterMiddleware {
+        typealias Context = ServiceContext
+
+        let count = Locked(0)
+
+        func handle(
+            _ request: Request, context: ServiceContext,
+            next: @concurrent (Request, ServiceContext) async throws -> Response
+        ) async throws -> Response {
+            if request.method == .options { count.withLock { $0 += 1 } }
+            return try await next(request, context)
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func `an error sends no preflight through the middleware`(isDeclared: Bool) async throws {
+        let preflights = PreflightCounter()
+        var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = [preflights]
+        if !isDeclared { middleware.append(CORSMiddleware<ServiceContext>(allowOrigin: .oneOf("https://app.example"))) }
+        let cors = CORSSettings(origins: isDeclared ? ["https://app.example"] : [])
+        try await Self.$settings.withValue(cors) {
+            try await Self.$ownMiddleware.withValue(middleware) {
+                try await Site.test { app in
+                    for origin in ["https://app.example", "https://other.example"] {
+                        let allowed: String? = origin == "https://app.example" ? origin : nil
+                        let direct: HTTPFields = [.origin: origin]
+                        let proxied: HTTPFields = [.origin: origin, .via: "1.1 proxy"]
+                        for headers in [direct, proxied] {
+                            let response = try await app.request(.get, "/status/403", headers: headers)
+                            #expect(response.status == 403 && response.headers[.accessControlAllowOrigin] == allowed)
+                        }
+                    }
+                }
+            }
+        }
+        // Only a preflight can ask a middleware whether a direct request may pass the cross-site check.
+        #expect(preflights.count.withLock { $0 } == (isDeclared ? 0 : 2))
     }
 
     @Test func `responses and errors have the headers for an allowed origin`() async throws {
