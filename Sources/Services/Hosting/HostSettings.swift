@@ -103,6 +103,8 @@ public struct HostSettings: Sendable {
 
     /// Returns the CORS headers for an origin: none if it is not allowed, and nil if the router's middleware decides.
     package var corsHeaders: (@Sendable (_ origin: String) -> HTTPFields?)?
+    /// Replaces the explanation in the 403 for a request from another origin.
+    package var foreignOriginDetail: String?
 
     /// The routes with limits of their own, by `RequestRules.key`. They need `requestsOnEventLoop` to be off.
     package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]

@@ -132,7 +132,10 @@ final class ServiceResponder: Sendable {
         var request = request
         var reply = HostMesh.Reply()
         do {
-            if let rejection = terms.rejection { throw Problem.forbidden(rejection.detail) }
+            if let rejection = terms.rejection {
+                let isOrigin: Bool = rejection == .crossSite && request.headers.contains(.origin)
+                throw Problem.forbidden((isOrigin ? settings.current.foreignOriginDetail : nil) ?? rejection.detail)
+            }
             var answer: Response
             if let mesh, let peer = terms.peer, !Self.isHealthOrMetrics(request) {
                 var context = context

@@ -44,6 +44,7 @@ package enum PublicPort {
         let unlisted: HTTPFields? = cors.origins.isEmpty ? nil : HTTPFields()
         cors.origins += corsOrigins
         if !cors.origins.isEmpty { settings.corsHeaders = { [cors] in cors.headers(for: $0) ?? unlisted } }
+        settings.foreignOriginDetail = "To allow pages of other origins, list them in App.cors or APUS_CORS_ORIGINS."
         let peerProblems = PeerProblems(detail: "A part of the application is unavailable.", logger: logger)
         let methods = RPCService.merged(components.flatMap(\.parts.exposed)).map(peerProblems.around)
         return try ServiceHost(

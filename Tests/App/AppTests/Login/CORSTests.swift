@@ -94,6 +94,20 @@ struct CORSTests {
         }
     }
 
+    @Test(arguments: [[], ["https://app.example"]] as [[String]])
+    func `a rejection names the variable that allows the request`(origins: [String]) async throws {
+        try await Self.$settings.withValue(CORSSettings(origins: origins)) {
+            try await Site.test { app in
+                let page = try await app.request(.get, "/nothing", headers: [.origin: "https://other.example"])
+                #expect(page.status == 403 && page.text.contains("APUS_CORS_ORIGINS"))
+                // An image has no origin, so CORS cannot allow it.
+                let site: HTTPFields = [HTTPField.Name("Sec-Fetch-Site")!: "cross-site"]
+                let image = try await app.request(.get, "/nothing", headers: site)
+                #expect(image.status == 403 && image.text.contains("APUS_ALLOWED_ORIGINS"))
+            }
+        }
+    }
+
     @Test(arguments: ["app.example", "https://app.example/", "*"])
     func `an invalid origin is named`(origin: String) async {
         await Self.$settings.withValue(CORSSettings(origins: [origin], allowsCredentials: true)) {
