@@ -55,10 +55,12 @@ struct ComposeManifest {
         variables += workload.secrets.map {
             "\(ManifestText.quoted($0.name)): ${\($0.name)\($0.isOptional ? ":-" : ":?set it in .env")}"
         }
-        if workload.needsTokens, !plan.hasLogin {
-            variables.append("# Set the issuer in .env, or APUS_DEV_TOKENS=1 for development.")
-            variables += ["APUS_JWT_ISSUER:", "APUS_JWT_AUDIENCE:", "APUS_JWKS:", "APUS_DEV_TOKENS:"]
+        // A process without public routes verifies the tokens that its peers pass on.
+        if plan.workloads.contains(where: { !$0.routes.isEmpty }) {
+            variables.append("# Without App.login, set the issuer in .env, or APUS_DEV_TOKENS=1 for development.")
+            variables += ["APUS_JWT_ISSUER:", "APUS_JWT_AUDIENCE:", "APUS_JWKS:", "APUS_DEV_TOKENS:", "APUS_DEV_KEY:"]
         }
+        if !workload.routes.isEmpty { variables.append("APUS_CORS_ORIGINS:") }
         return """
             \(ManifestText.quoted(workload.name)):
               <<: *hardened

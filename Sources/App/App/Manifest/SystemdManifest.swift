@@ -53,12 +53,9 @@ struct SystemdManifest {
             "# \($0.isOptional ? "Optional" : "Required") in that file: \($0.name), or \($0.name)_FILE."
         }
         if workload.needsTokens, !plan.hasLogin {
-            environment += [
-                "# This makes APUS_JWT_ISSUER required on a loopback address too.", "Environment=APUS_DEV_TOKENS=0",
-            ]
-        } else if plan.hasLogin {
-            environment.append("Environment=APUS_DEV_TOKENS=0")
+            environment.append("# This makes APUS_JWT_ISSUER required on a loopback address too.")
         }
+        if workload.needsTokens || plan.hasLogin { environment.append("Environment=APUS_DEV_TOKENS=0") }
         if plan.settings.processes {
             let shared: String = "$${APUS_ENDPOINTS:-$${DATABASE_URL_FILE:-$${DATABASE_URL:?set it in \(file)}}}"
             environment += ["ExecStartPre=/bin/sh -c ': \"\(shared)\"'", "Environment=APUS_TRUSTED_PROXIES=1"]

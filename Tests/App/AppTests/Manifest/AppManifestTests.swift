@@ -192,8 +192,24 @@ struct AppManifestTests {
         #expect(try GeneratedManifest([platform] + flags).files.contains { $0.text.contains("APUS_JWT_ISSUER") })
         var declared = GeneratedManifest.sample
         declared.hasLogin = true
-        #expect(
-            try !GeneratedManifest([platform] + flags, for: declared).files.contains { $0.text.contains("APUS_JW") })
+        let files = try GeneratedManifest([platform] + flags, for: declared).files
+        #expect(files.contains { $0.text.contains("APUS_JW") } == (platform == "compose"))
+    }
+
+    @Test(arguments: [false, true])
+    func `every process can be given the variables of login and CORS`(hasLogin: Bool) throws {
+        var app = GeneratedManifest.sample
+        app.hasLogin = hasLogin
+        func count(_ text: String, in platform: String) throws -> Int {
+            try GeneratedManifest([platform, "--processes"], for: app).files.map(\.text).joined().ranges(of: text).count
+        }
+        for name in ["APUS_JWT_ISSUER", "APUS_JWT_AUDIENCE", "APUS_JWKS", "APUS_DEV_TOKENS", "APUS_DEV_KEY"] {
+            #expect(try count(" \(name):\n", in: "compose") == 3, "\(name)")
+        }
+        #expect(try count(" APUS_CORS_ORIGINS:\n", in: "compose") == 2)
+        // These two pass on all variables.
+        #expect(try count("envFrom: [{secretRef: {name: ", in: "kubernetes") == 3)
+        #expect(try count("EnvironmentFile=-/etc/on/on.env", in: "systemd") == 3)
     }
 
     @Test(arguments: [
