@@ -167,7 +167,6 @@ struct KubernetesManifest {
             // Without it, the pod would keep data in files that are deleted with it.
             required.append("DATABASE_URL")
         }
-        if plan.settings.processes { variables.append(#"- {name: APUS_TRUSTED_PROXIES, value: "1"}"#) }
         for secret in required.map({ Secret($0, isOptional: false) }) + workload.secrets {
             let name: String = ManifestText.quoted(secret.name)
             let reference: String = "name: \(appName), key: \(name)\(secret.isOptional ? ", optional: true" : "")"

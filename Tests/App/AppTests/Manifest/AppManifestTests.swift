@@ -210,6 +210,8 @@ struct AppManifestTests {
         // These two pass on all variables.
         #expect(try count("envFrom: [{secretRef: {name: ", in: "kubernetes") == 3)
         #expect(try count("EnvironmentFile=-/etc/on/on.env", in: "systemd") == 3)
+        // An entry in `env` would override the Secret, which must count the Ingress too.
+        #expect(try count("APUS_TRUSTED_PROXIES", in: "kubernetes") == 0)
     }
 
     @Test(arguments: [
