@@ -92,7 +92,8 @@ struct ContractComparison {
     private mutating func compareAudiences(of subject: String, _ before: String, _ after: String) {
         guard before != after else { return }
         let change: String = "The audience of \(subject) changed from `\(before)` to `\(after)`."
-        if before == "internal" || after == "anyone" || after == "users" && before != "anyone" {
+        // A scope admits machines, which `users` rejects.
+        if before == "internal" || after == "anyone" {
             allow(change)
         } else {
             reject("\(change) Existing clients may be rejected. Give them the access that they need first.")

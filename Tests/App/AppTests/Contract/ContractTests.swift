@@ -127,6 +127,16 @@ struct ContractTests {
         expect(try await changes { $0.routeAudience = .anyone }, breaks: nil)
     }
 
+    @Test func `a change from a scope to users is incompatible, because machines lose access`() async throws {
+        let edits: [(inout Version) -> Void] = [
+            { $0.audience = .scope("sync") }, { $0.routeAudience = .scope("sync") },
+        ]
+        for edit in edits {
+            let scoped = try await with(edit) { try await AppContract.of(Shop.self) }
+            expect(try await AppContract.of(Shop.self).changes(since: scoped), breaks: "`scope sync` to `users`")
+        }
+    }
+
     @Test func `a setting must admit its stored value`() async throws {
         func setting(_ key: String, upTo seconds: Int) -> Setting<Duration> {
             Setting(key, default: .seconds(5), in: .seconds(1)...(.seconds(seconds)))
