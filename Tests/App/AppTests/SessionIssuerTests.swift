@@ -85,8 +85,9 @@ struct SessionIssuerTests {
             let tokens: SessionTokens = try await post(
                 AuthorizationServer.Path.token, "grant_type=authorization_code&code_verifier=\(verifier)&\(query)"
             ).decode()
-            let user = try await app.request(.get, "/me", headers: [.authorization: "Bearer \(tokens.accessToken)"])
-            #expect(user.text == "ada")
+            #expect(try await app.request(.get, "/me", headers: tokens.header).text == "ada")
+            #expect(try await app.request(.post, "/auth/logout", headers: tokens.header).status == 204)
+            #expect(try await app.request(.get, "/me", headers: tokens.header).status == 401)
         }
     }
 

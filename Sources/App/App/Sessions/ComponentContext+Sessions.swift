@@ -14,7 +14,7 @@ extension ComponentContext {
         run(issuer.maintenance(time: time, logger: logger))
         serve(SessionIssuer.keysMethod) { _ in try AuthStore.document(await issuer.acceptedKeys()) }
         issuer.addRoutes(to: router, logoutsTo: router(for: .users)) { _ in
-            guard Caller.current.claims["aud"] == issuer.settings.audience else {
+            guard Caller.current.claims[SessionSettings.componentClaim] == issuer.settings.audience else {
                 throw Problem.forbidden("This access token does not belong to a session of the application.")
             }
             return Caller.current
@@ -47,6 +47,8 @@ extension SessionIssuer {
 
 extension SessionSettings {
     static let issuerPrefix: String = "apus:"
+    /// The verifier sets this claim of a caller to the component whose keys have signed the token.
+    static let componentClaim: String = "apus.sessions"
 
     /// The name of a component is unique among the applications that share a store.
     init(of component: String) {

@@ -88,6 +88,7 @@ package final class LoginVerifier: Sendable {
         guard claims.hasValidTypes else { throw TokenRefusal.malformed }
         var texts: [String: String] = claims.texts
         texts[Caller.machineClaim] = claims.isMachine ? "true" : nil
+        texts[SessionSettings.componentClaim] = rules.component?.name
         let user: String = texts["sub"] ?? ""
         let caller = Caller(user: rules.userPrefix + user, scopes: claims.scopes(in: rules.scopeClaims), claims: texts)
         return (index, key, claims, user.isEmpty ? .anonymous : caller)

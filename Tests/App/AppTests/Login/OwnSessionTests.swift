@@ -23,6 +23,17 @@ struct OwnSessionTests {
         }
     }
 
+    @Test func `a token of another issuer cannot end a session, although it has the same audience`() async throws {
+        try await Gym.test { app in
+            let own = try await app.call(Gym.Members.logIn, "ada")
+            let foreign = app.token(for: Caller(user: "ada", claims: ["iss": "https://id.example", "aud": "members"]))
+            let logout = try await app.request(
+                .post, "/auth/logout", headers: [.authorization: "Bearer \(foreign)"], body: own.refreshBody)
+            #expect(logout.status == 403)
+            #expect(try await app.request(.get, "/towel", headers: own.header).status == 200)
+        }
+    }
+
     @Test func `routes admit only their audience`() async throws {
         try await Gym.test { app in
             func statuses(_ token: String?) async throws -> [Int] {
