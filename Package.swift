@@ -785,7 +785,7 @@ house.tests(
         "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore", "Etcd", "PostgresStore",
         "PostgresBroker", "Observability", "GRPC",
     ], support: ["TestSupport", "TestTiers"],
-    using: [.argumentParser, .crypto, .httpTypes, .lifecycle, .logging, .nioCore])
+    using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore])
 house.tests("Bank", on: ["bank", "Testing"], support: ["TestSupport", "TestTiers"])
 
 house.enter("Tests/System")

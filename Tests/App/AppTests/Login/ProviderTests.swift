@@ -2,14 +2,14 @@ import ApusCoordination
 import ApusPrimitives
 import ApusSecurity
 import ApusTesting
-import Crypto
+import CryptoExtras
 import Foundation
 import TestSupport
 import Testing
 
 @testable import ApusApp
 
-/// Tokens with the claims that the providers document, from a local issuer with OpenID Connect Discovery.
+/// RS256 tokens with the headers and claims that the providers document, from a local issuer with OpenID Connect Discovery.
 struct ProviderTests {
     @TaskLocal static var base = ""
 
@@ -22,6 +22,7 @@ struct ProviderTests {
                 .oidc(issuer: "\(base)/auth0/", audiences: ["https://api"], scopeClaims: ["scope", "permissions"]),
                 .oidc(issuer: "\(base)/cognito", audiences: ["c1", "c2"], scopeClaims: ["scope", "cognito:groups"]),
                 .oidc(issuer: "\(base)/entra", audiences: ["api-id"], scopeClaims: ["scp", "roles"]),
+                .oidc(issuer: "\(base)/sts/", audiences: ["api://api-id"], scopeClaims: ["scp", "roles"]),
                 .oidc(
                     issuer: "\(base)/keycloak", audiences: ["portal"],
                     scopeClaims: ["realm_access.roles", "resource_access.portal.roles"]),
@@ -45,7 +46,8 @@ struct ProviderTests {
     private static let samples: [(issuer: String, claims: String, caller: String)] = [
         (
             "apple",
-            #""aud":"com.example.ios","sub":"001.ab","nonce_supported":true,"email_verified":"true","real_user_status":2"#,
+            #""aud":"com.example.ios","sub":"001.ab","iat":1,"nonce":"n","nonce_supported":true,"#
+                + #""email":"a@example.com","email_verified":"true","real_user_status":2"#,
             "user apple:001.ab -"
         ),
         ("apple", #""aud":"com.example.web","sub":"001.ab","is_private_email":true"#, "user apple:001.ab -"),
@@ -58,9 +60,13 @@ struct ProviderTests {
             "auth0/", #""sub":"m2m@clients","aud":"https://api","azp":"m2m","gty":"client-credentials","scope":"sync""#,
             "machine m2m@clients sync"
         ),
+        // Auth0's profile for RFC 9068 has `client_id` in place of `azp`, and no `gty`.
+        ("auth0/", #""sub":"auth0|1","aud":"https://api","client_id":"spa","jti":"j""#, "user auth0|1 -"),
+        ("auth0/", #""sub":"m2m@clients","aud":"https://api","client_id":"m2m","jti":"j""#, "machine m2m@clients -"),
         (
             "cognito",
-            #""sub":"u-1","cognito:groups":["staff"],"client_id":"c1","token_use":"access","scope":"openid","username":"ada""#,
+            #""sub":"u-1","cognito:groups":["staff"],"client_id":"c1","token_use":"access","scope":"openid","#
+                + #""username":"ada","device_key":"d","auth_time":1,"iat":1,"origin_jti":"o","jti":"j""#,
             "user u-1 openid+staff"
         ),
         ("cognito", #""sub":"c2","token_use":"access","scope":"api/sync","client_id":"c2""#, "machine c2 api/sync"),
@@ -74,6 +80,18 @@ struct ProviderTests {
             #""aud":"api-id","azp":"daemon","azpacr":"1","oid":"o-2","sub":"o-2","roles":["Sync"],"ver":"2.0""#,
             "machine o-2 Sync"
         ),
+        // Entra issues version 1.0 unless the API asks for 2.0.
+        (
+            "sts/",
+            #""aud":"api://api-id","appid":"spa","appidacr":"0","acr":"1","amr":["pwd"],"oid":"o-1","sub":"pairwise","#
+                + #""scp":"Files.Read Files.Write","tid":"t","iat":1,"nbf":1,"ver":"1.0""#,
+            "user pairwise Files.Read+Files.Write"
+        ),
+        (
+            "sts/",
+            #""aud":"api://api-id","appid":"daemon","idtyp":"app","oid":"o-2","sub":"o-2","roles":["Sync"],"ver":"1.0""#,
+            "machine o-2 Sync"
+        ),
         (
             "keycloak",
             #""aud":["portal","account"],"sub":"k-1","typ":"Bearer","azp":"web","sid":"s","scope":"openid","preferred_username":"service-account-web","#
@@ -85,16 +103,25 @@ struct ProviderTests {
             #""aud":"portal","sub":"k-2","azp":"Job","client_id":"Job","preferred_username":"service-account-job","realm_access":{"roles":["sync"]}"#,
             "machine k-2 sync"
         ),
+        // Older versions of Keycloak name the claim `clientId`.
+        (
+            "keycloak",
+            #""aud":"portal","sub":"k-2","azp":"job","clientId":"job","clientHost":"192.0.2.1","preferred_username":"service-account-job""#,
+            "machine k-2 -"
+        ),
     ]
 
-    private let key = P256.Signing.PrivateKey()
+    /// The tests share one key, because it is slow to generate.
+    private static let key = Result { try _RSA.Signing.PrivateKey(keySize: .bits2048) }
 
     private func withIssuer(_ body: () async throws -> Void) async throws {
-        let keys = JSONWebKeySet(keys: [.init(key.publicKey, keyID: "k")])
+        let numbers = try Self.key.get().publicKey.getKeyPrimitives()
+        let (modulus, exponent) = (Base64URL.encode(numbers.modulus), Base64URL.encode(numbers.publicExponent))
+        let keys = ["keys": [["kty": "RSA", "kid": "k", "use": "sig", "n": modulus, "e": exponent]]]
         let logger = Logger(label: "issuer") { _ in SwiftLogNoOpLogHandler() }
         let host = ServiceHost("issuer", settings: HostSettings(), logger: logger) { router in
             router.get("/keys") { _, _ in try Response.json(keys) }
-            for name in ["apple", "auth0/", "cognito", "entra", "keycloak"] {
+            for name in ["apple", "auth0/", "cognito", "entra", "sts/", "keycloak"] {
                 router.get(RouterPath("/\(name)/.well-known/openid-configuration")) { request, _ in
                     let url = "http://\(request.head.authority ?? "")"
                     return try Response.json(["issuer": "\(url)/\(name)", "jwks_uri": "\(url)/keys"])
@@ -106,15 +133,18 @@ struct ProviderTests {
     }
 
     private func token(
-        _ issuer: String, _ claims: String, times: String = #""exp":9000000000"#,
-        by signer: P256.Signing.PrivateKey? = nil
+        _ issuer: String, _ claims: String, times: String = #""exp":9000000000"#, isForged: Bool = false
     ) throws -> String {
-        let content = [
-            #"{"alg":"ES256","kid":"k","typ":"JWT"}"#, #"{"iss":"\#(Self.base)/\#(issuer)",\#(times),\#(claims)}"#,
-        ]
-        .map { Base64URL.encode(Array($0.utf8)) }.joined(separator: ".")
-        return content + "."
-            + Base64URL.encode(try (signer ?? key).signature(for: Array(content.utf8)).rawRepresentation)
+        var header = ["alg": "RS256", "kid": "k", "typ": "JWT"]
+        if ["apple", "cognito"].contains(issuer) { header["typ"] = nil }
+        if issuer == "auth0/", claims.contains("client_id") { header["typ"] = "at+jwt" }
+        if issuer == "sts/" { header["x5t"] = "k" }
+        let payload = #"{"iss":"\#(Self.base)/\#(issuer)",\#(times),\#(claims)}"#
+        let content: String =
+            try Base64URL.encode(JSONCoding.encode(header)) + "." + Base64URL.encode(Array(payload.utf8))
+        let signed: [UInt8] = Array((isForged ? "other" : content).utf8)
+        let signature = try Self.key.get().signature(for: signed, padding: .insecurePKCS1v1_5)
+        return content + "." + Base64URL.encode(signature.rawRepresentation)
     }
 
     @Test func `the tokens of five providers are accepted, and machines are told from users`() async throws {
@@ -127,7 +157,7 @@ struct ProviderTests {
                 let marked = try token("cognito", valid + #","apus":{"machine":true}"#)
                 #expect(try await app.call(Desk.who, NoContent(), token: marked) == "user u -")
                 let rejected = try [
-                    token("cognito", valid, by: P256.Signing.PrivateKey()), token("cognito", valid, times: #""exp":1"#),
+                    token("cognito", valid, isForged: true), token("cognito", valid, times: #""exp":1"#),
                     token("cognito", valid, times: #""iat":1"#),
                     token("cognito", valid, times: #""exp":9000000000,"nbf":8000000000.5"#),
                     token("cognito", #""sub":"u","client_id":"c3""#), token("cognito", valid + #","aud":"other""#),
