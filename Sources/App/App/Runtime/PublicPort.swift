@@ -52,7 +52,10 @@ package enum PublicPort {
             rpc: methods
         ) { router in
             if !cors.origins.isEmpty { router.add(middleware: try CORSHandler(cors)) }
-            for middleware in app.middleware + innermost { router.add(middleware: middleware) }
+            // Each has its own mapping, because a CORS middleware further out would wrap its errors.
+            for middleware in app.middleware + innermost {
+                router.add(middleware: CallerProblems(logger: logger)).add(middleware: middleware)
+            }
             let routes = router.group().add(middleware: peerProblems).add(middleware: DatabaseProblems(logger: logger))
             for component in components { routes.addRoutes(component.router) }
         }

@@ -41,6 +41,10 @@ struct PublicPortTests {
             next: @concurrent (Request, ServiceContext) async throws -> Response
         ) async throws -> Response {
             if Caller.current.subject == "mallory" { throw Problem.forbidden("No entry to \(request.uri.path).") }
+            if Caller.current.subject == "hasty" {
+                var limiter = RateLimiter(configuration: .init(permits: 1, per: .seconds(60)))
+                for _ in 1...2 { _ = try limiter.acquire(at: .zero) }
+            }
             do { return try await next(request, context) } catch is SoldOut { throw Problem.conflict("Sold out.") }
         }
     }
@@ -80,6 +84,16 @@ struct PublicPortTests {
             #expect(rejected?.detail == "No entry to /sales/a.")
             await expectProblem(409) { try await app.call(Counter.sell, .init(item: "cake"), as: "ada") }
             await #expect(throws: Counter.taken) { try await app.call(Counter.sell, .init(item: "pie"), as: "ada") }
+        }
+    }
+
+    @Test func `the error of a rate limiter in the middleware is 429`() async throws {
+        try await Kiosk.test { app in
+            let page: HTTPFields = [.origin: "https://app.example"]
+            for headers in [HTTPFields(), page] {
+                let response = try await app.request(.get, "/status/418", headers: headers, as: "hasty")
+                #expect(response.status == 429 && response.headers[.retryAfter] == "60")
+            }
         }
     }
 
