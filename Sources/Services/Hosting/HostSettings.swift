@@ -112,7 +112,9 @@ public struct HostSettings: Sendable {
     package var hasMillisecondDates: Bool = false
     /// The number of proxies in front of the host that append to `X-Forwarded-For`.
     var trustedProxies: Int = 0
-    var needsRequestRules: Bool { hasMillisecondDates || !routeLimits.isEmpty }
+    /// Whether `RequestRules` limits bodies in place of the connection, which knows neither routes nor origins.
+    var limitsBodiesInRouter: Bool { !routeLimits.isEmpty || corsHeaders != nil }
+    var needsRequestRules: Bool { hasMillisecondDates || limitsBodiesInRouter }
 
     /// Set by `init(environment:)`.
     var processVariables: ProcessVariables = ProcessVariables()

@@ -53,7 +53,7 @@ final class ServiceResponder: Sendable {
             hosts: host.settings.allowedHosts + [host.settings.host, host.settings.advertisedHost].compactMap(\.self),
             origins: host.settings.allowedOrigins)
         hasLongPolls = host.settings.hasLongPolls
-        hasRouteLimits = !host.settings.routeLimits.isEmpty
+        hasRouteLimits = host.settings.limitsBodiesInRouter
         authenticate = host.settings.authenticate
         self.metrics = metrics
     }
@@ -93,7 +93,7 @@ final class ServiceResponder: Sendable {
         return answer
     }
 
-    /// Gives a request the timeout of its route, and returns its body limit. A connection admits the largest of all routes.
+    /// Gives a request the timeout of its route, and returns its body limit.
     private func applyLimits(
         of request: Request, to arrival: inout RequestArrival, _ source: ApplicationRequestContextSource,
         _ control: ConnectionControl

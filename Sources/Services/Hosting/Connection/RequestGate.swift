@@ -34,7 +34,7 @@ final class RequestGate: ChannelDuplexHandler {
         init(_ settings: HostSettings) {
             headerBytes = settings.maxHeaderBytes
             targetBytes = settings.maxTargetBytes
-            bodyBytes = settings.routeLimits.values.compactMap { $0.maxBodyBytes }.reduce(settings.maxBodyBytes, max)
+            bodyBytes = settings.limitsBodiesInRouter ? 1 << 40 : settings.maxBodyBytes
             readTimeout = TimeAmount(settings.readTimeout)
             idleTimeout = TimeAmount(settings.idleTimeout)
         }

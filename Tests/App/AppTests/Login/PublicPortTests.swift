@@ -110,17 +110,41 @@ struct PublicPortTests {
         }
     }
 
+    @Test func `a page can read the 413 for a body that is too long`() async throws {
+        let database = try SQLiteDatabase.inMemory()
+        defer { database.close() }
+        let context = try await counter(on: database, log: Locked([]))
+        var settings = HostSettings()
+        settings.requestTimeout = .seconds(60)
+        let host = try PublicPort.host(
+            Kiosk.self, id: "kiosk-2", of: [context], settings: settings, corsOrigins: ["https://admin.example"])
+        async let _ = host.run()
+        let port = try await host.boundAddress.port
+        // The middleware still allows its own origin beside that of the variable.
+        for origin in ["https://admin.example", "https://app.example"] {
+            let response = try await RawConnection.exchange(
+                "PUT /sales/tea HTTP/1.1\r\nHost: localhost\r\nOrigin: \(origin)\r\nContent-Length: 4000000\r\n\r\n",
+                port: port, within: .seconds(60))
+            #expect(response.status == 413 && response.header("access-control-allow-origin") == origin)
+        }
+    }
+
+    private func counter(on database: SQLiteDatabase, log: Locked<[String]>) async throws -> ComponentContext {
+        let context = ComponentContext(
+            ComponentEnvironment(
+                instance: ComponentInstance("counter"), components: ["counter"], database: database,
+                store: EmbeddedStore(), logger: Logger(label: "test") { _ in LogRecorder(log) }))
+        try await Counter.install(in: context)
+        return context
+    }
+
     @Test func `behind Hummingbird's CORS middleware, errors keep their status, get its headers, and are logged`()
         async throws
     {
         let log = Locked<[String]>([])
         let database = try SQLiteDatabase.inMemory()
         defer { database.close() }
-        let context = ComponentContext(
-            ComponentEnvironment(
-                instance: ComponentInstance("counter"), components: ["counter"], database: database,
-                store: EmbeddedStore(), logger: Logger(label: "test") { _ in LogRecorder(log) }))
-        try await Counter.install(in: context)
+        let context = try await counter(on: database, log: log)
         let cases = [
             ("/status/403", "ada", 403), ("/status/422", "ada", 422), ("/nothing", "ada", 404),
             ("/sales/tea", "ada", 405), ("/broken", "ada", 500), ("/wrapped", "ada", 500),

@@ -29,6 +29,8 @@ struct RequestLimitTests {
                 // The response does not wait for the body.
                 let announced = try await port.send(line, headers: ["Content-Length: 2001"])
                 #expect(announced.status == 413 && announced.bodyText.contains("2000 bytes"), "\(line)")
+                let huge = try await port.send(line, headers: ["Content-Length: 9000000"])
+                #expect(huge.status == 413 && huge.bodyText.contains("2000 bytes"), "\(line)")
                 let chunks = "7d0\r\n\(text(2_000))\r\n1\r\n \r\n0\r\n\r\n"
                 #expect(try await port.send(line, chunks, headers: ["Transfer-Encoding: chunked"]).status == 413)
             }
