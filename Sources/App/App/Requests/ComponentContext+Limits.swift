@@ -51,7 +51,8 @@ extension ComponentContext {
             exposed = exposed.map { $0.limiting(name, by: limit, maxBytes: bytes, isStrict: isStrict) }
             // The private ports get the requests for partitions, whose encoding may be longer than the client's.
             hostSettings.maxBodyBytes = max(hostSettings.maxBodyBytes, 2 * (bytes ?? 0))
-            hostSettings.requestTimeout = max(hostSettings.requestTimeout, limit.timeout ?? .zero)
+            let forwardedTimeout: Duration? = partition == nil ? nil : limit.timeout
+            hostSettings.requestTimeout = max(hostSettings.requestTimeout, forwardedTimeout ?? .zero)
         }
         declare { $0.exposed = exposed }
         declare { $0.methods = $0.methods.map { $0.mappingErrors(problems.problem) } + $0.limits.compactMap(\.counter) }

@@ -147,6 +147,19 @@ struct RequestLimitTests {
             try await app.call(Photo.render, 599, as: "ada")
             await expectProblem(504) { try await app.call(Photo.render, 601, as: "ada") }
             await expectProblem(504) { try await app.call(Photo.glance, 1, as: "ada") }
+            let photos = app.peer(Gallery<WithoutKey>.Photos.self, as: "ada")
+            await expectProblem(504) { _ = try await photos.call(Photo.render, 11) }
+        }
+    }
+
+    @Test func `a rate holds in an exploration with partitions`() async throws {
+        var options = ExplorationOptions(combinations: 0, partitions: 2)
+        options.faults = []
+        try await Gallery<ByUser>.explore(options) { app in
+            for _ in 1...3 { try await app.call(Photo.vote, "a", as: "ada") }
+            await expectProblem(429) { try await app.call(Photo.vote, "a", as: "ada") }
+            try await app.call(Photo.vote, "a", as: "bob")
+        } check: { _ in
         }
     }
 
