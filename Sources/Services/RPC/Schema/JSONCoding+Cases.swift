@@ -13,6 +13,8 @@ extension JSONCoding {
                 try? SchemaRecorder.schema(of: Value.self, within: [])
             }
             for key in field.split(whereSeparator: { ".[]".contains($0) }) {
+                // The name of a value may look like a path, as `params[0]` does.
+                if case .enumeration? = schema { break }
                 if case .reference(let name)? = schema { schema = outer[name] }
                 if case .structure(let structure)? = schema { outer[structure.name] = schema }
                 schema = if case .array(let item)? = schema { item } else { RESTValue.member(String(key), of: schema) }

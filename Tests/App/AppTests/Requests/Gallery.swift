@@ -36,6 +36,7 @@ struct Gallery<Key: GalleryKey>: App {
                 }
             }
             for method in [Photo.edit, Photo.sync, Photo.find] { app.expose(method, to: .users) { $0 } }
+            app.expose(Photo.resize, to: .users) { $0 }
             app.expose(Photo.addAlbum, to: .users) { _ in try await addAlbum() }
             app.configure(Photo.large, maxBodyBytes: 20_000)
             app.configure(Photo.small, maxBodyBytes: 100)
@@ -125,6 +126,7 @@ struct Photo: ResponseCodable, Equatable {
     static let vote = RPCMethod<String, Int>("Photos.Vote")
     static let render = RPCMethod<Int, Int>("Photos.Render")
     static let glance = RPCMethod<Int, Int>("Photos.Glance")
+    static let resize = RPCMethod<Size, Size>("Sizes.Resize")
     static let addAlbum = RPCMethod<NoContent, Int>("Photos.AddAlbum")
     static let edit = RPCMethod<Photo, Photo>("Photos.Edit", rest: "PUT /photos/{id}")
     static let sync = RPCMethod<Photo, Photo>("Photos.Sync", rest: "PATCH /photos/{id}")

@@ -38,6 +38,9 @@ struct OrdinaryClientTests {
                 #expect(problem.status == 422 && problem.detail == detail, "\(problem)")
             }
 
+            let call = #"{"jsonrpc":"2.0","id":1,"method":"Sizes.Resize","params":["m"]}"#
+            #expect(try await port.send("POST /rpc", call).bodyText.contains("must be one of: small, xl."))
+
             #expect(try await port.send("POST /albums").status == 200)
             for line in ["POST /albums", "POST /Photos/AddAlbum"] {
                 let response = try await port.send(line)
