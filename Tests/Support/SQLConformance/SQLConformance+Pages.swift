@@ -69,6 +69,23 @@ extension SQLConformance {
             }
             try await expect(.misuse) { _ = try await page("\(all) WHERE id = 0", by: [.ascending("at")]) }
         },
+        Check(name: "a NULL in the last column of an order is rejected on whichever page it belongs") { database in
+            try await makeGoods(database)
+            let query: SQLQuery = "SELECT NULLIF(id, 5) AS id, id / 6 AS shelf FROM goods WHERE id < 12"
+            // SQLite sorts NULL last in one direction, and PostgreSQL in the other.
+            for last: SQLOrder in [.ascending("id"), .descending("id")] {
+                for order: [SQLOrder] in [[last], [.ascending("shelf"), last]] {
+                    try await expect(.misuse) {
+                        var cursor: String?
+                        repeat {
+                            let page: SQLPage<Int> = try await database.page(
+                                query, orderedBy: order, after: cursor, limit: 2)
+                            cursor = page.nextCursor
+                        } while cursor != nil
+                    }
+                }
+            }
+        },
     ]
 
     private static func makeGoods(_ database: any SQLDatabase) async throws {

@@ -54,7 +54,8 @@ struct Keyset: Sendable {
         let column: SQLQuery = "\(raw: order[index].column)"
         let (value, ascends): (SQLValue, Bool) = (position[index], order[index].ascends)
         let beyond: SQLQuery = ascends ? "\(column) > \(value)" : "\(column) < \(value)"
-        guard index < order.count - 1 else { return [beyond] }
+        // No comparison finds a NULL in the last column, and `page` must meet one to reject it.
+        guard index < order.count - 1 else { return [beyond, "\(column) IS NULL"] }
         let tie: SQLQuery = value == .null ? "\(column) IS NULL" : "\(column) = \(value)"
         let ties: [SQLQuery] = ranges(from: index + 1).map { "\(tie) AND \($0)" }
         if value == .null { return ascends ? ties : ties + ["\(column) IS NOT NULL"] }
