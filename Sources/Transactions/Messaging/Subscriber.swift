@@ -20,7 +20,7 @@ public struct Subscriber: Service {
     package typealias Probe = @Sendable (Message) async throws -> Void
 
     private var probe: Probe?
-    private var waiting: WaitingMessages
+    var waiting: WaitingMessages
     private let broker: any MessageBroker
     private let group: ConsumerGroup
     private let credit: Int
@@ -125,7 +125,7 @@ public struct Subscriber: Service {
             while !Task.isShuttingDownGracefully {
                 do {
                     let deliveries = try await cancelWhenGracefulShutdown { try await consumer.receive() }
-                    let deadline = Deadline(after: group.ackTimeout, from: TimeSource.continuous.now())
+                    let deadline = Deadline(after: group.ackTimeout, from: waiting.time.now())
                     for batch in batches(of: deliveries) {
                         try await places.acquire(batch.count)
                         handlers.addTask {
@@ -176,7 +176,7 @@ public struct Subscriber: Service {
 
     private func failures(in batch: [Delivery], by deadline: Deadline) async throws -> [Int: any Error] {
         do {
-            let failures = try await deadline.run { try await handler(batch) }
+            let failures = try await deadline.run(on: waiting.time) { try await handler(batch) }
             if !failures.isEmpty { try Task.checkCancellation() }
             return failures
         } catch is UnreadableMessage where batch.count > 1 {

@@ -1,11 +1,12 @@
 import ApusChannels
-import ApusMessaging
 import ApusPrimitives
 import ApusResilience
 import Foundation
 import TestSupport
 import TestTiers
 import Testing
+
+@testable import ApusMessaging
 
 extension ConformanceTests {
     @Test(.tags(.engines), arguments: Engine.inTier)
@@ -36,19 +37,67 @@ extension ConformanceTests {
         }
     }
 
-    @Test(.tags(.engines), arguments: Tier.cases([Engine.embedded], system: [.rabbitMQ]))
-    func `a handler that hangs uses an attempt only while its database responds`(engine: Engine) async throws {
-        // The probe has a tenth of the timeout to respond, and the postponement a fifth to reach the broker.
-        try await engine.with(attempts: 1, ackTimeout: .seconds(20)) { bench in
+    /// Its first call hangs for a1 and b1, and fails for c1. Only the database of b1 responds.
+    private func stallingSubscriber(_ group: ConsumerGroup, on broker: any MessageBroker, calls: Locked<[String]>)
+        -> Subscriber
+    {
+        Subscriber(group, on: broker, logger: .quiet) { delivery in
+            let isFirst = calls.withLock { calls in
+                defer { calls.append(delivery.message.text) }
+                return !calls.contains(delivery.message.text)
+            }
+            if isFirst, delivery.message.text == "c1" { throw CocoaError(.fileReadUnknown) }
+            if isFirst { try await Signal<Void>().value }
+        }.probing { if $0.text != "b1" { throw CocoaError(.fileReadUnknown) } }
+    }
+
+    @Test func `a handler that hangs uses an attempt only while its database responds`() async throws {
+        try await Engine.embedded.with(attempts: 1) { bench in
             let calls = Locked([String]())
-            let subscriber = Subscriber(bench.group, on: bench.broker, logger: .quiet) { delivery in
-                let isFirst = calls.withLock { calls in
-                    defer { calls.append(delivery.message.text) }
-                    return !calls.contains(delivery.message.text)
+            let time = ManualTime()
+            var group = bench.group
+            group.ackTimeout = .milliseconds(100)
+            var subscriber = stallingSubscriber(group, on: bench.broker, calls: calls)
+            subscriber.waiting.time = time.ownedSource { nil }
+            // A probe would time out if the clock moved during it. The subscriber sleeps only between its probes.
+            func advance(by duration: Duration) async throws {
+                try await eventually {
+                    var isAsleep = false
+                    time.advance(choosing: { now, waits in
+                        isAsleep = waits.contains { !$0.isAlarm }
+                        return isAsleep ? now + duration : now
+                    })
+                    return isAsleep
                 }
-                if isFirst, delivery.message.text == "c1" { throw CocoaError(.fileReadUnknown) }
-                if isFirst { try await Signal<Void>().value }
-            }.probing { if $0.text != "b1" { throw CocoaError(.fileReadUnknown) } }
+            }
+            try await beside(subscriber.run) {
+                try await eventually { try await bench.status.consumers == 1 }
+                // The broker is on the real clock, so it gets its long timeout back.
+                try await bench.broker.declare(bench.group)
+                try await bench.publish("a1", "b1", "c1")
+                try await eventually { calls.withLock { $0.sorted() } == ["a1", "b1", "c1", "c1"] }
+                try await eventually { try await bench.status.lag == 2 }
+
+                // The postponement must come before the timeout, at which a broker counts the attempt.
+                try await advance(by: .milliseconds(70))
+                try await eventually { try await bench.status.lag == 1 }
+                #expect(try await bench.status.deadLetters == 0)
+
+                try await advance(by: .milliseconds(30))
+                let letters = try await bench.deadLetters(1)
+                #expect(letters.map(\.text) == ["b1"])
+                #expect(calls.withLock { $0.sorted() } == ["a1", "a1", "b1", "c1", "c1"])
+            }
+        }
+    }
+
+    @Test(.tags(.system)) func `a postponement reaches RabbitMQ before the timeout of a handler that hangs`()
+        async throws
+    {
+        // The probe has a tenth of the timeout to respond, and the postponement a fifth to reach the broker.
+        try await Engine.rabbitMQ.with(attempts: 1, ackTimeout: .seconds(20)) { bench in
+            let calls = Locked([String]())
+            let subscriber = stallingSubscriber(bench.group, on: bench.broker, calls: calls)
             try await bench.publish("a1", "b1", "c1")
             try await beside(subscriber.run) {
                 try await eventually(within: .seconds(120)) {

@@ -28,7 +28,7 @@ struct ProbingConsumer: MessageConsumer {
 
     func receive() async throws -> [Delivery] {
         let deliveries: [Delivery] = try await base.receive()
-        let now: MonotonicTime = TimeSource.continuous.now()
+        let now: MonotonicTime = waiting.time.now()
         held.withLock { held in
             for delivery in deliveries { held[delivery.tag] = Held(delivery: delivery, since: now) }
         }
@@ -46,8 +46,8 @@ struct ProbingConsumer: MessageConsumer {
     /// Postpones the deliveries that are about to time out during an outage, since the broker would count that as an attempt.
     func watch() async throws {
         while true {
-            try await Task.sleep(for: step)
-            let now: MonotonicTime = TimeSource.continuous.now()
+            try await waiting.time.sleep(for: step)
+            let now: MonotonicTime = waiting.time.now()
             let overdue: [Held] = held.withLock { $0.values.filter { now - $0.since >= step * 7 } }
             try await postpone(unlessAvailable: overdue.map(\.delivery).sorted { $0.tag.message < $1.tag.message })
         }
@@ -58,7 +58,7 @@ struct ProbingConsumer: MessageConsumer {
             for delivery in deliveries {
                 tasks.addTask {
                     do {
-                        try await Deadline.within(step) { try await probe(delivery.message) }
+                        try await Deadline.within(step, on: waiting.time) { try await probe(delivery.message) }
                     } catch {
                         try Task.checkCancellation()
                         // A handler that still runs is cancelled before the next delivery.

@@ -12,6 +12,8 @@ struct WaitingMessages: Sendable {
     /// The messages of further keys get the backoff for their age.
     private static let maxKeys: Int = 1_024
 
+    /// The clock of all waits and timeouts of the subscriber.
+    var time: TimeSource = .continuous
     private let group: ConsumerGroup
     private let unreadable: Locked<(first: MonotonicTime, last: MonotonicTime)?> = Locked(nil)
     /// The last unreadable message of each key, and the time of its first postponement.
@@ -20,7 +22,7 @@ struct WaitingMessages: Sendable {
     init(of group: ConsumerGroup) { self.group = group }
 
     var hasUnreadable: Bool {
-        unreadable.withLock { $0 }.map { TimeSource.continuous.now() - $0.last < Self.memory } ?? false
+        unreadable.withLock { $0 }.map { time.now() - $0.last < Self.memory } ?? false
     }
 
     func verdict(on delivery: Delivery, after error: any Error) -> Verdict {
@@ -52,7 +54,7 @@ struct WaitingMessages: Sendable {
     /// Returns for how long a message has held up its key; nil if it has no key, or beyond `maxKeys`.
     private func waitingTime(of message: Message) -> Duration? {
         guard let key = message.key else { return nil }
-        let now: MonotonicTime = TimeSource.continuous.now()
+        let now: MonotonicTime = time.now()
         return heads.withLock { heads in
             if let head = heads[key], head.id == message.id { return now - head.since }
             if heads.count >= Self.maxKeys { heads = heads.filter { now - $0.value.since < Self.memory } }
@@ -64,7 +66,7 @@ struct WaitingMessages: Sendable {
 
     /// Returns for how long there have been unreadable messages.
     private func noteUnreadable() -> Duration {
-        let now: MonotonicTime = TimeSource.continuous.now()
+        let now: MonotonicTime = time.now()
         return unreadable.withLock { period in
             let first: MonotonicTime = period.flatMap { now - $0.last < Self.memory ? $0.first : nil } ?? now
             period = (first, now)
