@@ -1,4 +1,5 @@
 import ApusRuntime
+import ApusSecurity
 
 /// The tables in which a component keeps its jobs, the runs of its schedules, and its workflows.
 public enum BackgroundTables {
@@ -55,6 +56,8 @@ private struct KeyedRuns: WorkflowGate {
         guard let key = KeyedSagaID.key(of: id) else { return }
         try connection.execute("INSERT INTO apus_workflow_keys (id, partition_key) VALUES (\(id), \(key))")
     }
+
+    func idempotencyKey(for step: String) -> String { IdempotencyKey(step)?.text ?? Secrets.digest(step) }
 }
 
 extension ComponentContext {

@@ -57,6 +57,7 @@ public struct WorkflowChild<Output: Sendable>: Sendable {
 public struct WorkflowStepContext: Hashable, Sendable {
     public let workflowID: String
     /// `<workflowID>/<createdAt>/<generation>/<step>/<n>` for the nth step of this name; the same for each attempt.
+    /// In an `App`, a digest replaces a key that has over 255 bytes, or any character other than visible ASCII.
     public let idempotencyKey: String
     /// From 1. It also counts attempts that a crash interrupted.
     public let attempt: Int

@@ -8,6 +8,8 @@ package protocol WorkflowGate: Sendable {
     func execute(_ id: String, _ body: () async -> Void) async
     /// Is called in the transaction that creates a run.
     func didInsert(_ id: String, in connection: any SQLConnection) throws
+    /// Returns the idempotency key of a step, given the text that identifies the step.
+    func idempotencyKey(for step: String) -> String
 }
 
 /// Selects the due runs that get a pass from the gate, and that stay within the limits of their workflows.

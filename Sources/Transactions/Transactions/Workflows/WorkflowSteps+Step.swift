@@ -54,7 +54,8 @@ extension WorkflowSteps {
         let key = "\(prefix)/\(label(.step, name))"
         let event = try await answer(.step, name) { execution in
             let (worker, earlier) = (execution.worker, progress.pending)
-            let context = try await beginAttempt(of: name, key: key, in: execution)
+            let context = try await beginAttempt(
+                of: name, key: worker.gate?.idempotencyKey(for: key) ?? key, in: execution)
             let start = worker.time.now()
             func report(_ outcome: String) {
                 execution.attempted(name, outcome: outcome, took: worker.time.now() - start)

@@ -32,6 +32,15 @@ struct QueuedJobTests {
         }
     }
 
+    @Test func `once accepts the idempotency key of a job, whatever its key is`() async throws {
+        let long = String(repeating: "x", count: 254)
+        let keys = ["Zo\u{EB}", "a\u{A0}b", long + "1", long + "2"]
+        try await Studio.test { app in
+            for key in keys { try await app.studio("remind \(key) 0") }
+            #expect(try await Set(app.studio()) == Set(keys.map { "remind \($0) 0" }))
+        }
+    }
+
     @Test func `a job that keeps failing or timing out is parked until an operator retries it`() async throws {
         try await Studio.test(logLevel: .critical) { app in
             #expect(try await app.studio("fail") == ["attempt 1"])

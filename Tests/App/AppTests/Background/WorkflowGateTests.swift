@@ -16,6 +16,7 @@ struct WorkflowGateTests {
         func end() { passes.withLock { $0 -= 1 } }
         func execute(_ id: String, _ body: () async -> Void) async { await body() }
         func didInsert(_ id: String, in connection: any SQLConnection) {}
+        func idempotencyKey(for step: String) -> String { step }
     }
 
     @Test func `a worker skips any number of copies, and holds a pass until its run ends`() async throws {
