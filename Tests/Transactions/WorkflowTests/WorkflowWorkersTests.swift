@@ -203,6 +203,33 @@ import Testing
         }
     }
 
+    private struct OpenGate: WorkflowGate, SagaPass {
+        func enter(_ id: String) -> (any SagaPass)? { self }
+        func end() {}
+        func execute(_ id: String, _ body: () async -> Void) async { await body() }
+        func didInsert(_ id: String, in connection: any SQLConnection) {}
+        func idempotencyKey(for step: String) -> String { step }
+    }
+
+    @Test(.tags(.engines), arguments: Engine.inTier)
+    func `a run that waits behind the limit of its workflow is not overdue`(engine: Engine) async throws {
+        let bench = try await WorkflowBench(engine)
+        let (flow, unknown) = (gated(bench) { _ in false }, Workflow("unknown") { (_: Int, _) in })
+        let worker = try bench.worker().with(flow)
+        worker.use(OpenGate())
+        worker.limit(flow.name, to: 1)
+        for id in ["a", "b"] { try await worker.start(flow, id: id, input: 0) }
+        try await worker.start(unknown, id: "u", input: 0)
+        let registry = PrometheusRegistry(includesProcess: false)
+        try await withMetricsFactory(registry) {
+            try await worker.running { _ in
+                try await eventually { !bench.calls.isEmpty }
+                bench.advance(by: .seconds(601))
+                try await eventually { registry.exposition().contains("apus_workflow_overdue 1") }
+            }
+        }
+    }
+
     @Test func `a commit that is refused is made again, and its step is not`() async throws {
         let bench = try await WorkflowBench()
         let (flow, database) = (gated(bench) { _ in true }, RefusingDatabase(real: bench.database))

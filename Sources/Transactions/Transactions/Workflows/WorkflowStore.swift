@@ -229,11 +229,14 @@ struct WorkflowStore: Sendable {
     }
 
     /// The runs that are stuck, and those that no worker has claimed though they were due before `time`.
-    func countTroubles(dueBefore time: Int64) async throws -> (stuck: Int, overdue: Int) {
+    /// A `limited` workflow has none of the latter while one of its runs is claimed, because they wait for their turn.
+    func countTroubles(dueBefore time: Int64, limited: [String]) async throws -> (stuck: Int, overdue: Int) {
         try await database.read { connection in
             let stuck: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_workflows WHERE phase = 'stuck'")
+            let isBusy: SQLQuery = "owner IS NOT NULL AND due_at_ms >= \(time) AND name IN (\(list: limited))"
+            let isIdle: SQLQuery = "name NOT IN (SELECT name FROM apus_workflows WHERE \(isBusy))"
             let overdue: Int? = try connection.queryValue(
-                "SELECT COUNT(*) FROM apus_workflows WHERE due_at_ms < \(time)")
+                "SELECT COUNT(*) FROM apus_workflows WHERE due_at_ms < \(time) AND \(isIdle)")
             return (stuck ?? 0, overdue ?? 0)
         }
     }

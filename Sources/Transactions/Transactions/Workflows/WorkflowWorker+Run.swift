@@ -104,7 +104,9 @@ extension WorkflowWorker {
             var isClear: Bool = false
             do {
                 let now = clock.now()
-                let troubles = try await store.countTroubles(dueBefore: now - settings.claimTTL.milliseconds)
+                let limited: [String] = state.withLock { $0.admission?.limits.keys.sorted() ?? [] }
+                let troubles = try await store.countTroubles(
+                    dueBefore: now - settings.claimTTL.milliseconds, limited: limited)
                 Meter(label: "apus_workflow_stuck").set(Double(troubles.stuck))
                 Meter(label: "apus_workflow_overdue").set(Double(troubles.overdue))
                 isClear = troubles == (0, 0)
