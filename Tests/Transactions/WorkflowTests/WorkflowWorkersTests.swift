@@ -203,6 +203,29 @@ import Testing
         }
     }
 
+    @Test func `the metrics add up the workers of a process, and forget one that has stopped`() async throws {
+        let unknown = Workflow("unknown") { (_: Int, _) in }
+        var workers: [WorkflowWorker] = []
+        for ids in [["a"], ["b", "c"]] {
+            let bench = try await WorkflowBench()
+            let worker = try bench.worker()
+            for id in ids { try await worker.start(unknown, id: id, input: 0) }
+            bench.advance(by: .seconds(601))
+            workers.append(worker)
+        }
+        let (first, second) = (workers[0], workers[1])
+        let registry = PrometheusRegistry(includesProcess: false)
+        try await withMetricsFactory(registry) {
+            try await first.running { _ in
+                try await second.running { _ in
+                    try await eventually { registry.exposition().contains("apus_workflow_overdue 3") }
+                }
+                try await eventually { registry.exposition().contains("apus_workflow_overdue 1") }
+            }
+        }
+        #expect(registry.exposition().contains("apus_workflow_overdue 0"))
+    }
+
     private struct OpenGate: WorkflowGate, SagaPass {
         func enter(_ id: String) -> (any SagaPass)? { self }
         func end() {}

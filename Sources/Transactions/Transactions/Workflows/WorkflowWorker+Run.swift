@@ -100,6 +100,10 @@ extension WorkflowWorker {
 
     /// Purges what ended long ago, and counts what needs an operator.
     private func keepHouse() async {
+        // The workers of all components and partitions in a process share the gauges, so each adds only its own counts.
+        let gauges: [Meter] = [Meter(label: "apus_workflow_stuck"), Meter(label: "apus_workflow_overdue")]
+        var added: [Int] = [0, 0]
+        defer { for (gauge, count) in zip(gauges, added) { gauge.decrement(by: Double(count)) } }
         while !Task.isCancelled {
             var isClear: Bool = false
             do {
@@ -107,8 +111,10 @@ extension WorkflowWorker {
                 let limited: [String] = state.withLock { $0.admission?.limits.keys.sorted() ?? [] }
                 let troubles = try await store.countTroubles(
                     dueBefore: now - settings.claimTTL.milliseconds, limited: limited)
-                Meter(label: "apus_workflow_stuck").set(Double(troubles.stuck))
-                Meter(label: "apus_workflow_overdue").set(Double(troubles.overdue))
+                for (index, count) in [troubles.stuck, troubles.overdue].enumerated() {
+                    let change = Double(count - exchange(&added[index], with: count))
+                    if change < 0 { gauges[index].decrement(by: -change) } else { gauges[index].increment(by: change) }
+                }
                 isClear = troubles == (0, 0)
                 let limit = now - settings.retention.milliseconds
                 while try await store.purge(before: limit, limit: Self.purgeBatch) == Self.purgeBatch {}
