@@ -79,7 +79,10 @@ extension ComponentContext {
         guard try worker.status(of: id, in: sql) == nil else { return }
         // Otherwise a job that is slower than its schedule would fall behind without bound.
         let late: SQLQuery = "SELECT id FROM apus_workflows WHERE due_at_ms <= \(now) AND name = \(name) AND token = 0"
-        for old in try sql.strings(late) { _ = try worker.cancel(old, reason: "a later time is due", in: sql) }
+        // The last parked run stays, so that its alert does not end.
+        let parked: SQLQuery = "SELECT id FROM apus_workflows WHERE phase = 'stuck' AND name = \(name) ORDER BY id"
+        let outdated: [String] = try sql.strings(late) + sql.strings(parked).dropLast()
+        for old in outdated { _ = try worker.cancel(old, reason: "a later time is due", in: sql) }
         try worker.replace(id, with: name, input: time, delay: .zero, in: sql)
     }
 }

@@ -63,6 +63,22 @@ struct ScheduleTests {
         }
     }
 
+    @Test func `a schedule that keeps failing has only its last two runs parked`() async throws {
+        let declare: @Sendable (ComponentContext) -> Void = { app in
+            app.schedule("broken", cron: "* * * * *", timeZone: "UTC", retry: RetryPolicy(maxAttempts: 1)) { _ in
+                throw Problem.badGateway("The printer is jammed.")
+            }
+        }
+        let start = try Date("2027-03-26T12:00:00Z", strategy: .iso8601)
+        try await Reports.$declare.withValue(declare) {
+            try await Office.test(startingAt: start, logLevel: .critical) { app in
+                try await app.advance(by: .seconds(330))
+                let phases: [WorkflowStatus.Phase] = try await app.runs(of: Reports.self).map(\.phase)
+                #expect(phases == [.stuck, .stuck, .cancelled, .cancelled, .cancelled])
+            }
+        }
+    }
+
     struct Billing: Component {
         static let migrations = Studio.Courses.migrations
         static let partitionKey = Studio.Courses.partitionKey
