@@ -41,6 +41,10 @@ extension ComponentContext {
         }
         // A changed expression has its own row, or it would seem to have missed a time.
         let row: String = "\(kind.name) \(expression) \(timeZone)"
+        let check: @Sendable ([StoredDatabase]) async throws -> Void = { [self] sources in
+            try await enqueueRun(of: kind.name, in: calendar, row: row, sources: sources)
+        }
+        partition?.state.withLock { $0.arrivalHooks.append(check) }
         let idle: Locked<Range<Int64>> = Locked(0..<0)
         // The wall clock is read again after this time, in case it has been set.
         let maxPause: Duration = environment.workerSettings.pollInterval * 60
@@ -54,7 +58,7 @@ extension ComponentContext {
             let now: Int64 = clock.milliseconds
             guard !idle.withLock({ $0.contains(now) }) else { return }
             idle.withLock { $0 = now..<now + Self.jobRetryInterval.milliseconds }
-            try await database.transaction { try self.enqueueRun(of: kind.name, in: calendar, row: row, at: now, $0) }
+            try await check([])
             idle.withLock { $0 = now..<(calendar.first(after: now) ?? .max) }
         }
         work.isJob = true
@@ -65,24 +69,35 @@ extension ComponentContext {
     }
 
     /// Enqueues the latest time since the last check. The ID of its run keeps instances whose clocks differ from repeating it.
-    private func enqueueRun(
-        of name: String, in calendar: CalendarSchedule, row: String, at now: Int64, _ sql: any SQLConnection
-    ) throws {
-        let checked: Int64? = try sql.queryValue("SELECT started_at_ms FROM apus_jobs WHERE name = \(row)")
-        try sql.execute(
-            """
-            INSERT INTO apus_jobs (name, started_at_ms) VALUES (\(row), \(now))
-            ON CONFLICT (name) DO UPDATE SET started_at_ms = \(now)
-            """)
-        guard let worker, let time = calendar.last(after: checked ?? now, until: now) else { return }
-        let id: String = "\(name)/\(WallClock.text(milliseconds: time))\(partition.map { "/p\($0.number)" } ?? "")"
-        guard try worker.status(of: id, in: sql) == nil else { return }
-        // Otherwise a job that is slower than its schedule would fall behind without bound.
-        let late: SQLQuery = "SELECT id FROM apus_workflows WHERE due_at_ms <= \(now) AND name = \(name) AND token = 0"
-        // The last parked run stays, so that its alert does not end.
-        let parked: SQLQuery = "SELECT id FROM apus_workflows WHERE phase = 'stuck' AND name = \(name) ORDER BY id"
-        let outdated: [String] = try sql.strings(late) + sql.strings(parked).dropLast()
-        for old in outdated { _ = try worker.cancel(old, reason: "a later time is due", in: sql) }
-        try worker.replace(id, with: name, input: time, delay: .zero, in: sql)
+    ///
+    /// - Parameter sources: the databases of a partition whose keys are moving here, and would miss a time that it has yet to run.
+    private func enqueueRun(of name: String, in calendar: CalendarSchedule, row: String, sources: [StoredDatabase])
+        async throws
+    {
+        let now: Int64 = clock.milliseconds
+        @Sendable func missed(_ sql: any SQLConnection) throws -> Int64? {
+            let checked: Int64? = try sql.queryValue("SELECT started_at_ms FROM apus_jobs WHERE name = \(row)")
+            return calendar.last(after: checked ?? now, until: now)
+        }
+        let runs: SQLQuery = "FROM apus_workflows WHERE name = \(name)"
+        let last: SQLQuery = "SELECT CAST(input AS BIGINT) \(runs) AND ended_at_ms IS NULL ORDER BY id DESC LIMIT 1"
+        let source: StoredDatabase? = sources.first { $0.schema.name == instance.component }
+        let owed: Int64? = try await source?.database.read { try missed($0) ?? $0.queryValue(last, as: Int64.self) }
+        try await database.transaction { [self] sql in
+            let latest: Int64? = try [missed(sql), owed].compactMap { $0 }.max()
+            try sql.execute(
+                """
+                INSERT INTO apus_jobs (name, started_at_ms) VALUES (\(row), \(now))
+                ON CONFLICT (name) DO UPDATE SET started_at_ms = \(now)
+                """)
+            guard let worker, let time = latest else { return }
+            let id: String = "\(name)/\(WallClock.text(milliseconds: time))\(partition.map { "/p\($0.number)" } ?? "")"
+            guard try owed != nil || worker.status(of: id, in: sql) == nil else { return }
+            // A job that is slower than its schedule must not fall behind without bound. The last parked run keeps the alert raised.
+            let late: [String] = try sql.strings("SELECT id \(runs) AND due_at_ms <= \(now) AND token = 0")
+            let parked: [String] = try sql.strings("SELECT id \(runs) AND phase = 'stuck' ORDER BY id").dropLast()
+            for old in late + parked where old < id { _ = try worker.cancel(old, reason: "superseded", in: sql) }
+            try worker.replace(id, with: name, input: time, delay: .zero, in: sql)
+        }
     }
 }

@@ -14,6 +14,8 @@ public final class Partition: Sendable {
         var admitted: Int64 = 0
         var longestWait: Duration = .zero
         var removalChecks: [@Sendable () async throws -> Bool] = []
+        /// Run before slots are copied here, with the databases of their source. They may be repeated.
+        var arrivalHooks: [@Sendable ([StoredDatabase]) async throws -> Void] = []
     }
 
     /// From 1. The first partition is never removed.

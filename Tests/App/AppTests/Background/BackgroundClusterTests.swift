@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusPlacement
 import ApusPrimitives
 import ArgumentParser
@@ -9,15 +10,36 @@ import Testing
 @testable import ApusApp
 
 struct BackgroundClusterTests {
+    struct Campus: App {
+        static let components: [any Component.Type] = [Courses.self]
+    }
+
+    /// Its schedule has missed a time, whose run lasts until a move interrupts it.
+    struct Courses: Component {
+        static let migrations = Studio.Courses.migrations
+        static let partitionKey = Studio.Courses.partitionKey
+
+        static func build(_ app: ComponentContext) async throws {
+            Studio.Courses.build(app)
+            app.schedule("census", cron: "0 0 1 1 *", timeZone: "UTC") { _ in
+                if app.partition?.servedSlots.count == PartitionRoute.slotCount { try await Signal<Void>().value }
+                try await app.database.execute("UPDATE notes SET entry = 'counted' WHERE entry = 'enrolled'")
+            }
+            guard app.partition?.number == 1 else { return }
+            try await app.database.execute(
+                "INSERT INTO apus_jobs VALUES ('apus.schedule.census 0 0 1 1 * UTC', 0) ON CONFLICT DO NOTHING")
+        }
+    }
+
     @Test(.tags(.engines), arguments: Tier.cases(["sqlite"], system: ["postgres"]))
-    func `jobs and workflows move with their keys`(engine: String) async throws {
+    func `jobs, workflows and an unfinished time of a schedule move with their keys`(engine: String) async throws {
         let directory = try TemporaryDirectory()
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         var variables = ["APUS_DATA": directory.file("data")]
         if engine == "postgres" { variables["DATABASE_URL"] = try await PostgresServer.shared.newDatabase() }
-        var settings = try AppEnvironment(of: Studio.name, variables).runtime(for: ["courses"])
+        var settings = try AppEnvironment(of: Campus.name, variables).runtime(for: ["courses"])
         settings.host.port = 0
-        let app = try await AppAssembly(Studio.self, running: Studio.components, settings: settings, logger: logger)
+        let app = try await AppAssembly(Campus.self, running: Campus.components, settings: settings, logger: logger)
         let group = ServiceGroup(services: app.services, logger: logger)
         async let ended: Void = group.run()
         try await app.runtime.waitUntilReady()
@@ -36,11 +58,13 @@ struct BackgroundClusterTests {
         for key in keys { _ = try await run(["enrol", "remind a 86400", "tick"], key) }
         for key in keys { try await eventually { try await run([], key).contains("enrolled") } }
 
-        try await Studio.layout.reshard(settings.data, ReshardOptions.parse(["--to", "2"])) { _ in }
+        try await Campus.layout.reshard(settings.data, ReshardOptions.parse(["--to", "2"])) { _ in }
 
         for key in keys {
             let next = try await run(["pay 0"], key).compactMap { Int($0) }.count
-            try await eventually { try await Set(run([], key)).isSuperset(of: ["finished with /", "\(next)"]) }
+            try await eventually {
+                try await Set(run([], key)).isSuperset(of: ["counted", "finished with /", "\(next)"])
+            }
             // Each tick commits together with its successor, so a copy that ran in both partitions would show.
             let ticks = try await run([], key).compactMap { Int($0) }.sorted()
             #expect(ticks == Array(ticks.indices))
@@ -49,7 +73,7 @@ struct BackgroundClusterTests {
         try await ended
         await app.runtime.close()
 
-        try await Studio.layout.withStoredDatabases(settings.data) { databases, map in
+        try await Campus.layout.withStoredDatabases(settings.data) { databases, map in
             for stored in databases where stored.schema.name == "courses" {
                 let own = keys.filter { map.partition(of: $0) == stored.schema.partition }
                 let ids = try await stored.database.read { try $0.strings("SELECT id FROM apus_workflows") }

@@ -136,6 +136,7 @@ struct MoveTarget {
 
     private mutating func open() async throws -> [ComponentCopy] {
         guard copies.isEmpty else { return copies }
+        for hook in partition.state.withLock({ $0.arrivalHooks }) { try await hook(opened) }
         let source = try await PartitionRows(opened)
         let target = try await PartitionRows(partition.stored, of: partition)
         copies = try await Array(zip(source.components, target.components)).mapConcurrently { [transfer] in

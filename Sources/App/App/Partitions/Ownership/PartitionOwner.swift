@@ -212,13 +212,13 @@ final class PartitionOwner: Service {
             },
             set.record.maintenance(of: Array(partition.databases.values), logger: logger),
         ]
+        // These closures hold the components, which hold the partition.
+        defer { partition.state.withLock { ($0.removalChecks, $0.arrivalHooks) = ([], []) } }
         let services = ServiceGroup(services: checks + (try await build(partition)), logger: logger)
         change { state in
             state.running[partition.number]?.partition = partition
             state.failures[partition.number] = nil
         }
-        // The checks hold the components, which hold the partition.
-        defer { partition.state.withLock { $0.removalChecks = [] } }
         try await withThrowingTaskGroup(of: Void.self) { tasks in
             defer { tasks.cancelAll() }
             tasks.addTask { try await services.run() }
