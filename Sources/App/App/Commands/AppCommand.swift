@@ -6,6 +6,7 @@ import ApusObservability
 import ApusPostgresStore
 import ApusPrimitives
 public import ArgumentParser
+import Foundation
 package import ServiceLifecycle
 
 /// A command of an application that uses its components. List it in `App.commands`.
@@ -28,7 +29,17 @@ extension AppCommand {
 
     func run(of app: any App.Type, in variables: AppEnvironment, logger: Logger) async throws {
         let names: [String] = app.components.map { $0.name }
-        let settings: RuntimeSettings = try variables.runtime(for: names)
+        // On PostgreSQL, this tells the instances of other commands, which may end at any time, from a running application.
+        let mark: String = "apus-command-"
+        let settings: RuntimeSettings = try variables.runtime(for: names, idMark: mark)
+        // A command that runs alone keeps this lock, because no other process can use the data directory then.
+        var lock: FileLock?
+        defer { withExtendedLifetime(lock) {} }
+        while lock == nil, !settings.usesPostgresEngines {
+            try DataDirectory(app.layout, at: settings.data.directory)
+            let path: String = settings.data.directory.appending(path: "command.lock").path
+            do { lock = try await FileLock(path) } catch is FileLock.HeldError { logger.info("waiting for a command") }
+        }
         let engines: PostgresEngines? = try await .existing(app.layout, settings: settings.data, logger: logger)
         defer { engines?.close() }
         let registered: [KeyValue] = try await engines?.store.list(prefix: ServiceInstance.keyPrefix).kvs ?? []
@@ -42,6 +53,7 @@ extension AppCommand {
         guard let store = stores.compactMap({ $0 }).first,
             try await store.list(prefix: ServiceInstance.keyPrefix).kvs.contains(where: { entry in
                 names.contains { entry.key.text.hasPrefix("\(ServiceInstance.keyPrefix.text)\($0)/") }
+                    && !entry.key.text.contains(mark)
             })
         else {
             // A replica that starts meanwhile sends the tokens of its users to these components too.
@@ -50,6 +62,7 @@ extension AppCommand {
                 AppAssembly(app, running: app.components, settings: settings, login: login, logger: logger))
         }
 
+        lock = nil
         let directory = ServiceDirectory(store: store, logger: logger)
         var environment = ComponentEnvironment(
             instance: ComponentInstance(app.name), components: names, database: nil, store: store, logger: logger)

@@ -113,7 +113,7 @@ struct AppEnvironment: Sendable {
         return AppEnvironment(of: application, resolved)
     }
 
-    func runtime(for components: [String]) throws -> RuntimeSettings {
+    func runtime(for components: [String], idMark: String = "") throws -> RuntimeSettings {
         var settings = RuntimeSettings(instances: [], data: try data)
         settings.broker = try url("BROKER_URL").map { try RuntimeSettings.broker($0, from: "BROKER_URL") }
         do {
@@ -123,8 +123,8 @@ struct AppEnvironment: Sendable {
         }
         settings.hasTemporaryControlPlane = try flag("APUS_DEV_ENDPOINTS") == true
         // Tools that use a control plane, such as the healer, know a process by its APUS_INSTANCE.
-        let isNamed: Bool = settings.controlPlane != nil && self["APUS_INSTANCE"] != nil
-        let run: String? = settings.usesPostgresEngines && !isNamed ? AppRuntime.newRunID() : nil
+        let isNamed: Bool = settings.controlPlane != nil && self["APUS_INSTANCE"] != nil && idMark.isEmpty
+        let run: String? = settings.usesPostgresEngines && !isNamed ? idMark + AppRuntime.newRunID() : nil
         let isAlone: Bool = settings.controlPlane == nil && run == nil
         settings.instances = try components.map { try instance(of: $0, isAlone: isAlone, run: run) }
         // Limits and timeouts apply to the private ports too, but not what concerns clients.

@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusCoordination
 import ApusKV
 import ApusPostgres
@@ -58,6 +59,47 @@ struct AppCommandTests {
         let variables = AppEnvironment(of: Club.name, ["APUS_DATA": directory.path])
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         try await Enter().run(of: Club.self, in: variables, logger: logger)
+    }
+
+    struct Visit: AppCommand {
+        @TaskLocal static var body: @Sendable (Peer) async throws -> Void = { _ in }
+
+        func run(_ app: AppContext) async throws { try await Self.body(app.peer(Lobby.self)) }
+    }
+
+    @Test(.tags(.engines), arguments: Tier.cases(["sqlite"], system: ["postgres"]))
+    func `a command outlives another one that has started the components`(engine: String) async throws {
+        let directory = try TemporaryDirectory()
+        let url = engine == "postgres" ? try await PostgresServer.shared.newDatabase() : ""
+        let variables = AppEnvironment(of: Club.name, ["APUS_DATA": directory.path, "DATABASE_URL": url])
+        let lines = Locked([String]())
+        let logger = Logger(label: "test") { _ in LogRecorder(lines) }
+        @Sendable func visit(_ body: @escaping @Sendable (Peer) async throws -> Void) async throws {
+            try await Visit.$body.withValue(body) {
+                try await Visit().run(of: Club.self, in: variables, logger: logger)
+            }
+        }
+        let (hasStarted, hasEnded) = (Signal<Void>(), Signal<Void>())
+        try await withThrowingDiscardingTaskGroup { tasks in
+            tasks.addTask {
+                try await hasStarted.value
+                try await visit { lobby in
+                    lines.withLock { $0.append("begun") }
+                    try await hasEnded.value
+                    _ = try await lobby.call(Lobby.who, 0)
+                }
+            }
+            tasks.addTask {
+                try await visit { lobby in
+                    _ = try await lobby.call(Lobby.who, 0)
+                    hasStarted.send()
+                    let expected = url.isEmpty ? "waiting for a command" : "begun"
+                    try await eventually { lines.withLock { $0.contains(expected) } }
+                }
+                hasEnded.send()
+            }
+        }
+        withExtendedLifetime(directory) {}
     }
 
     @Test func `a dependency calls components after its first user has crashed`() async throws {
