@@ -19,17 +19,13 @@ extension App {
         try await TestDatabases.with(components, logger: logger) { databases in
             let harness = Harness(Self.self, on: databases, logger: logger)
             harness.script.replaceFakes(with: fakes)
-            do {
+            try await closing(harness.close) {
                 try await harness.start(services: services)
                 try await body(TestApp(harness: harness))
                 await harness.stopServices()
                 try harness.checkFailure()
                 try harness.script.checkCrashes()
-            } catch {
-                await harness.close()
-                throw error
             }
-            await harness.close()
         }
     }
 }

@@ -82,11 +82,9 @@ extension AppCommand {
         let firstCall: Signal<Void> = Signal()
         let context: AppContext = assembly.runtime.context(firstCall: firstCall)
         let services: [any Service] = assembly.services.map { $0.starting { try await firstCall.value } }
-        do { try await AppProcess.run(services, logger: context.logger, during: { try await run(context) }) } catch {
-            await assembly.runtime.close()
-            throw error
+        try await closing(assembly.runtime.close) {
+            try await AppProcess.run(services, logger: context.logger, during: { try await run(context) })
         }
-        await assembly.runtime.close()
     }
 }
 

@@ -25,7 +25,7 @@ struct AppRunCommand<A: App>: AsyncParsableCommand {
 
         let app = try await AppAssembly(A.self, running: chosen, settings: settings, login: login, logger: logger)
         let runtime = app.runtime
-        do {
+        try await closing(runtime.close) {
             if login.isEmpty, app.contexts.flatMap(\.publicRoutes).contains(where: \.needsToken) {
                 throw AppError.invalid(
                     "some methods need tokens; set APUS_JWT_ISSUER or `App.login`, or APUS_DEV_TOKENS=1 for development"
@@ -47,11 +47,7 @@ struct AppRunCommand<A: App>: AsyncParsableCommand {
                 let url = host.settings.localURL(port: try await host.boundAddress.port)
                 return "\(A.name) (\(names.joined(separator: ", "))) is ready at \(url)"
             }
-        } catch {
-            await runtime.close()
-            throw error
         }
-        await runtime.close()
     }
 }
 

@@ -43,14 +43,7 @@ extension EventInspector {
                 }
             }
         }
-        do {
-            let value: Value = try await body(inspector, gaps)
-            await inspector.close()
-            return value
-        } catch {
-            await inspector.close()
-            throw error
-        }
+        return try await closing(inspector.close) { try await body(inspector, gaps) }
     }
 
     private func close() async {

@@ -42,13 +42,13 @@ struct LocalEngines: Sendable {
             let path: String = isOwn ? original.path : scratch.appending(path: part).path
             if part == DataDirectory.registry {
                 let store = try EmbeddedStore(directory: path, logger: logger)
-                try await Self.closing(store.close) {
+                try await closing(store.close) {
                     try await engines.accept(StoreContents(of: store, isLasting: Revocations.isEntry))
                     try remove()
                 }
             } else {
                 let log = try EmbeddedBroker(directory: path, logger: logger)
-                try await Self.closing(log.close) {
+                try await closing(log.close) {
                     try await log.export(engines.accept(_:for:))
                     try remove()
                 }
@@ -65,7 +65,7 @@ struct LocalEngines: Sendable {
     /// Adds the events of PostgreSQL to the log of each subscriber's first instance, and its keys to the store.
     func add(_ engines: PostgresEngines, from snapshot: any SQLDatabase) async throws {
         var opened: [URL: EmbeddedBroker] = [:]
-        try await Self.closing({ for log in opened.values { await log.close() } }) {
+        try await closing({ for log in opened.values { await log.close() } }) {
             try await engines.broker.export(from: snapshot) { messages, group in
                 let url: URL = EventLog.url(of: ComponentInstance(group.subscription.group.name).id, in: directory)
                 if opened[url] == nil { opened[url] = try EmbeddedBroker(directory: url.path, logger: logger) }
@@ -75,16 +75,9 @@ struct LocalEngines: Sendable {
         guard let contents = try await engines.contents() else { return }
         let path: String = directory.appending(path: DataDirectory.registry).path
         let store = try EmbeddedStore(directory: path, logger: logger)
-        try await Self.closing(store.close) {
+        try await closing(store.close) {
             try await contents.merge(into: store, leaseSeconds: RevokedSessions.maxSeconds)
         }
         try contents.advanceStore(in: path)
-    }
-
-    private static func closing(_ close: () async -> Void, after body: () async throws -> Void) async throws {
-        var failure: (any Error)?
-        do { try await body() } catch { failure = error }
-        await close()
-        if let failure { throw failure }
     }
 }
