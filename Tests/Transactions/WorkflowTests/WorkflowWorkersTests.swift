@@ -226,6 +226,13 @@ import Testing
         #expect(registry.exposition().contains("apus_workflow_overdue 0"))
     }
 
+    @Test func `the claimed runs are found without reading those that have ended`() async throws {
+        let bench = try await WorkflowBench()
+        let claimed: SQLQuery = "SELECT name FROM apus_workflows WHERE \(WorkflowStore.isClaimed(after: 0))"
+        let plan = try await bench.database.transaction { "\(try $0.query("EXPLAIN QUERY PLAN \(claimed)"))" }
+        #expect(plan.contains("apus_workflows_owner"))
+    }
+
     private struct OpenGate: WorkflowGate, SagaPass {
         func enter(_ id: String) -> (any SagaPass)? { self }
         func end() {}

@@ -89,6 +89,9 @@ struct WorkflowStore: Sendable {
         if let flaw = flaw(ofName: name) { throw WorkflowError(.invalid, "\(role) \(flaw)") }
     }
 
+    /// The `+ 0` keeps SQLite from choosing the index of the due times, in which all ended and delayed runs would match.
+    static func isClaimed(after time: Int64) -> SQLQuery { "owner IS NOT NULL AND due_at_ms + 0 > \(time)" }
+
     /// Claims up to `limit` due runs of these workflows, oldest first, and stuck ones that only other workers have tried.
     ///
     /// - Parameters:
@@ -116,7 +119,7 @@ struct WorkflowStore: Sendable {
         }
         // A run that was replaced or cancelled has no claim, but may still be active.
         let isRunning: SQLQuery = """
-            id IN (SELECT id FROM apus_workflows WHERE owner IS NOT NULL AND due_at_ms > \(now)
+            id IN (SELECT id FROM apus_workflows WHERE \(Self.isClaimed(after: now))
                 UNION SELECT id FROM apus_workflows WHERE id IN (\(list: active)))
             """
         return try await database.transaction { connection in
@@ -233,10 +236,9 @@ struct WorkflowStore: Sendable {
     func countTroubles(dueBefore time: Int64, limited: [String]) async throws -> (stuck: Int, overdue: Int) {
         try await database.read { connection in
             let stuck: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_workflows WHERE phase = 'stuck'")
-            let isBusy: SQLQuery = "owner IS NOT NULL AND due_at_ms >= \(time) AND name IN (\(list: limited))"
-            let isIdle: SQLQuery = "name NOT IN (SELECT name FROM apus_workflows WHERE \(isBusy))"
-            let overdue: Int? = try connection.queryValue(
-                "SELECT COUNT(*) FROM apus_workflows WHERE due_at_ms < \(time) AND \(isIdle)")
+            let busy: SQLQuery = "SELECT name FROM apus_workflows WHERE \(Self.isClaimed(after: time))"
+            let isLate: SQLQuery = "due_at_ms < \(time) AND name NOT IN (\(busy) AND name IN (\(list: limited)))"
+            let overdue: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_workflows WHERE \(isLate)")
             return (stuck ?? 0, overdue ?? 0)
         }
     }
