@@ -55,8 +55,11 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
                 headers: ["Accept-Encoding": "identity"])
         }
         guard let given = request.headers[.contentType] else { return }
-        let type = MediaType(given)
-        guard type.isJSON, type.charset.map(charsets.contains) ?? true else {
+        let type = HeaderValue(given)
+        let charset: String = type.parameters["charset"]?.lowercased().replacing("\\", with: "") ?? "utf-8"
+        // Some clients of JSON-RPC send a type of their own.
+        let isJSON: Bool = ["/json", "/json-rpc", "+json"].contains { type.essence.hasSuffix($0) }
+        guard isJSON, type.essence.hasPrefix("application/"), charsets.contains(charset) else {
             throw Problem.unsupportedMediaType(String(given.prefix(100)), accepted: ["application/json"])
         }
     }

@@ -10,7 +10,7 @@
 
     extension Workload {
         /// Messages on the wire.
-        static var protocols: [Workload] { http + rpc + servers }
+        static var protocols: [Workload] { http + rpc + servers + multipart }
 
         private static var http: [Workload] {
             func read(_ text: String, step: Int) throws {
@@ -46,6 +46,31 @@
                 Workload("Cache-Control", 30, { list($0, ", ") { "d\($0)=\"1\"" } }) {
                     try require(CacheControl($0).has("d1"))
                 },
+            ]
+        }
+
+        private static var multipart: [Workload] {
+            func form(_ parameters: String, _ content: String = "") -> ByteBuffer {
+                ByteBuffer(
+                    string: "--b\r\nContent-Disposition: form-data; name=a; \(parameters)\r\n\r\n\(content)\r\n--b--")
+            }
+            func read(_ form: ByteBuffer, step: Int) throws {
+                var parser = try MultipartParser(contentType: "multipart/form-data; boundary=b", maxParts: 1)
+                var input = form
+                while input.readableBytes > 0, let chunk = input.readSlice(length: min(step, input.readableBytes)) {
+                    parser.append(chunk)
+                    while let event = try parser.next() { if event == .end { return } }
+                }
+                throw Unexpected()
+            }
+            func whole(_ form: ByteBuffer) throws { try read(form, step: .max) }
+            return [
+                Workload("multipart: a head byte by byte", 100, scales: false, { form("\rx" * $0) }) {
+                    try read($0, step: 1)
+                },
+                Workload("multipart: lines like the boundary", 50, { form("", "\r\n--bx" * $0) }, whole),
+                Workload("multipart: quotes", 100, scales: false, { form("filename=\"" + "\" " * $0 + "\"") }, whole),
+                Workload("multipart: marks", 150, scales: false, { form("\(marks($0))=1") }, whole),
             ]
         }
 

@@ -1,0 +1,113 @@
+import ApusText
+import Foundation
+package import NIOCore
+
+/// Splits `multipart/form-data` (RFC 7578) as it arrives, and keeps at most the head of one part between two chunks.
+package struct MultipartParser {
+    package enum Event: Equatable {
+        case head(name: String, fileName: String?, contentType: String?)
+        case data(ByteBuffer)
+        /// The final boundary, after which `next` must not be called.
+        case end
+    }
+
+    private enum State { case preamble, head, content }
+
+    /// The limit of the preamble, and of the header fields of each part.
+    package static let maxHeadBytes: Int = 8_192
+
+    private let delimiter: [UInt8]
+    private let maxParts: Int
+    private var state: State = .preamble
+    private var parts: Int = 0
+    /// Its first two bytes are never content. They stand for the line break that a delimiter at the very start lacks.
+    private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
+    /// The number of bytes in `buffer` at which no match begins.
+    private var searched: Int = 0
+
+    /// - Throws: `Problem` 415 for another type, and 400 without a boundary of 1 to 200 bytes.
+    package init(contentType: String?, maxParts: Int) throws {
+        let type = HeaderValue(contentType ?? "")
+        guard type.essence == "multipart/form-data" else {
+            throw Problem.unsupportedMediaType(contentType, accepted: ["multipart/form-data"])
+        }
+        guard let boundary = type.parameters["boundary"], (1...200).contains(boundary.utf8.count) else {
+            throw Problem.badRequest("Content-Type has no valid boundary.")
+        }
+        (delimiter, self.maxParts) = (Array("\r\n--\(boundary)".utf8), maxParts)
+    }
+
+    package mutating func append(_ bytes: ByteBuffer) {
+        buffer.discardReadBytes()
+        buffer.writeImmutableBuffer(bytes)
+    }
+
+    /// Returns nil if it needs more bytes.
+    ///
+    /// - Throws: `Problem` 400 for invalid syntax, and 413 beyond a limit. Further calls throw the same.
+    package mutating func next() throws -> Event? {
+        let isFound: Bool = search()
+        if state == .content, searched > 2 {
+            defer { consume(searched - 2, searched: 2) }
+            return buffer.getSlice(at: buffer.readerIndex + 2, length: searched - 2).map(Event.data)
+        }
+        guard searched <= Self.maxHeadBytes else {
+            if state == .preamble { throw Problem.badRequest("The body does not begin with its boundary.") }
+            throw Problem(status: 413, detail: "The headers of a part exceed \(Self.maxHeadBytes) bytes.")
+        }
+        guard isFound else { return nil }
+        if state == .head { return try head() }
+        consume(searched + delimiter.count)
+        state = .head
+        return try buffer.readableBytesView.starts(with: "--".utf8) ? Event.end : next()
+    }
+
+    private mutating func head() throws -> Event {
+        guard parts < maxParts else { throw Problem(status: 413, detail: "The body has more than \(maxParts) parts.") }
+        let text: String = String(decoding: buffer.readableBytesView.prefix(searched), as: UTF8.self)
+        let lines: [Substring] = CombiningMarks.bounded(text).split(omittingEmptySubsequences: false) { $0 == "\r\n" }
+        func field(_ name: String) -> String? {
+            let line: Substring? = lines.first { $0.prefix(name.count).lowercased() == name }
+            return line?.dropFirst(name.count).trimmingCharacters(in: .whitespaces)
+        }
+        // Browsers and curl replace these three characters, and do not escape a percent sign.
+        let parameters: [String: String] = HeaderValue(field("content-disposition:") ?? "").parameters.mapValues {
+            $0.replacing("%22", with: "\"").replacing("%0D", with: "\r").replacing("%0A", with: "\n")
+        }
+        guard lines[0].allSatisfy(\.isWhitespace), let name = parameters["name"] else {
+            throw Problem.badRequest("A part has no valid Content-Disposition with a name.")
+        }
+        let extended: [Substring]? = parameters["filename*"]?.split(maxSplits: 2, omittingEmptySubsequences: false) {
+            $0 == "'"
+        }
+        let fileName: String? = extended?.last?.removingPercentEncoding ?? parameters["filename"]
+        consume(searched + 2)
+        (state, parts) = (.content, parts + 1)
+        return .head(name: name, fileName: fileName, contentType: field("content-type:"))
+    }
+
+    private mutating func consume(_ count: Int, searched: Int = 0) {
+        buffer.moveReaderIndex(forwardBy: count)
+        self.searched = searched
+    }
+
+    /// Advances `searched` to the end of the head or to the next delimiter, and returns false if the bytes run out first.
+    private mutating func search() -> Bool {
+        let isHead: Bool = state == .head
+        let pattern: [UInt8] = isHead ? Array("\r\n\r\n".utf8) : delimiter
+        let (first, end): (Int, Int) = (searched, buffer.readableBytes - pattern.count + (isHead ? 1 : -1))
+        let match: Int? = buffer.withUnsafeReadableBytes { bytes in
+            var index: Int = first
+            while index < end, let base = bytes.baseAddress, let found = memchr(base + index, 0x0D, end - index) {
+                index = base.distance(to: UnsafeRawPointer(found)) + 1
+                guard memcmp(found, pattern, pattern.count) == 0 else { continue }
+                // A line that only begins with the boundary is content.
+                let rest: Slice<UnsafeRawBufferPointer> = bytes.dropFirst(index - 1 + pattern.count)
+                if isHead || rest.starts(with: "--".utf8) || " \t\r".utf8.contains(rest.first ?? 0) { return index - 1 }
+            }
+            return nil
+        }
+        searched = match ?? max(first, end)
+        return match != nil
+    }
+}
