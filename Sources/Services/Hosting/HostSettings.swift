@@ -96,6 +96,8 @@ public struct HostSettings: Sendable {
 
     /// Set by `join`, of `ApusMesh`.
     package var mesh: HostMesh?
+    /// The response to `GET /openapi.json`; nil describes the host's services.
+    package var openAPIDocument: [UInt8]?
 
     /// A registry that the hosts of a process share, and that the caller runs. Replicas on other machines read its store, so a
     /// registration on the loopback says whose loopback that is.

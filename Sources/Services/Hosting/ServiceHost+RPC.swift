@@ -23,9 +23,15 @@ extension ServiceHost {
         ) { _ in }
     }
 
-    static func addRoutes(
-        of services: [RPCService], named name: String, to router: Router<ServiceContext>, describesProto: Bool
-    ) {
+    static func addRoute(ofOpenAPI bytes: [UInt8], to router: Router<ServiceContext>) {
+        let document = ByteBuffer(bytes: bytes)
+        router.get("/openapi.json") { request, _ in
+            try GatewayRules.requireNamedRoute(request)
+            return answer(document)
+        }
+    }
+
+    static func addRoutes(of services: [RPCService], to router: Router<ServiceContext>, describesProto: Bool) {
         for method in RESTMethod.all(of: services) {
             guard let verb = HTTPRequest.Method(rawValue: method.method) else { continue }
             router.on(RouterPath(method.path), method: verb) { request, context in
@@ -52,11 +58,6 @@ extension ServiceHost {
                         })
                 }
             }
-        }
-        let document = ByteBuffer(bytes: OpenAPIDocument.encode(name, services))
-        router.get("/openapi.json") { request, _ in
-            try GatewayRules.requireNamedRoute(request)
-            return answer(document)
         }
         // None for types that protobuf cannot have; the log says so when the port for RPC opens.
         for (name, text) in describesProto ? (try? ProtoFiles(services))?.texts ?? [:] : [:] {

@@ -111,7 +111,10 @@ public struct ServiceHost: Service {
         if settings.needsRequestRules { router.add(middleware: RequestRules(settings: settings)) }
         Self.addStandardRoutes(to: router, health: health, metrics: self.metrics)
         try routes(router)
-        if !rpc.isEmpty { Self.addRoutes(of: rpc, named: name, to: router, describesProto: settings.rpcPort != nil) }
+        if !rpc.isEmpty { Self.addRoutes(of: rpc, to: router, describesProto: settings.rpcPort != nil) }
+        if settings.openAPIDocument != nil || !rpc.isEmpty {
+            Self.addRoute(ofOpenAPI: settings.openAPIDocument ?? OpenAPIDocument.encode(name, rpc), to: router)
+        }
         self.router = router.buildResponder()
         table = AllowedMethods(router.routes)
         spelling = TargetSpelling(router.routes)

@@ -1,4 +1,7 @@
-/// What services offer by REST, as OpenAPI 3.1 describes it (spec.openapis.org/oas/v3.1.0).
+import Foundation
+
+/// Describes routes in OpenAPI 3.1 (spec.openapis.org/oas/v3.1.0), with only the features that Apple's swift-openapi-generator
+/// and openapi-python-client both accept.
 package enum OpenAPIDocument {
     /// What a path can have (section "Path Item Object").
     private static let methods: Set<String> = ["GET", "PUT", "POST", "DELETE", "OPTIONS", "HEAD", "PATCH", "TRACE"]
@@ -6,71 +9,118 @@ package enum OpenAPIDocument {
     /// - Parameter title: the name of the host.
     /// - Returns: JSON.
     package static func encode(_ title: String, _ services: [RPCService]) -> [UInt8] {
-        (try? JSONCoding.encode(document(title, services))) ?? Array("{}".utf8)
+        encode(title, version: "1.0.0", issuers: [], routes: OpenAPIRoute.all(of: services))
     }
 
-    static func document(_ title: String, _ services: [RPCService]) -> JSONValue {
-        var schemas = OpenAPISchemas()
+    /// Returns indented JSON with sorted keys.
+    ///
+    /// - Parameter issuers: the URLs of the OpenID Connect providers whose tokens are accepted.
+    package static func encode(_ title: String, version: String, issuers: [String], routes: [OpenAPIRoute]) -> [UInt8] {
+        var (schemas, names): (OpenAPISchemas, UniqueNames) = (OpenAPISchemas(), UniqueNames())
         schemas.add("Problem", problem)
-        var paths: [String: [String: JSONValue]] = [:]
-        for method in RESTMethod.all(of: services) where methods.contains(method.method) {
-            paths[method.path, default: [:]][method.method.lowercased()] = operation(method, &schemas)
+        var schemes: [String: JSONValue] = ["bearer": ["type": "http", "scheme": "bearer"]]
+        for (index, issuer) in issuers.enumerated() {
+            let url: String = issuer + (issuer.hasSuffix("/") ? "" : "/") + ".well-known/openid-configuration"
+            schemes["oidc\(index + 1)"] = ["type": "openIdConnect", "openIdConnectUrl": .string(url)]
         }
-        return [
-            "openapi": "3.1.0",
-            "info": ["title": .string(title), "version": "1.0.0"],
-            "paths": .object(paths.mapValues { .object($0) }),
-            "components": ["schemas": .object(schemas.components)],
+        var (paths, shapes): ([String: [String: JSONValue]], [String: String]) = ([:], [:])
+        for var route in routes where methods.contains(route.method) {
+            var wildcards = UniqueNames()
+            let symbols: [Character] = Array(route.path.replacing("**", with: "*"))
+            route.path = symbols.map { $0 == "*" ? "{\(wildcards.take("wildcard"))}" : String($0) }.joined()
+            // Paths that differ only in the names of their parameters must be one.
+            let shape: String = pieces(of: route.path, areNames: false).joined(separator: "*")
+            let path: String = shapes[shape] ?? route.path
+            shapes[shape] = path
+            var described: [String: JSONValue] = operation(route, at: path, &schemas)
+            let words: [Substring] = path.replacing("{", with: "/by/").split { !$0.isLetter && !$0.isNumber }
+            let suffix: String = words.map { "\($0.prefix(1).uppercased())\($0.dropFirst())" }.joined()
+            described["operationId"] = .string(names.take(route.name ?? "\(route.method.lowercased())\(suffix)"))
+            if let scopes = route.scopes?.map(JSONValue.string) {
+                described["security"] = .array(schemes.keys.sorted().map { .object([$0: .array(scopes)]) })
+            }
+            paths[path, default: [:]][route.method.lowercased()] = .object(described)
+        }
+        var components: [String: JSONValue] = ["schemas": .object(schemas.components)]
+        if routes.contains(where: { $0.scopes != nil }) { components["securitySchemes"] = .object(schemes) }
+        let document: JSONValue = [
+            "openapi": "3.1.0", "info": ["title": .string(title), "version": .string(version)],
+            "paths": .object(paths.mapValues { .object($0) }), "components": .object(components),
         ]
+        let encoder: JSONEncoder = JSONCoding.encoder()
+        encoder.outputFormatting.insert(.prettyPrinted)
+        let json: Data = (try? encoder.encode(document)) ?? Data("{}".utf8)
+        return [UInt8](json) + [0x0A]
     }
 
-    private static func operation(_ method: RESTMethod, _ schemas: inout OpenAPISchemas) -> JSONValue {
-        let handler = method.handler
-        var operation: [String: JSONValue] = [
-            "operationId": .string(handler.signature.name), "tags": [.string(handler.signature.service)],
-        ]
-        let (parameters, body) = input(method, &schemas)
+    /// Returns the names of a path's parameters, or the text around them.
+    private static func pieces(of path: String, areNames: Bool = true) -> [String] {
+        let all: [Substring] = path.split(omittingEmptySubsequences: false) { $0 == "{" || $0 == "}" }
+        return stride(from: areNames ? 1 : 0, to: all.count, by: 2).map { String(all[$0]) }
+    }
+
+    private static func operation(
+        _ route: OpenAPIRoute, at path: String, _ schemas: inout OpenAPISchemas
+    ) -> [String: JSONValue] {
+        var (parameters, json): ([JSONValue], JSONValue?) = input(route, pieces(of: path), &schemas)
+        parameters += route.headers.map { parameter($0, "header", .string, isRequired: false, &schemas) }
+        if let request = route.request {
+            let isRequired: Bool = if case .json(_, true) = request.kind { false } else { true }
+            json = .object(["required": .bool(isRequired), "content": content(request, &schemas)])
+        }
+        var success: [String: JSONValue] = ["description": "The result"]
+        // A generated client returns only a body that is declared.
+        if route.response != nil || route.status == nil {
+            success["content"] = content(route.response ?? RouteBody.raw("*/*"), isResponse: true, &schemas)
+        }
+        let status: String = route.status.map { "\($0)" } ?? (route.response == nil ? "2XX" : "200")
+        let error: JSONValue = .object([Problem.contentType: ["schema": schemas.reference(to: "Problem")]])
+        let failure: JSONValue = ["description": "An error (RFC 9457)", "content": error]
+        var operation: [String: JSONValue] = ["responses": .object([status: .object(success), "default": failure])]
+        if let tag = route.tag { operation["tags"] = [.string(tag)] }
         if !parameters.isEmpty { operation["parameters"] = .array(parameters) }
-        operation["requestBody"] = body
-        var responses: [String: JSONValue] = [
-            "default": [
-                "description": "An error (RFC 9457)",
-                "content": .object([Problem.contentType: ["schema": schemas.reference(to: "Problem")]]),
-            ]
-        ]
-        if handler.output == NoContent.self {
-            responses["204"] = ["description": "Done"]
-        } else {
-            var schema = schemas.schema(try? TypeSchema.of(handler.output))
-            if handler.output is any Nullable.Type { schema = ["anyOf": [schema, ["type": "null"]]] }
-            responses["200"] = ["description": "The result", "content": ["application/json": ["schema": schema]]]
-        }
-        operation["responses"] = .object(responses)
-        return .object(operation)
+        operation["requestBody"] = json
+        return operation
     }
 
+    private static func content(_ body: RouteBody, isResponse: Bool = false, _ schemas: inout OpenAPISchemas)
+        -> JSONValue
+    {
+        let media: JSONValue
+        switch body.kind {
+        // Apple's generator skips a schema that has the type `null` as an alternative.
+        case .json(let type, true) where isResponse:
+            media = ["schema": ["anyOf": [schemas.schema(type), ["description": "Null if there is no result."]]]]
+        case .json(let type, _): media = ["schema": schemas.schema(type)]
+        case .events(let type): media = ["schema": ["type": "string"], "x-data-schema": schemas.schema(type)]
+        case .other(let schema): media = ["schema": schema]
+        }
+        return .object(Dictionary(body.contentTypes.map { ($0, media) }) { first, _ in first })
+    }
+
+    /// - Parameter shown: the names that the parameters of the path have in the document.
     private static func input(
-        _ method: RESTMethod, _ schemas: inout OpenAPISchemas
+        _ route: OpenAPIRoute, _ shown: [String], _ schemas: inout OpenAPISchemas
     ) -> (parameters: [JSONValue], body: JSONValue?) {
-        let route = method.route
-        let schema = try? TypeSchema.of(method.handler.input)
+        let (schema, members): (TypeSchema?, [String]) = (route.input, pieces(of: route.path))
         guard case .structure(let structure)? = schema else {
-            let parameters = method.pathNames.map { name in
-                let member = if case .dictionary(_, let value)? = schema { value } else { schema }
-                return parameter(name, "path", member, isRequired: true, &schemas)
+            let parameters = shown.map { name in
+                let member: TypeSchema? = if case .dictionary(_, let value)? = schema { value } else { schema }
+                return parameter(name, "path", member ?? .string, isRequired: true, &schemas)
             }
             if route.usesQuery {
                 guard parameters.isEmpty, let schema else { return (parameters, nil) }
                 return ([parameter(RESTValue.name, "query", schema, isRequired: true, &schemas)], nil)
             }
-            return (parameters, parameters.isEmpty ? body(schemas.schema(schema), isRequired: true) : nil)
+            guard parameters.isEmpty || schema == nil else { return (parameters, nil) }
+            return (parameters, body(schemas.schema(schema), isRequired: true))
         }
         schemas.around = [structure]
         defer { schemas.around = [] }
-        var parameters = zip(method.pathNames, route.members).map { shown, name in
-            parameter(shown, "path", structure.field(named: name)?.schema, isRequired: true, &schemas)
+        var parameters = zip(shown, members).map { shown, name in
+            parameter(shown, "path", structure.field(named: name)?.schema ?? .string, isRequired: true, &schemas)
         }
-        let rest = structure.fields.filter { !route.members.contains($0.name) }
+        let rest = structure.fields.filter { !members.contains($0.name) }
         if route.usesQuery {
             parameters += rest.map { field in
                 let isRequired = !field.isOptional && RESTValue.element(of: field.schema) == nil
@@ -79,22 +129,21 @@ package enum OpenAPIDocument {
             return (parameters, nil)
         }
         guard !rest.isEmpty else { return (parameters, nil) }
-        let object =
-            route.members.isEmpty ? schemas.schema(schema) : schemas.object(structure, without: route.members)
+        let object = members.isEmpty ? schemas.schema(schema) : schemas.object(structure, without: members)
         return (parameters, body(object, isRequired: rest.contains { !$0.isOptional }))
     }
 
-    /// Lists of plain values are repeated parameters, as is usual; other values with parts are JSON.
+    /// Lists of plain values are repeated parameters, as is usual. Other values with parts are strings of JSON, because
+    /// neither generator can send a query parameter with `content`.
     private static func parameter(
         _ name: String, _ place: JSONValue, _ schema: TypeSchema?, isRequired: Bool, _ schemas: inout OpenAPISchemas
     ) -> JSONValue {
         var parameter: [String: JSONValue] = ["name": .string(name), "in": place]
         if isRequired { parameter["required"] = true }
-        if RESTValue.isPlain(schema) || place == "query" && RESTValue.element(of: schema) != nil {
-            parameter["schema"] = schemas.schema(schema)
-        } else {
-            parameter["content"] = ["application/json": ["schema": schemas.schema(schema)]]
-        }
+        let isPlain: Bool = RESTValue.isPlain(schema) || place == "query" && RESTValue.element(of: schema) != nil
+        let value: JSONValue = schemas.schema(schema)
+        let text: JSONValue = ["type": "string", "contentMediaType": "application/json", "contentSchema": value]
+        parameter["schema"] = isPlain ? value : text
         return .object(parameter)
     }
 
@@ -105,7 +154,7 @@ package enum OpenAPIDocument {
     private static let problem: JSONValue = [
         "type": "object",
         "description": "What went wrong (RFC 9457)",
-        "required": ["type", "title", "status"],
+        "required": ["type", "title", "status"], "additionalProperties": true,
         "properties": [
             "type": ["type": "string", "format": "uri-reference"],
             "title": ["type": "string"],
@@ -116,7 +165,3 @@ package enum OpenAPIDocument {
         ],
     ]
 }
-
-/// A result that may be nothing.
-private protocol Nullable {}
-extension Optional: Nullable {}

@@ -1,7 +1,9 @@
-/// The schemas of a document: structures once under `components`, everything else in place (JSON Schema 2020-12).
+/// The schemas of a document: structures and enums once under `components`, everything else in place (JSON Schema 2020-12).
 struct OpenAPISchemas {
     private(set) var components: [String: JSONValue] = [:]
-    private var keys: [TypeSchema.Structure: String] = [:]
+    private var keys: [TypeSchema: String] = [:]
+    /// The modules that openapi-python-client generates import classes with all but the first of these names.
+    private var names: UniqueNames = UniqueNames(taken: ["problem", "client", "file", "response", "unset"])
     /// The structures around this place, to which a reference may lead.
     var around: [TypeSchema.Structure] = []
 
@@ -20,8 +22,8 @@ struct OpenAPISchemas {
         case .enumeration(let enumeration): self.enumeration(enumeration)
         case .array(let element): ["type": "array", "items": self.schema(element)]
         case .dictionary(_, let value): ["type": "object", "additionalProperties": self.schema(value)]
-        case .structure(let structure): reference(to: key(of: structure))
-        case .reference(let name): around.last { $0.name == name }.map { reference(to: key(of: $0)) } ?? [:]
+        case .structure(let structure): self.structure(structure)
+        case .reference(let name): around.last { $0.name == name }.map { self.structure($0) } ?? [:]
         }
     }
 
@@ -40,17 +42,23 @@ struct OpenAPISchemas {
 
     func reference(to key: String) -> JSONValue { ["$ref": .string("#/components/schemas/\(key)")] }
 
-    private mutating func key(of structure: TypeSchema.Structure) -> String {
-        if let key = keys[structure] { return key }
-        let name = structure.name.unicodeScalars.map { $0.isASCII ? String($0) : "_" }.joined()
+    /// Returns a reference to a schema, which `define` describes at its first use.
+    private mutating func component(_ schema: TypeSchema, _ name: String, define: (inout Self) -> JSONValue)
+        -> JSONValue
+    {
+        if let key = keys[schema] { return reference(to: key) }
         // Types of two modules may have one name.
-        let key = (1...).lazy.map { $0 == 1 ? name : "\(name)\($0)" }.first { components[$0] == nil }!
-        keys[structure] = key
-        components[key] = [:]
+        let key: String = names.take(name.unicodeScalars.map { $0.isASCII ? String($0) : "_" }.joined())
+        keys[schema] = key
+        let definition: JSONValue = define(&self)
+        components[key] = definition
+        return reference(to: key)
+    }
+
+    private mutating func structure(_ structure: TypeSchema.Structure) -> JSONValue {
         around.append(structure)
-        components[key] = object(structure, without: [])
-        around.removeLast()
-        return key
+        defer { around.removeLast() }
+        return component(.structure(structure), structure.name) { $0.object(structure, without: []) }
     }
 
     private static func integer(_ bits: Int, _ isSigned: Bool) -> JSONValue {
@@ -66,11 +74,24 @@ struct OpenAPISchemas {
     }
 
     private mutating func enumeration(_ enumeration: TypeSchema.Enumeration) -> JSONValue {
-        guard case .object(var schema) = schema(enumeration.rawValue), !enumeration.cases.isEmpty else {
-            return schema(enumeration.rawValue)
-        }
-        schema["enum"] = .array(enumeration.cases.map { text in Int64(text).map { .integer($0) } ?? .string(text) })
-        if enumeration.rawValue == .string { schema["enum"] = .array(enumeration.cases.map { .string($0) }) }
-        return .object(schema)
+        let isText: Bool = enumeration.rawValue == .string
+        let values: [JSONValue] =
+            isText
+            ? enumeration.cases.map { .string($0) } : enumeration.cases.compactMap { Int64($0) }.map { .integer($0) }
+        guard !values.isEmpty, values.count == enumeration.cases.count else { return schema(enumeration.rawValue) }
+        let definition: JSONValue = ["type": .string(isText ? "string" : "integer"), "enum": .array(values)]
+        return component(.enumeration(enumeration), enumeration.name) { _ in definition }
+    }
+}
+
+/// Numbers the names that a generator would confuse with earlier ones, since it changes case and drops punctuation.
+struct UniqueNames {
+    var taken: Set<String> = []
+
+    mutating func take(_ name: String) -> String {
+        let plain: String = name.lowercased().filter { $0.isLetter || $0.isNumber }
+        var number: Int = 1
+        while !taken.insert(number == 1 ? plain : "\(plain)\(number)").inserted { number += 1 }
+        return number == 1 ? name : "\(name)\(number)"
     }
 }

@@ -9,9 +9,7 @@ extension JSONCoding {
             // The standard library's error does not have the type, so the path of the field leads to it.
             let field: String = problem.extensions["field"]?.stringValue ?? ""
             var outer: [String: TypeSchema] = [:]
-            var schema: TypeSchema? = SchemaRecorder.$findsAllCases.withValue(true) {
-                try? SchemaRecorder.schema(of: Value.self, within: [])
-            }
+            var schema: TypeSchema? = TypeSchema.withAllCases(Value.self)
             for key in field.split(whereSeparator: { ".[]".contains($0) }) {
                 // The name of a value may look like a path, as `params[0]` does.
                 if case .enumeration? = schema { break }

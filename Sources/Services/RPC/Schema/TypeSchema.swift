@@ -76,6 +76,11 @@ public indirect enum TypeSchema: Hashable, Sendable {
         known.withLock { $0[id] = schema }
         return schema
     }
+
+    /// Is like `of`, with the cases of enums that are not `CaseIterable`, and returns nil instead of throwing.
+    package static func withAllCases(_ type: any Decodable.Type) -> TypeSchema? {
+        SchemaRecorder.$findsAllCases.withValue(true) { try? SchemaRecorder.schema(of: type, within: []) }
+    }
 }
 
 /// A type that checks its input while it decodes, or decodes a list by hand: the example lets its schema, and that of types with such a

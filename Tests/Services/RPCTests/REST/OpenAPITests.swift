@@ -4,10 +4,29 @@ import Testing
 
 /// The description of a service. Whether it is valid is for others to say: `InteropTests` of the host has it checked.
 @Suite struct OpenAPITests {
-    private static let document = OpenAPIDocument.document("catalog", [Catalog.service])
+    private enum Mood: String, Codable { case happy, sad }
+    private enum Level: Int, Codable { case low = 1, high }
+    private enum Shape: Codable { case dot, line(Int) }
+
+    private struct File: Codable {
+        let mood: Mood
+        let levels: [Level]
+    }
+
+    private struct Drawing: Codable {
+        let id: Int
+        let shape: Shape
+    }
+
+    private static let files = RPCService("Files") { service in
+        service.on(RPCMethod<Drawing, File>("Files.Draw", rest: "PUT /products/{id}/file")) { _ in
+            File(mood: .sad, levels: [])
+        }
+    }
+    private static let document = OpenAPIDocument.encode("catalog", [Catalog.service, files])
 
     private func value(_ path: String...) throws -> JSONValue {
-        try path.reduce(Self.document) { value, name in
+        try path.reduce(JSONCoding.decode(JSONValue.self, from: Self.document)) { value, name in
             switch value {
             case .object(let members): try #require(members[name], "\(path): \(name)")
             case .array(let elements): elements[try #require(Int(name))]
@@ -21,7 +40,7 @@ import Testing
         #expect(
             paths.keys.sorted() == [
                 "/Catalog/Names", "/Catalog/Store", "/Catalog/Tree", "/count", "/products/{id}",
-                "/shops/{shop}/products",
+                "/products/{id}/file", "/shops/{shop}/products",
             ])
         // Two methods that name the same part of the path differently share it.
         #expect(try value("paths", "/products/{id}", "get", "operationId") == "Catalog.Get")
@@ -39,15 +58,33 @@ import Testing
         #expect(parameters.count == 10)
         #expect(parameters[0] == ["name": "shop", "in": "path", "required": true, "schema": ["type": "string"]])
         #expect(parameters[2] == ["name": "page", "in": "query", "schema": ["type": "integer", "format": "int64"]])
+        #expect(parameters[5] == ["name": "order", "in": "query", "schema": ["$ref": "#/components/schemas/Order"]])
+        let json: JSONValue = [
+            "type": "string", "contentMediaType": "application/json",
+            "contentSchema": ["$ref": "#/components/schemas/Range"],
+        ]
+        #expect(parameters[8] == ["name": "range", "in": "query", "schema": json])
+    }
+
+    @Test func `enums are components with their cases, and no name hides a class of a generated client`() throws {
+        #expect(try value("components", "schemas", "Mood") == ["type": "string", "enum": ["happy", "sad"]])
+        #expect(try value("components", "schemas", "Level") == ["type": "integer", "enum": [1, 2]])
         #expect(
-            parameters[5]
-                == ["name": "order", "in": "query", "schema": ["type": "string", "enum": ["price", "name"]]])
-        #expect(
-            parameters[8]
-                == [
-                    "name": "range", "in": "query",
-                    "content": ["application/json": ["schema": ["$ref": "#/components/schemas/Range"]]],
-                ])
+            try value("components", "schemas", "File2", "properties", "mood", "$ref") == "#/components/schemas/Mood")
+    }
+
+    @Test func `an optional result has no alternative of the type null, which Apple's generator skips`() throws {
+        let schema = try value(
+            "paths", "/products/{id}", "get", "responses", "200", "content", "application/json", "schema")
+        let alternatives: JSONValue = [
+            ["$ref": "#/components/schemas/Change"], ["description": "Null if there is no result."],
+        ]
+        #expect(schema == ["anyOf": alternatives])
+    }
+
+    @Test func `an input without a schema has a body beside its path`() throws {
+        let content = try value("paths", "/products/{id}/file", "put", "requestBody", "content", "application/json")
+        #expect(content == ["schema": [:]])
     }
 
     @Test func `structures are components, which may contain themselves`() throws {

@@ -1,0 +1,32 @@
+/// An operation of an OpenAPI document: a method's REST route, or a plain route.
+package struct OpenAPIRoute: Sendable {
+    package var method: String = ""
+    /// A pattern of Hummingbird.
+    package var path: String = ""
+    /// The operation's ID; nil makes one from the method and the path.
+    package var name: String?
+    package var tag: String?
+    /// The members that the path does not name are in the query if `usesQuery`, and otherwise in a JSON body.
+    package var input: TypeSchema?
+    var usesQuery: Bool = true
+    /// The names of optional request headers.
+    package var headers: [String] = []
+    package var request: RouteBody?
+    package var response: RouteBody?
+    package var status: Int?
+    /// The scopes that the token must have; nil if the route needs no token.
+    package var scopes: [String]?
+
+    package init() {}
+
+    package static func all(of services: [RPCService]) -> [OpenAPIRoute] {
+        services.flatMap(\.outlines).filter { $0.signature.streaming == .none }.map { method in
+            var route = OpenAPIRoute()
+            (route.method, route.path) = (method.signature.restMethod, method.signature.restPath)
+            (route.name, route.tag) = (method.signature.name, method.signature.service)
+            (route.input, route.usesQuery) = (TypeSchema.withAllCases(method.input), method.signature.route.usesQuery)
+            if method.output == NoContent.self { route.status = 204 } else { route.response = .json(method.output) }
+            return route
+        }
+    }
+}

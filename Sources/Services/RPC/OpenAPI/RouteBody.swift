@@ -1,0 +1,55 @@
+/// The content of a plain route's request or response, as OpenAPI describes it.
+public struct RouteBody: Sendable {
+    enum Kind: Sendable {
+        case json(TypeSchema?, isOptional: Bool)
+        case events(TypeSchema?)
+        case other(schema: JSONValue)
+    }
+
+    private static let binary: String = "application/octet-stream"
+    /// Apple's generator knows a file by `contentMediaType`, and openapi-python-client by `format`.
+    private static let file: JSONValue = ["type": "string", "format": "binary", "contentMediaType": .string(binary)]
+
+    let contentTypes: [String]
+    let kind: Kind
+
+    /// JSON of this type. A request with an optional type may have no body.
+    public static func json(_ type: any Decodable.Type) -> RouteBody {
+        let kind: Kind = .json(TypeSchema.withAllCases(type), isOptional: type is any Nullable.Type)
+        return RouteBody(contentTypes: ["application/json"], kind: kind)
+    }
+
+    /// Server-sent events whose data is JSON of this type.
+    public static func events(_ type: any Decodable.Type) -> RouteBody {
+        RouteBody(contentTypes: ["text/event-stream"], kind: .events(TypeSchema.withAllCases(type)))
+    }
+
+    /// Bytes of these types, such as "text/csv" or "image/*", or of `application/octet-stream`, which every generator supports.
+    ///
+    /// Without types, an upload may have any type but multipart.
+    public static func raw(_ contentTypes: String...) -> RouteBody {
+        RouteBody(contentTypes: contentTypes.map { $0.lowercased() } + [binary], kind: .other(schema: file))
+    }
+
+    /// A form with the names of its text fields, single files and lists of files. The handler checks which parts it gets.
+    public static func multipart(fields: [String] = [], files: [String] = [], fileLists: [String] = []) -> RouteBody {
+        var parts: [String: JSONValue] = [:]
+        for name in fields { parts[name] = ["type": "string"] }
+        for name in files { parts[name] = file }
+        for name in fileLists { parts[name] = ["type": "array", "items": file] }
+        let schema: JSONValue = ["type": "object", "properties": .object(parts)]
+        return RouteBody(contentTypes: ["multipart/form-data"], kind: .other(schema: schema))
+    }
+
+    /// Throws `Problem` 415 unless a request may have this `Content-Type`.
+    package func check(_ contentType: String?) throws {
+        let given: String = HeaderValue(contentType ?? Self.binary).essence
+        let patterns: [String] = [given, "\(given.prefix { $0 != "/" })/*", "*/*"]
+        if contentTypes == [Self.binary], !given.hasPrefix("multipart/") { return }
+        if patterns.contains(where: { contentTypes.contains($0) }) { return }
+        throw Problem.unsupportedMediaType(contentType, accepted: contentTypes)
+    }
+}
+
+private protocol Nullable {}
+extension Optional: Nullable {}
