@@ -41,6 +41,8 @@ struct TicketsProtocolTests {
             try await ada.expectBookings(RPCWire.allCases.map(\.rawValue).sorted())
             let document = try await ada.send("GET /openapi.json", to: port).bodyText
             #expect(document.contains("/bookings/{id}") && !document.contains("Seats"))
+            let exported = try await ForeignProgram([try BuiltProgram.url("tickets").path, "openapi"]).run()
+            #expect(exported == document)
         }
     }
 

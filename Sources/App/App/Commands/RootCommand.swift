@@ -29,7 +29,7 @@ struct RootCommand<A: App>: AsyncParsableCommand {
                 AppRunCommand<A>.self, TokenCommand<A>.self, SagasCommand<AppSagaSource<A>>.self, BackupCommand<A>.self,
                 RestoreCommand<A>.self, AppReshardCommand<A>.self, AppPartitionsCommand<A>.self,
                 MoveCommand<A>.self, ManifestCommand<A>.self, HealthCommand<A>.self, DescribeCommand<A>.self,
-                EventsCommand<A>.self, ContractCommand<A>.self,
+                EventsCommand<A>.self, ContractCommand<A>.self, OpenAPICommand<A>.self,
             ] + AppClientSource<A>.commands + A.commands, defaultSubcommand: AppRunCommand<A>.self)
     }
 

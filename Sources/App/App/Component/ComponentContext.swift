@@ -32,6 +32,8 @@ public final class ComponentContext: @unchecked Sendable {
         var settings: [any AnySetting] = []
         var secrets: [Secret] = []
         var peers: [String] = []
+        /// The descriptions of plain routes, by `RequestRules.key`.
+        var documented: [String: OpenAPIRoute] = [:]
         /// The names that must be unique, each with its kind.
         var names: [String] = []
         var hostSettings: HostSettings

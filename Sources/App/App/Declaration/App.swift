@@ -16,6 +16,8 @@ public protocol App: SendableMetatype {
     ///
     /// The name is stored with the data, so set it to the old one before you rename the type.
     static var name: String { get }
+    /// The version in the OpenAPI document. The default is "1.0.0".
+    static var apiVersion: String { get }
     /// The sources of the tokens that are accepted, besides `APUS_JWT_ISSUER` or development tokens. The default is none.
     static var login: [LoginProvider] { get }
     /// The web pages of other origins that may call the application. The default is none.
@@ -36,6 +38,7 @@ extension App {
     public static var login: [LoginProvider] { [] }
     public static var cors: CORSSettings { CORSSettings(origins: []) }
     public static var name: String { DeclaredName.standard(for: Self.self) }
+    public static var apiVersion: String { "1.0.0" }
     public static var commands: [any ParsableCommand.Type] { [] }
     public static func services(_ app: AppContext) throws -> [any Service] { [] }
     public static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { [] }

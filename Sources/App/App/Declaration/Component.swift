@@ -89,6 +89,7 @@ extension Component {
             app.serveForwardedRoutes()
         }
         try app.applyRequestRules()
+        try app.checkDocumentedRoutes()
         ComponentTables.schedulePurge(in: app, subscriptions: eventSubscriptions)
         try app.finishBuilding()
         let listed = Set(subscriptions.flatMap(\.topics))

@@ -24,7 +24,11 @@ extension ComponentContext {
     ) {
         let rule = RequestLimit.Rule(
             name: route, maxBodyBytes: maxBodyBytes, timeoutMilliseconds: timeout?.milliseconds, rate: rate)
-        add(rule, at: RequestRules.key(String(route.prefix { $0 != " " }), String(route.drop { $0 != "/" })))
+        add(rule, at: RequestRules.key(Self.split(route).method, Self.split(route).path))
+    }
+
+    static func split(_ route: String) -> (method: String, path: String) {
+        (String(route.prefix { $0 != " " }), String(route.drop { $0 != "/" }))
     }
 
     private func add(_ rule: RequestLimit.Rule, at route: String) {

@@ -19,6 +19,7 @@ package enum PublicPort {
     ) throws -> ServiceHost {
         try checkDistinctRoutes(of: components)
         var settings: HostSettings = settings
+        settings.openAPIDocument = app.openAPIDocument(of: components)
         for limit in components.flatMap(\.parts.limits) {
             settings.routeLimits[limit.route] = (limit.rule.maxBodyBytes, limit.timeout)
         }

@@ -19,6 +19,7 @@ extension ComponentContext {
             }
             return Caller.current
         }
+        SessionIssuer.documentRoutes(in: self)
         return issuer
     }
 }

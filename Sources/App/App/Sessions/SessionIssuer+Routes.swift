@@ -18,6 +18,12 @@ extension SessionIssuer {
         }
     }
 
+    static func documentRoutes(in app: ComponentContext) {
+        let tokens: RouteBody = .json(SessionTokens.self)
+        app.document("POST /auth/refresh", as: "refreshSession", request: .json(RefreshRequest.self), response: tokens)
+        app.document("POST /auth/logout", as: "endSession", request: .json(LogoutRequest?.self), status: 204)
+    }
+
     /// Adds `POST /auth/refresh`, `POST /auth/logout` and `GET /.well-known/jwks.json`.
     ///
     /// - Parameter verifier: identifies the caller of a logout.

@@ -1,0 +1,13 @@
+import ApusText
+import ArgumentParser
+
+struct OpenAPICommand<A: App>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(commandName: "openapi", abstract: "Print the OpenAPI document, without data or a server.")
+    }
+
+    func run() async throws {
+        let document: [UInt8] = try await A.withBuiltComponents { A.openAPIDocument(of: $0) }
+        StandardStream.output.print(String(decoding: document, as: UTF8.self), terminator: "")
+    }
+}
