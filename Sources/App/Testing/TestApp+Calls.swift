@@ -22,7 +22,8 @@ extension TestApp {
         -> Output
     {
         // An input that does not fit into a path still reaches the handler.
-        let (target, body) = (try? method.exampleRequest(input)) ?? (method.signature.restPath, nil)
+        let (target, text) = (try? method.exampleRequest(input)) ?? (method.signature.restPath, nil)
+        let body: TestUpload? = text.map(TestUpload.json)
         let head = TestPort.head(.init(method.signature.restMethod) ?? .post, target, [:], body: body, token: token)
         let output: Locked<Output?> = Locked(nil)
         let handler: @Sendable () async throws -> Response = {

@@ -14,6 +14,15 @@ extension TestApp {
         _ method: HTTPRequest.Method, _ target: String, headers: HTTPFields = [:], body: String? = nil,
         as user: String? = nil, scopes: [String]? = nil
     ) async throws -> TestResponse {
+        try await request(method, target, headers: headers, upload: body.map(TestUpload.json), as: user, scopes: scopes)
+    }
+
+    /// Is like `request(_:_:headers:body:as:scopes:)`, with a raw or multipart body.
+    @discardableResult
+    public func request(
+        _ method: HTTPRequest.Method, _ target: String, headers: HTTPFields = [:], upload body: TestUpload?,
+        as user: String? = nil, scopes: [String]? = nil
+    ) async throws -> TestResponse {
         let token: String? = user.map { self.token(for: Caller(user: $0, scopes: scopes)) }
         let head: HTTPRequest = TestPort.head(method, target, headers, body: body, token: token)
         let request: ServiceRequest = ServiceRequest(method.rawValue, target)

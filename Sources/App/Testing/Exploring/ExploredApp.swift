@@ -69,12 +69,21 @@ public struct ExploredApp: Sendable {
         _ method: HTTPRequest.Method, _ target: String, headers: HTTPFields = [:], body: String? = nil,
         as user: String? = nil, scopes: [String]? = nil
     ) async throws -> TestResponse {
+        try await request(method, target, headers: headers, upload: body.map(TestUpload.json), as: user, scopes: scopes)
+    }
+
+    /// Is like `request(_:_:headers:body:as:scopes:)`, with a raw or multipart body.
+    @discardableResult
+    public func request(
+        _ method: HTTPRequest.Method, _ target: String, headers: HTTPFields = [:], upload body: TestUpload?,
+        as user: String? = nil, scopes: [String]? = nil
+    ) async throws -> TestResponse {
         var fields: HTTPFields = headers
-        if body != nil, fields[.contentType] == nil { fields[.contentType] = "application/json" }
+        if fields[.contentType] == nil { fields[.contentType] = body?.contentType }
         if let user { fields[.authorization] = "Bearer \(world.token(for: Caller(user: user, scopes: scopes)))" }
         let request: ServiceRequest = ServiceRequest(
             method.rawValue, target, headers: fields.map { ($0.name.canonicalName, $0.value) },
-            body: body.map { Array($0.utf8) })
+            body: body?.bytes)
         return try await retrying(request.isRepeatable) { [world] in
             let port: Int = try world.publicPort { $0.matches(request) }
             let response: TestResponse = try await world.exchange(request, at: port)

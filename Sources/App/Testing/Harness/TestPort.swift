@@ -40,20 +40,20 @@ final class TestPort: Sendable {
     }
 
     static func head(
-        _ method: HTTPRequest.Method, _ target: String, _ fields: HTTPFields, body: String?, token: String?
+        _ method: HTTPRequest.Method, _ target: String, _ fields: HTTPFields, body: TestUpload?, token: String?
     ) -> HTTPRequest {
         var fields: HTTPFields = fields
         if let token { fields[.authorization] = "Bearer \(token)" }
-        if let body { fields[.contentLength] = String(body.utf8.count) }
-        if body != nil, fields[.contentType] == nil { fields[.contentType] = "application/json" }
+        if let body { fields[.contentLength] = String(body.bytes.count) }
+        if fields[.contentType] == nil { fields[.contentType] = body?.contentType }
         return HTTPRequest(method: method, scheme: "http", authority: "localhost", path: target, headerFields: fields)
     }
 
-    func send(_ head: HTTPRequest, _ body: String?, in harness: Harness) async throws -> TestResponse {
+    func send(_ head: HTTPRequest, _ body: TestUpload?, in harness: Harness) async throws -> TestResponse {
         // The port only reads the addresses of its channel.
         let channel: NIOAsyncTestingChannel = NIOAsyncTestingChannel()
         _ = try await channel.finish()
-        let request: Request = Request(head: head, body: RequestBody(buffer: ByteBuffer(string: body ?? "")))
+        let request: Request = Request(head: head, body: RequestBody(buffer: ByteBuffer(bytes: body?.bytes ?? [])))
         return try await TestResponse(responder(in: harness)(request, channel))
     }
 

@@ -60,6 +60,7 @@ struct Gallery<Key: GalleryKey>: App {
                 for _ in 1...2 { _ = try limiter.acquire(at: .zero) }
                 return "admitted"
             }
+            Uploads.build(app)
             app.configure("PUT /files/:name", maxBodyBytes: 20_000, timeout: .seconds(600))
             app.configure("GET /likes", rate: .init(permits: 3, per: .seconds(3_600)))
         }

@@ -1,0 +1,155 @@
+import ApusApp
+import ApusPrimitives
+import ApusTesting
+import Foundation
+import HTTPTypes
+import NIOCore
+import TestSupport
+import Testing
+
+struct Uploads: Component {
+    /// What the handlers have received, by the ID in their paths.
+    static let progress = Locked<[String: String]>([:])
+
+    static func build(_ app: ComponentContext) {
+        app.upload("PUT /raw/{id}", to: .users, maxBodyBytes: 20_000, timeout: .seconds(600)) { request, context in
+            try await count(request.body.makeAsyncIterator(), as: context.parameters.require("id"))
+        }
+        app.upload("PUT /avatar", to: .scope("staff"), maxBodyBytes: 10, body: .raw("image/*")) { _, _ in "stored" }
+        app.upload(
+            "POST /forms/{id}", to: .users, maxBodyBytes: 20_000, timeout: .seconds(600),
+            body: .multipart(fields: ["title"], files: ["photo"])
+        ) { request, context -> String in
+            var seen: [String] = []
+            var late: UploadPart?
+            for try await part in try request.parts(maxCount: 6) {
+                switch part.name {
+                case "title": seen.append(try await part.text(upTo: 10))
+                case "small": seen.append(try await "\(part.bytes(upTo: 3))")
+                case "late": late = part
+                case "half": _ = try await part.next()
+                case "photo":
+                    let size = try await count(part, as: context.parameters.require("id"))
+                    seen.append("\(part.fileName ?? "-") \(part.contentType ?? "-") \(size)")
+                default: continue
+                }
+            }
+            _ = try await late?.text()
+            return seen.joined(separator: ", ")
+        }
+    }
+
+    private static func count<Chunks: AsyncIteratorProtocol>(_ chunks: Chunks, as id: String) async throws -> String
+    where Chunks.Element == ByteBuffer {
+        var chunks = chunks
+        var count = 0
+        do {
+            while let chunk = try await chunks.next(isolation: #isolation) {
+                count += chunk.readableBytes
+                progress.withLock { $0[id] = "begun" }
+            }
+        } catch {
+            progress.withLock { $0[id] = "failed" }
+            throw error
+        }
+        progress.withLock { $0[id] = "complete" }
+        return "\(count)"
+    }
+}
+
+struct UploadTests {
+    private struct Archive: App {
+        static let components: [any Component.Type] = [Uploads.self]
+    }
+
+    private static let formType = "multipart/form-data; boundary=edge"
+    private static let photoHead = "--edge\r\nContent-Disposition: form-data; name=photo; filename=a\r\n\r\n"
+
+    private static func bytes(_ count: Int, _ type: String = "image/png") -> TestUpload {
+        .raw((0..<count).map { UInt8(truncatingIfNeeded: $0) }, contentType: type)
+    }
+
+    @Test func `a raw upload has an audience, a limit and content types`() async throws {
+        try await Archive.test { app in
+            #expect(try await app.request(.put, "/raw/1", upload: Self.bytes(20_000), as: "ada").text == "20000")
+            #expect(try await app.request(.put, "/raw/1", as: "ada").text == "0")
+            #expect(try await app.request(.put, "/raw/1", upload: Self.bytes(20_001), as: "ada").status == 413)
+            #expect(try await app.request(.put, "/raw/1", upload: Self.bytes(1)).status == 401)
+            #expect(try await app.request(.put, "/raw/1", upload: .multipart(), as: "ada").status == 415)
+            #expect(try await app.request(.put, "/avatar", upload: Self.bytes(1), as: "ada").status == 403)
+            for (type, status) in [("Image/JPEG; q=1", 200), ("application/octet-stream", 200), ("text/plain", 415)] {
+                let upload = Self.bytes(1, type)
+                let response = try await app.request(.put, "/avatar", upload: upload, as: "ada", scopes: ["staff"])
+                #expect(response.status == status, "\(type)")
+            }
+        }
+    }
+
+    @Test func `a handler reads the parts that it wants, and skips the others`() async throws {
+        try await Archive.test { app in
+            let form = TestUpload.multipart(
+                fields: ["title": "Grüße"],
+                files: [
+                    ("other", "x", Self.bytes(5_000)), ("half", "x", Self.bytes(5_000)),
+                    ("photo", #"../"ü"\;.png"#, Self.bytes(5_000)), ("photo", "", Self.bytes(0)),
+                    ("small", "x", Self.bytes(3)),
+                ])
+            let response = try await app.request(.post, "/forms/1", upload: form, as: "ada")
+            #expect(response.text == #"Grüße, ../"ü"\;.png image/png 5000,  image/png 0, [0, 1, 2]"#)
+        }
+    }
+
+    @Test func `a form that is invalid, too large or read out of order fails`() async throws {
+        try await Archive.test { app in
+            let forms: [(TestUpload, Int)] = [
+                (Self.bytes(1), 415),
+                (Self.bytes(1, "multipart/form-data"), 400),
+                (.raw((Self.photoHead + "abc").utf8, contentType: Self.formType), 400),
+                (.multipart(files: [("title", "x", .raw([0xFF] as [UInt8]))]), 400),
+                (.multipart(fields: ["title": "12345678901"]), 413),
+                (.multipart(files: [("small", "x", Self.bytes(4))]), 413),
+                (.multipart(files: [("photo", "x", Self.bytes(20_000))]), 413),
+                (.multipart(fields: ["a": "", "b": "", "c": "", "d": "", "e": "", "f": "", "g": ""]), 413),
+                (.multipart(fields: ["late": "1", "title": "2"]), 500),
+            ]
+            for (index, (form, status)) in forms.enumerated() {
+                let response = try await app.request(.post, "/forms/1", upload: form, as: "ada")
+                #expect(response.status == status, "\(index): \(response.text)")
+            }
+        }
+    }
+
+    @Test func `a handler gets an upload while it arrives, and an error if the client goes away`() async throws {
+        try await runGallery(isPartitioned: false) { port in
+            let content = String(repeating: "a", count: 100)
+            let uploads = [
+                ("PUT /raw", "text/plain", content), ("POST /forms", Self.formType, Self.photoHead + content),
+            ]
+            for (line, type, body) in uploads {
+                let chunk = "\(String(body.utf8.count, radix: 16))\r\n\(body)\r\n"
+                for (framing, sent) in [("Content-Length: 10000", body), ("Transfer-Encoding: chunked", chunk)] {
+                    let id = UUID().uuidString
+                    let connection = try await RawConnection.connect(port: port.http)
+                    try await connection.send(
+                        port.text("\(line)/\(id)", sent, headers: [framing, "Content-Type: \(type)"]))
+                    try await eventually(within: .seconds(60)) { Uploads.progress.withLock { $0[id] } == "begun" }
+                    await connection.close()
+                    try await eventually(within: .seconds(60)) { Uploads.progress.withLock { $0[id] } != "begun" }
+                    #expect(Uploads.progress.withLock { $0[id] } == "failed", "\(line), \(framing)")
+                }
+            }
+        }
+    }
+
+    @Test func `an upload above the limit of the port reaches its partition`() async throws {
+        try await runGallery(isPartitioned: true) { port in
+            let content = String(repeating: "a", count: 10_000)
+            let headers = ["Content-Type: \(Self.formType)"]
+            #expect(try await port.send("PUT /raw/1", content).bodyText == "10000")
+            let form = Self.photoHead + content
+            #expect(
+                try await port.send("POST /forms/1", form + "\r\n--edge--", headers: headers).bodyText == "a - 10000")
+            #expect(try await port.send("POST /forms/1", form, headers: headers).status == 400)
+        }
+    }
+}
