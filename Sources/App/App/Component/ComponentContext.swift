@@ -25,6 +25,8 @@ public final class ComponentContext: @unchecked Sendable {
         /// The audiences of the exposed methods by name, and those of routes by method and path.
         var audiences: [String: Audience] = [:]
         var limits: [RequestLimit] = []
+        var streams: [DeclaredStream] = []
+        var streamHub: StreamHub?
         var jobs: [String] = []
         var sagaIDRetention: Duration? = .seconds(365 * 86_400)
         var internalRoutes: [(Router<ServiceContext>) throws -> Void] = []
@@ -119,6 +121,9 @@ public final class ComponentContext: @unchecked Sendable {
     func limitRoute(by limit: RequestLimit) {
         router = RouteCollection(context: ServiceContext.self).add(middleware: limit).addRoutes(router)
     }
+
+    /// Keeps the middleware that was added so far from later routes, which are therefore not sent to a partition.
+    func endRouteMiddleware() { router = RouteCollection(context: ServiceContext.self).addRoutes(router) }
 
     /// Drops the handlers once a host has them. They hold this context, which would otherwise outlive its partition.
     func releaseHandlers() {

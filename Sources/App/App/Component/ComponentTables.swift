@@ -26,10 +26,12 @@ enum ComponentTables {
     static func schedulePurge(in app: ComponentContext, subscriptions: [EventSubscription]) {
         SagaIDPurge.schedule(in: app)
         let hasKeys = app.partitionKey != nil
+        let streams: StreamLog? = app.parts.streamHub?.log
         app.every(.seconds(3_600), "apus.purge") { [database = app.database, clock = app.clock] in
             let oldest = clock.milliseconds - requestRetention.milliseconds
             try await database.purge("apus_requests", keys: ["id"], by: "at_ms", where: "at_ms < \(oldest)")
             try await Barrier.forget(olderThan: deduplicationRetention, in: database)
+            try await streams?.purge()
             if hasKeys {
                 let oldest = clock.milliseconds - deduplicationRetention.milliseconds
                 try await database.purge("apus_keyed_inbox", keys: ["id"], by: "at_ms", where: "at_ms < \(oldest)")

@@ -53,6 +53,12 @@ extension AppContract.ComponentEntry {
             AppContract.SettingEntry(name: $0.key, type: $0.schema)
         }
         limits = parts.limits.isEmpty ? nil : parts.limits.map(\.rule).sorted { $0.name < $1.name }
+        let declared: [AppContract.WorkflowEntry] = parts.streams.sorted { $0.path < $1.path }.map {
+            AppContract.WorkflowEntry(
+                name: "GET \($0.path)", input: catalog.expression(for: $0.input),
+                output: catalog.expression(for: $0.output))
+        }
+        streams = declared.isEmpty ? nil : declared
         partitionKey = component.partitionKey.map { AppContract.Key($0) }
         migrations = component.migrations.map {
             AppContract.Migration(

@@ -19,6 +19,8 @@ package struct AppContract: Codable, Equatable, Sendable {
         var partitionKey: Key?
         var migrations: [Migration]
         var limits: [RequestLimit.Rule]?
+        /// The types of those `routes` that are streams. Their entries have the same members as those of workflows.
+        var streams: [WorkflowEntry]?
     }
 
     struct Method: ContractEntry {

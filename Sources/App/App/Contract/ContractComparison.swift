@@ -132,6 +132,11 @@ struct ContractComparison {
         for route in before.routes where !served.contains(pattern(route)) {
             reject("Existing clients call the route `\(route)`. Keep it until nothing calls it.")
         }
+        for stream in before.streams ?? [] {
+            guard let current = after.streams?[named: stream.name] else { continue }
+            compareTypes(stream.input, current.input, in: .request(of: stream.name, isPublic: true))
+            compareTypes(stream.output, current.output, in: .response(of: stream.name, isPublic: true))
+        }
         for route in after.routes where !before.routes.contains(route) { allow("The route `\(route)` is new.") }
     }
 

@@ -88,6 +88,7 @@ extension Component {
             app.serveForwardedEvents()
             app.serveForwardedRoutes()
         }
+        try app.installStreams(migrations: migrations)
         try app.applyRequestRules()
         try app.checkDocumentedRoutes()
         ComponentTables.schedulePurge(in: app, subscriptions: eventSubscriptions)

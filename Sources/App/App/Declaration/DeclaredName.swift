@@ -7,6 +7,12 @@ enum DeclaredName {
         String(describing: type).lowercased().filter { $0 != "_" }
     }
 
+    /// Returns a name for an internal method of a route, which differs for each route.
+    static func escaping(_ route: String) -> String {
+        let parts: [String] = route.map { $0.isLetter && $0.isASCII ? "\($0)" : $0.utf8.map { "_\($0)" }.joined() }
+        return parts.joined()
+    }
+
     static func check(_ name: String) throws {
         guard name.count <= maxLength, name.wholeMatch(of: /[a-z][a-z0-9]*/) != nil else {
             throw AppError(

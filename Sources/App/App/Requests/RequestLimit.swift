@@ -34,8 +34,7 @@ final class RequestLimit: MethodMiddleware, RouterMiddleware {
     init(_ rule: Rule, at route: String, in environment: ComponentEnvironment) {
         (self.rule, self.route, self.environment) = (rule, route, environment)
         limiter = rule.rate.map { Locked(KeyedRateLimiter(configuration: KeyedRateLimit($0, maxKeys: 100_000))) }
-        let name: [String] = route.map { $0.isLetter && $0.isASCII ? "\($0)" : $0.utf8.map { "_\($0)" }.joined() }
-        method = RPCMethod("ApusLimits." + name.joined())
+        method = RPCMethod("ApusLimits." + DeclaredName.escaping(route))
         var calls = ServiceClientSettings()
         calls.balancing = .consistentHash
         calls.policy = ResiliencePolicy.Configuration(deadline: .seconds(1))

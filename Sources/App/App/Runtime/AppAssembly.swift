@@ -26,8 +26,7 @@ struct AppAssembly: Sendable {
         var settings = settings
         try settings.data.secrets.load(chosen.flatMap { $0.secrets })
         settings.data.isPartitioned = chosen.contains { $0.partitionKey != nil }
-        // The owner of a partition encodes the responses of its plain routes.
-        settings.host.hasMillisecondDates = settings.data.isPartitioned && app.hasMillisecondDates
+        settings.host.hasMillisecondDates = app.hasMillisecondDates
         runtime = try await AppRuntime(
             app.layout, subscriptions: app.components.flatMap { $0.eventSubscriptions }, settings: settings,
             logger: logger)
@@ -70,6 +69,7 @@ struct AppAssembly: Sendable {
                 }
                 fronts[instance.component] = health
                 for log in runtime.eventLogs where log.instance == instance { services.append(log) }
+                if let hub = front.parts.streamHub { services.append(hub.poller) }
                 subscribers += try runtime.subscribers(of: front)
             }
         }
@@ -118,6 +118,7 @@ extension AppRuntime {
             store: store, logger: logger)
         environment.transport = ServiceClient(directory: directory, settings: calls, logger: logger)
         environment.isFront = true
+        environment.hostSettings.hasMillisecondDates = settings.host.hasMillisecondDates
         environment.dependencies = dependencies
         environment.secrets = settings.data.secrets
         let context = ComponentContext(environment)

@@ -199,6 +199,8 @@ public struct AppRuntime: Sendable {
         hostLogger.logLevel = settings.hostLogLevel ?? logger.logLevel
         var hostSettings = context.hostSettings
         hostSettings.configCenter = context.config ?? hostSettings.configCenter
+        // Only the owner of a partition encodes responses for clients, which are those of its plain routes.
+        if partition == nil { hostSettings.hasMillisecondDates = false }
         let runs: RunRoutes? = RunRoutes(context)
         let eventRoutes: EventRoutes? = EventRoutes(context, brokers: events, subscriptions: subscriptions)
         let announcements: [(any Service)?] = [runs?.announcement, eventRoutes?.announcement]

@@ -24,6 +24,9 @@ package enum PublicPort {
             settings.routeLimits[limit.route] = (limit.rule.maxBodyBytes, limit.timeout)
         }
         settings.hasMillisecondDates = app.hasMillisecondDates
+        let hubs: [StreamHub] = components.compactMap(\.parts.streamHub)
+        // Streams leave half of the connections to other requests.
+        for hub in hubs { hub.port.withLock { $0 = (settings.maxConnections / 2 / hubs.count, settings.authenticate) } }
         let logger = components[0].logger
         // It outlasts the checks of the components, so that their reasons are shown.
         let health = HealthRegistry(timeout: .seconds(3))

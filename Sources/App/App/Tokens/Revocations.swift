@@ -14,6 +14,8 @@ public final class Revocations: Service, Sendable {
     private static let valuePrefix: String = "revoked "
     /// The longest time that a check waits for the store.
     private static let readTimeout: Duration = Duration.milliseconds(500)
+    /// Whether checks use the watched set, as those of open streams do, so that they cost no query for each client.
+    @TaskLocal static var trustsWatch: Bool = false
 
     /// The store is unavailable, and has never been read.
     public struct UnavailableError: Error {
@@ -54,7 +56,7 @@ public final class Revocations: Service, Sendable {
     public func contains(sessionID: String) async throws -> Bool {
         // The memory covers for a store that has lost data, and for a cache that has missed an invalidation.
         let (isKnown, isComplete) = sessions.withLock { ($0.contains(sessionID), $0.isComplete) }
-        if isKnown || (isComplete && !readsStore) { return isKnown }
+        if isKnown || (isComplete && (!readsStore || Self.trustsWatch)) { return isKnown }
         do {
             guard try await read(sessionID) else { return false }
             let now: MonotonicTime = time.now()

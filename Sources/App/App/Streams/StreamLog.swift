@@ -1,0 +1,81 @@
+import ApusPrimitives
+import ApusRuntime
+
+/// The tables in which a component keeps the messages of its streams.
+public enum StreamTables {
+    /// Add these to the `migrations` of a component that uses `stream`.
+    public static let migrations: [SQLMigration] = [
+        SQLMigration(
+            "1 tables", group: "apus.app.streams",
+            statements: [
+                "CREATE TABLE apus_stream_head (id BIGINT PRIMARY KEY, head BIGINT NOT NULL)",
+                """
+                CREATE TABLE apus_stream_log (
+                    id BIGINT PRIMARY KEY, previous BIGINT NOT NULL, source TEXT, channel TEXT NOT NULL, data TEXT NOT NULL)
+                """,
+                "CREATE INDEX apus_stream_log_channel ON apus_stream_log (channel, id)",
+                "CREATE INDEX apus_stream_log_source ON apus_stream_log (source)",
+            ])
+    ]
+}
+
+/// The messages of all streams of a component.
+///
+/// Every append changes the one row of the head, so IDs commit in their order. An ID is a time in microseconds, which a restored
+/// database does not use again. Each entry names its predecessor, so a reader notices any that are gone.
+struct StreamLog: Sendable {
+    struct Entry: Decodable, Sendable {
+        let id: Int64
+        let channel: String
+        let data: String
+    }
+
+    /// The entries up to the position `end`, of a log that ends at `head`.
+    typealias Page = (entries: [Entry], end: Int64, head: Int64)
+
+    private static let retention: Duration = .seconds(86_400)
+    private static let pageRows: Int = 100
+    private static let readHead: SQLQuery = "SELECT head FROM apus_stream_head"
+
+    let database: any SQLDatabase
+    let clock: WallClock
+
+    /// Adds the messages of an event, unless an earlier delivery has.
+    func append(_ event: Message, to stream: DeclaredStream) async throws {
+        let rows: [(String, String)] = try stream.messages(event).map { try (stream.channel($0.key, $0.user), $0.data) }
+        guard !rows.isEmpty else { return }
+        let source: String? = try event.id.isEmpty ? nil : Fingerprint.of([stream.path, event.id])
+        try await database.transaction { [clock] sql in
+            guard try sql.query("SELECT 1 FROM apus_stream_log WHERE source = \(source)").isEmpty else { return }
+            var head: Int64 = try sql.queryValue(Self.readHead, as: Int64.self) ?? 0
+            for (channel, data) in rows {
+                let id: Int64 = max(head + 1, clock.milliseconds * 1_000)
+                try sql.execute("INSERT INTO apus_stream_log VALUES (\(id), \(head), \(source), \(channel), \(data))")
+                head = id
+            }
+            try sql.execute(
+                "INSERT INTO apus_stream_head VALUES (1, \(head)) ON CONFLICT (id) DO UPDATE SET head = \(head)")
+        }
+    }
+
+    /// Returns the next entries of some or all channels, and none without a position; nil if it is too old or unknown.
+    func page(after position: Int64?, of channels: [String]?) async throws -> Page? {
+        try await database.read { sql -> Page? in
+            let head: Int64 = try sql.queryValue(Self.readHead, as: Int64.self) ?? 0
+            guard let position, position != head else { return ([], head, head) }
+            let later: SQLQuery = "FROM apus_stream_log WHERE id > \(position)"
+            let previous: Int64? = try sql.queryValue("SELECT previous \(later) ORDER BY id LIMIT 1", as: Int64.self)
+            guard previous == position else { return nil }
+            let filter: SQLQuery = channels.map { "AND channel IN (\(list: $0))" } ?? ""
+            let entries: [Entry] = try sql.query(
+                "SELECT id, channel, data \(later) \(filter) ORDER BY id LIMIT \(Self.pageRows)", as: Entry.self)
+            return (entries, entries.count == Self.pageRows ? entries[entries.count - 1].id : head, head)
+        }
+    }
+
+    /// Deletes expired entries, oldest first, so that the rest has no gap.
+    func purge() async throws {
+        let oldest: Int64 = (clock.milliseconds - Self.retention.milliseconds) * 1_000
+        try await database.purge("apus_stream_log", keys: ["id"], by: "id", where: "id < \(oldest)")
+    }
+}
