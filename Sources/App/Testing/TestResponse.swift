@@ -12,7 +12,10 @@ public struct TestResponse: Sendable {
     /// The body as UTF-8.
     public var text: String { String(decoding: body, as: UTF8.self) }
 
+    static let endless: AppError = AppError("the body of the response does not end; read a stream with `app.stream`")
+
     init(_ response: Response) async throws {
+        if response.body.contentLength == nil, response.headers.contains(.endlessStream) { throw Self.endless }
         let collector = BodyCollector()
         try await response.body.write(collector)
         status = response.status.code
@@ -29,9 +32,15 @@ public struct TestResponse: Sendable {
 }
 
 private struct BodyCollector: ResponseBodyWriter {
+    private static let maxBytes: Int = 256 << 20
+
     let bytes: Locked<[UInt8]> = Locked([])
 
-    func write(_ buffer: ByteBuffer) { bytes.withLock { $0 += buffer.readableBytesView } }
+    func write(_ buffer: ByteBuffer) throws {
+        let count: Int = bytes.withLock { $0.count }
+        guard count <= Self.maxBytes, count == 0 || !Task.isCancelled else { throw TestResponse.endless }
+        bytes.withLock { $0 += buffer.readableBytesView }
+    }
 
     func finish(_ trailingHeaders: HTTPFields?) {}
 }

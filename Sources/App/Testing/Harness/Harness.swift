@@ -59,6 +59,7 @@ final class Harness: Sendable {
         environment.time = clock.time
         environment.clock = clock.wall
         environment.secrets = secrets
+        environment.hostSettings.hasMillisecondDates = port.app.hasMillisecondDates
         environment.transport = ProcessTransport(harness: self, lifetime: nil)
         environment.dependencies = script.dependencies
         environment.dependencies.transport = environment.transport

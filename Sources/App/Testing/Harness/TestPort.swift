@@ -24,8 +24,10 @@ final class TestPort: Sendable {
 
     /// The largest limit of a host, so that a slow machine sheds no load.
     private static let maxRequests: Int = 100_000
+    /// The simulated time after which a response body counts as endless.
+    private static let maxBodyTime: Duration = .seconds(600)
 
-    private let app: any App.Type
+    let app: any App.Type
     private let callers: Locked<[String: Caller]> = Locked([:])
     private let built: Locked<(contexts: [ComponentContext], respond: Respond)?> = Locked(nil)
 
@@ -54,7 +56,13 @@ final class TestPort: Sendable {
         let channel: NIOAsyncTestingChannel = NIOAsyncTestingChannel()
         _ = try await channel.finish()
         let request: Request = Request(head: head, body: RequestBody(buffer: ByteBuffer(bytes: body?.bytes ?? [])))
-        return try await TestResponse(responder(in: harness)(request, channel))
+        let response: Response = try await responder(in: harness)(request, channel)
+        guard response.body.contentLength == nil else { return try await TestResponse(response) }
+        do {
+            return try await Deadline.within(Self.maxBodyTime, on: harness.clock.timeouts) {
+                try await TestResponse(response)
+            }
+        } catch let error as ResilienceError where error.code == .deadlineExceeded { throw TestResponse.endless }
     }
 
     /// Drops the handlers, which hold the harness.
