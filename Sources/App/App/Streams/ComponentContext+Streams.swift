@@ -56,6 +56,7 @@ extension ComponentContext {
             }
         }
         declare(subject) { $0.streams.append(stream) }
+        document(route, query: Input.self, headers: ["Last-Event-ID"], response: .events(output))
     }
 
     /// Declares a stream that has no input and no key.

@@ -147,6 +147,21 @@ struct AppOpenAPITests {
         #expect(api["paths", "/forms/{id}", "post", "requestBody", "content", "multipart/form-data", "schema"] == form)
     }
 
+    @Test func `a stream has its input, its audience and the type of its events`() async throws {
+        let api = try await APIDocument(of: Academy.self)
+        let path = "/courses/{id}/posts"
+        let year: JSONValue = ["name": "year", "in": "query", "schema": ["type": "integer", "format": "int64"]]
+        let lastID = APIDocument.parameter("Last-Event-ID", in: "header")
+        #expect(
+            api["paths", path, "get", "parameters"] == .array([APIDocument.parameter("id", in: "path"), year, lastID]))
+        #expect(api["paths", path, "get", "security"] == [["bearer": []]])
+        #expect(api["paths", "/team", "get", "parameters"] == .array([lastID]))
+        let events: JSONValue = [
+            "schema": ["type": "string"], "x-data-schema": ["type": "string", "format": "date-time"],
+        ]
+        #expect(api["paths", "/times", "get", "responses", "200", "content", "text/event-stream"] == events)
+    }
+
     @Test func `a description without its route ends the start`() async {
         await expectAppError("documents 'GET /lost'") { _ = try await APIDocument(of: Careless.self) }
     }
