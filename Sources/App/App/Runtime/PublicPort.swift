@@ -1,4 +1,5 @@
 package import ApusObservability
+import ApusPrimitives
 import HTTPTypes
 
 /// The port for clients, which has only the exposed methods and the routes of a process's components.

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Pulls the slots of one source. After an error or a restart, it continues from the stored states and cursors.
 struct MoveTarget {
     /// With no more log entries than this in a round, the copy is close enough for a switch.
