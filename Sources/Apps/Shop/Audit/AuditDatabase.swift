@@ -22,7 +22,6 @@ struct AuditDatabase: Sendable {
         try await Self.namingFile(of: stored) { try await snapshot.read(body) }
     }
 
-    /// Adds the name of the file to the error of `body`.
     static func namingFile<T>(of stored: StoredDatabase, _ body: () async throws -> T) async throws -> T {
         do {
             return try await body()

@@ -52,7 +52,6 @@ extension AuditSnapshot {
         return keys
     }
 
-    /// Returns the carts of a range of buyers.
     func carts(in range: AuditRange) async throws -> Books {
         try await excerpt { excerpt, database, connection in
             guard database.part == .cart else { return }

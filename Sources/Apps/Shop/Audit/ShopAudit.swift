@@ -2,7 +2,6 @@ import ApusApp
 
 /// The audit of one shop, or of its sites. It pages through one snapshot of each, and keeps only totals and findings.
 struct ShopAudit: Sendable {
-    /// A report for each location.
     private(set) var reports: [AuditReport]
     /// The checks between sites, or nil for one location.
     private(set) var sites: SitesAudit?

@@ -6,7 +6,6 @@ import ApusSecurity
 import Hummingbird
 import ServiceLifecycle
 
-/// Builds an instance of the auth service.
 enum AuthHost {
     static func build(_ platform: ShopPlatform) async throws {
         let config = platform.config()

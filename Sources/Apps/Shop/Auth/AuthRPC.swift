@@ -1,6 +1,5 @@
 import ApusApp
 
-/// The internal methods of the auth service.
 enum AuthRPC {
     /// Takes a refresh token, and returns it with a new access token. It fails with 401 `invalid-refresh-token`.
     static let resume: RPCMethod<String, SessionTokens> = RPCMethod("shop.Auth.Resume", .idempotent)

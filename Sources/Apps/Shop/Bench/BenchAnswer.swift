@@ -2,7 +2,6 @@ import ApusHTTP
 import ApusRPC
 import Foundation
 
-/// What a shop answered.
 typealias BenchAnswer = HTTP1ClientHandler.Response
 
 extension BenchAnswer {

@@ -1,4 +1,3 @@
-/// The bodies of the cart service.
 enum CartAPI {
     struct AddRequest: Codable, Hashable, Sendable {
         let productID: String

@@ -85,7 +85,6 @@ struct CartBook {
         cleared.append(entries[cart].userID)
     }
 
-    /// Gives the cart its next version.
     mutating func advance(_ cart: Int) {
         entries[cart].version += 1
         advanced.append(cart)

@@ -9,7 +9,6 @@ import ApusRPC
 import ApusSites
 import ServiceLifecycle
 
-/// Builds an instance of the cart service.
 enum CartHost {
     static func build(_ platform: ShopPlatform) {
         let verifier = platform.verifier()

@@ -4,7 +4,6 @@ import ApusRPC
 import HTTPTypes
 import Hummingbird
 
-/// The cart service over HTTP.
 struct CartRoutes: Sendable {
     let service: CartService
     let verifier: TokenVerifier

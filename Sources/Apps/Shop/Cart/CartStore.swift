@@ -2,7 +2,6 @@ import ApusApp
 import ApusConsistency
 import ApusSQL
 
-/// The rows of the cart service.
 final class CartStore: Sendable {
     /// Nil unless the carts are CRDTs.
     let replica: CartReplica?
@@ -109,7 +108,6 @@ final class CartStore: Sendable {
         let userID: String
         let productID: String
         let quantity: Int64
-        /// Whether the quantity replaces the present one.
         var replaces: Bool = false
         var key: CartKeys.Use?
     }

@@ -3,7 +3,6 @@ import ApusConsole
 import ApusHosting
 import Hummingbird
 
-/// Builds an instance of the dashboard.
 enum DashboardHost {
     /// The path of the operator's pages. The gateway leads only to the storefront and `/sale`.
     static let path = "/internal/dashboard"

@@ -14,7 +14,6 @@ struct BrokerOptions: ParsableArguments {
 }
 
 extension RunSettings {
-    /// Whether this process has an `EventLog`.
     var hasEventLog: Bool { parts.contains(.mail) && broker == nil }
 
     /// - Throws: `ValidationError`, which never quotes the text: it may hold a password.

@@ -1,7 +1,6 @@
 import ApusApp
 import ApusSecurity
 
-/// The bodies of the inventory service.
 enum InventoryAPI {
     struct ProductList: Codable, Hashable, Sendable {
         let products: [Product]

@@ -7,7 +7,6 @@ import ApusResilience
 import ApusSites
 import ServiceLifecycle
 
-/// Builds an instance of the inventory.
 enum InventoryHost {
     static func build(_ platform: ShopPlatform) {
         let config = platform.config()

@@ -3,7 +3,6 @@ import ApusHosting
 import ApusRPC
 import Hummingbird
 
-/// The inventory over HTTP.
 struct InventoryRoutes: Sendable {
     let service: InventoryService
     let catalogue: ShownCatalogue

@@ -109,12 +109,10 @@ final class InventoryStore: Sendable {
         return ids.compactMap { id in found.first { $0.id == id } }
     }
 
-    /// Returns the statement that adds to the available units of a product.
     static func addition(of units: Int64, to productID: String) -> SQLQuery {
         "UPDATE products SET available = available + \(units), initial = initial + \(units) WHERE id = \(productID)"
     }
 
-    /// Returns the stock of the `activeProducts`.
     func stock() async throws -> [InventoryAPI.Stock] {
         let ids: [String] = try await database.query(Self.activeProducts).map { try $0.decode(at: 0) }
         return try await database.query(

@@ -3,7 +3,6 @@ import ApusMail
 import Foundation
 import ServiceLifecycle
 
-/// Builds an instance of the mail service.
 enum MailHost {
     static func build(_ platform: ShopPlatform) throws {
         let logger: Logger = platform.logger

@@ -1,5 +1,4 @@
 extension ShopPart {
-    /// Builds an instance of this part.
     func build(_ platform: ShopPlatform) async throws {
         switch self {
         case .user: UserHost.build(platform)

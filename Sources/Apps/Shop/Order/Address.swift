@@ -23,7 +23,6 @@ struct Address: Codable, Sendable, Equatable {
     /// The lines of an envelope.
     var rows: [String] { [name, street, postalCode.map { "\($0) \(city)" } ?? city, country] }
 
-    /// The address on one line.
     var text: String { fields.filter { !$0.isEmpty }.joined(separator: ", ") }
 
     /// Returns the address in normal form, in which commas replace the line breaks of a field.

@@ -10,7 +10,6 @@ import ApusTransactions
 import Hummingbird
 import ServiceLifecycle
 
-/// Builds an instance of the order service.
 enum OrderHost {
     static func build(_ platform: ShopPlatform) throws {
         let (config, shards) = (platform.config(), platform.data.shards)

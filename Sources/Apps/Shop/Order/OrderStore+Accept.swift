@@ -39,7 +39,6 @@ extension OrderStore {
         case rejected(Problem)
     }
 
-    /// Inserts the orders that have no obstacle, and returns the obstacles of the others.
     @Sendable static func accept(_ orders: [NewOrder], in connection: any SQLConnection) throws -> [Obstacle?] {
         let found = try obstacles(to: orders, in: connection)
         try insert(orders.indices.compactMap { found[$0] == nil ? orders[$0] : nil }, in: connection)

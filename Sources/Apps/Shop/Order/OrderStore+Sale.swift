@@ -78,7 +78,6 @@ extension OrderStore {
         }
     }
 
-    /// Returns for each order the number of its user's open orders.
     static func openCounts(before orders: [NewOrder], in connection: any SQLConnection) throws -> [Int64?] {
         try numbers(of: orders, in: connection) {
             "SELECT COUNT(*) FROM orders WHERE user_id = \($0.order.userID) AND status = 'pending'"

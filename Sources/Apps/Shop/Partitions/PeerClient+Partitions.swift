@@ -4,7 +4,6 @@ extension PeerClient {
     /// Shorter than the deadline of a page, so that the page can still show the other partitions.
     private static let partitionTimeout: Duration = .milliseconds(1_500)
 
-    /// Calls one partition of a service.
     func call<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, of part: ShopPart, at route: PartitionRoute
     ) async throws -> Output {

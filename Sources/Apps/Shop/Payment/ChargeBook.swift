@@ -83,7 +83,6 @@ struct ChargeBook {
         usedCards.append(tokenDigest)
     }
 
-    /// Writes all changes.
     func write() throws {
         try connection.execute(each: inserted) { record, now in
             let charge = record.charge

@@ -1,4 +1,3 @@
-/// The bodies of the payment service.
 enum PaymentAPI {
     struct CardRequest: Codable, Sendable {
         let cardNumber: String

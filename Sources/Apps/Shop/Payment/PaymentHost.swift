@@ -4,7 +4,6 @@ import ApusResilience
 import Crypto
 import ServiceLifecycle
 
-/// Builds an instance of the payment service.
 enum PaymentHost {
     static func build(_ platform: ShopPlatform) {
         let config = platform.config()

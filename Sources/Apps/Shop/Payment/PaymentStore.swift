@@ -8,7 +8,6 @@ import ApusSecurity
 /// for an order, so its sum is the money that the shop has.
 struct PaymentStore: Sendable {
     let database: any SQLDatabase
-    /// Stores a card.
     let keep: SQLBatch<StoredCard, Void>
     /// Records that the bank is about to be asked, before it is.
     let begin: SQLBatch<Beginning, ChargeOutcome>

@@ -9,7 +9,6 @@ enum ShopPolicies {
     /// The policy for admission control of a service's instances.
     static func host(of part: ShopPart) -> String { "\(part.rawValue)-host" }
 
-    /// The services that have a `WaitingRoom`.
     static let withWaitingRoom = [ShopPart.cart, .order]
 
     /// The services that an order passes. Their requests wait in a `WaitingRoom` or for a batch.

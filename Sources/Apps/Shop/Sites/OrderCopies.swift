@@ -56,7 +56,6 @@ struct OrderCopies: Sendable {
         }
     }
 
-    /// Publishes one of this site's orders as refunded.
     func publishRefund(of id: String, in orders: OrderStore, reason: String, restocks: Bool) async throws {
         guard var found = try await orders.database.transaction({ try OrderStore.find(id, in: $0) }) else { return }
         found.order.status = .cancelled

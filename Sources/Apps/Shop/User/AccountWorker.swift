@@ -15,7 +15,6 @@ struct AccountWorker: Sendable {
     let endSessions: @Sendable (CredentialVersion) async throws -> Void
     /// Removes a user's data from the other services.
     let erase: @Sendable (_ userID: String, _ addressDigest: String?) async throws -> Void
-    /// Sends an account to the other sites.
     let replicate: @Sendable (_ userID: String) async throws -> Void
     let send: @Sendable (MailRPC.Request) async throws -> Void
 

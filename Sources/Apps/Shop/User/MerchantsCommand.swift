@@ -2,7 +2,6 @@ import ApusApp
 import ApusSecurity
 import ArgumentParser
 
-/// The command `shop merchants`.
 struct MerchantsCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "merchants", abstract: "Choose who may manage products and orders, also while the shop runs.",

@@ -1,7 +1,6 @@
 import ApusApp
 import ApusSecurity
 
-/// The bodies of the user service.
 enum UserAPI {
     struct CreateRequest: Codable, Sendable {
         let name: String

@@ -3,7 +3,6 @@ import ApusCoordination
 import ApusHosting
 import ServiceLifecycle
 
-/// Builds an instance of the user service.
 enum UserHost {
     static func build(_ platform: ShopPlatform) {
         let config = platform.config()

@@ -1,7 +1,6 @@
 import ApusApp
 import ApusRPC
 
-/// The internal methods of the user service.
 enum UserRPC {
     /// Checks a password, and returns its user and version.
     static let logIn: RPCMethod<UserAPI.VerifyRequest, CredentialVersion> = RPCMethod("shop.Users.LogIn", .idempotent)

@@ -3,7 +3,6 @@ import ApusHosting
 import ApusRPC
 import Hummingbird
 
-/// The user service over HTTP.
 struct UserRoutes: Sendable {
     let service: UserService
     let verifier: TokenVerifier

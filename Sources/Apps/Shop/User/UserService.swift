@@ -70,7 +70,6 @@ struct UserService: Sendable {
         return version
     }
 
-    /// Returns only the user's ID of `logIn`.
     func verify(_ request: UserAPI.VerifyRequest) async throws -> String { try await logIn(request).userID }
 
     /// Checks a password within the login limits, and returns nil if it is wrong.

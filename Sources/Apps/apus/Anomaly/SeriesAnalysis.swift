@@ -68,7 +68,6 @@ struct SeriesAnalysis {
         return "\(counts), alarms: \(alarms), anomalies that lasted: \(anomalies)"
     }
 
-    /// The name and the unit.
     var title: String { series.name + (series.unit.isEmpty ? "" : " (\(series.unit))") }
 
     /// Returns the points in each of `count` columns of equal duration.

@@ -1,7 +1,6 @@
 import ApusEtcdAPI
 import ArgumentParser
 
-/// The commands below `apus ctl`.
 struct CtlRoot: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus ctl",

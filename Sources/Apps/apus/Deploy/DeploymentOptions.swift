@@ -18,7 +18,6 @@ struct SupervisorOptions: ParsableArguments {
     }
 }
 
-/// Selects the `Deployment` that a command uses.
 struct DeploymentOptions: ParsableArguments {
     @OptionGroup var supervisor: SupervisorOptions
     @Flag(help: "Use Kubernetes, with KUBECONFIG, ~/.kube/config or this pod's service account.")
@@ -50,7 +49,6 @@ struct DeploymentOptions: ParsableArguments {
     }
 }
 
-/// The options of a command that changes a service.
 struct ChangeOptions: ParsableArguments {
     @OptionGroup var deployment: DeploymentOptions
     @Option(

@@ -20,7 +20,6 @@ struct DevPlatform: Sendable {
     private static let ownDirectory: String = "apus-dev"
 
     let supervisor: LocalSupervisor
-    /// The data directory.
     let root: String
     /// The part of the data directory that belongs to `apus dev`.
     let directory: String

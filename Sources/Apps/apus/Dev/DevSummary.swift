@@ -7,7 +7,6 @@ import Foundation
 struct DevSummary {
     let build: DevBuild
     let platform: DevPlatform
-    /// The URL of the gateway.
     let url: String
 
     func text(instances: [DeployedInstance]) async -> String {

@@ -2,7 +2,6 @@ import ApusEdge
 import ArgumentParser
 import Foundation
 
-/// The role and the name of a credential on the command line.
 struct EdgeSubject: ParsableArguments {
     @Argument(help: ArgumentHelp("The role: node, device or operator.", valueName: "role")) var roleName: String
     @Argument(help: "The name in the fleet.") var name: String
@@ -22,7 +21,6 @@ struct EdgeSubject: ParsableArguments {
     }
 }
 
-/// The group of a new credential on the command line.
 struct EdgeGroupOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(

@@ -36,7 +36,6 @@ extension MeshPolicyCommand {
         }
     }
 
-    /// On the standard error.
     func tell(_ line: String) { StandardStream.error.print(line) }
 
     func read(_ files: [String], namespace: String) throws -> [MeshDocument] {
@@ -49,7 +48,6 @@ extension MeshPolicyCommand {
     }
 }
 
-/// The value of `--namespace`.
 struct MeshNamespace: ExpressibleByArgument {
     let name: String
 

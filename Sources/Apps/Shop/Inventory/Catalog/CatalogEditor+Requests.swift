@@ -25,7 +25,6 @@ extension CatalogEditor {
         }
     }
 
-    /// Changes an existing product.
     func update(_ change: ProductChange, if condition: Condition? = nil) async throws -> CatalogProduct {
         try await applyOne(change) { connection in
             guard try Self.exists(change.id, connection) else { throw InventoryService.noSuchProduct }

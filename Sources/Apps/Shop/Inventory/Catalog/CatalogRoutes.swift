@@ -2,7 +2,6 @@ import ApusApp
 import HTTPTypes
 import Hummingbird
 
-/// The merchant's routes for products.
 struct CatalogRoutes: Sendable {
     let editor: CatalogEditor
     let merchants: MerchantGuard

@@ -19,7 +19,6 @@ struct ProductChange: Hashable, Sendable {
     var isWithdrawn: Bool?
 }
 
-/// A product before and after a change.
 struct ProductDifference: Hashable, Sendable {
     /// Nil for a new product.
     let before: CatalogProduct?

@@ -4,7 +4,6 @@ import ApusSecurity
 import ApusText
 import Foundation
 
-/// The conditions of a search for orders.
 struct OrderFilter: Codable, Sendable {
     enum Status: String, Codable, Sendable, CaseIterable {
         case pending, confirmed, cancelled

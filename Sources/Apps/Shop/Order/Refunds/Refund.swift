@@ -47,7 +47,6 @@ struct Refund: Codable, Sendable {
     /// Returns false only if the row's column `restock` is 0. The data of 0.2.0 lacks that column.
     static func restocks(_ row: SQLRow) -> Bool { row["restock"] != .integer(0) }
 
-    /// Returns the reason that an order gets from the reason of its refund.
     static func orderReason(_ reason: String?) -> String {
         guard let reason else { return "\(reasonPrefix)." }
         return reason.hasPrefix(reasonPrefix) ? reason : "\(reasonPrefix): \(reason)"

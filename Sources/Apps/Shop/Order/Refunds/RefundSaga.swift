@@ -12,7 +12,6 @@ enum RefundSaga {
     /// The tokens of the order's own saga come from another counter, and none of its calls may follow a refund.
     private static let fencingToken: Int64 = .max
 
-    /// Returns the ID of the saga that refunds an order.
     static func id(of orderID: String) -> String { orderID + idSuffix }
 
     /// Returns the order that a saga refunds, or nil for the ID of another saga.

@@ -2,7 +2,6 @@ import ApusApp
 import ApusConsole
 import ApusSecurity
 
-/// The cart, and the changes to it.
 enum CartPages {
     static let path: String = "/store/cart"
 

@@ -1,7 +1,6 @@
 import ApusApp
 import ApusConsole
 
-/// Sign-up, login and logout.
 enum LoginPages {
     static let path: String = "/store/login"
     static let signUpPath: String = "/store/signup"
@@ -44,7 +43,6 @@ enum LoginPages {
         }
     }
 
-    /// Logs in with the form's `email` and `password`.
     static func startSession(_ request: StoreRequest) async throws {
         try await request.api.logIn(email: request["email"], password: request["password"])
     }

@@ -2,7 +2,6 @@ import ApusApp
 import ApusConsole
 import ApusSecurity
 
-/// The list of products, and the page of each.
 enum ProductPages {
     private static let pageSize: Int = 24
 

@@ -22,7 +22,6 @@ extension Problem {
         return (detail ?? title) + (status == 429 ? " \(retry)" : "")
     }
 
-    /// The heading of an error page.
     var heading: String {
         switch status {
         case 403: slug == "form-expired" ? "This form has expired" : "Access denied"

@@ -46,7 +46,6 @@ final class StoreClient: Sendable {
         try await send("GET", part, path).decode()
     }
 
-    /// Sends `body` as JSON, with `key` as the `Idempotency-Key`.
     @discardableResult
     func send(
         _ method: String, _ part: ShopPart, _ path: String, _ body: (any Encodable)? = nil, key: String? = nil,

@@ -1,7 +1,6 @@
 import ApusConsole
 import Foundation
 
-/// The cookies of the storefront.
 struct StoreCookies: Sendable {
     static let sessionSeconds: Int = 30 * 86_400
 

@@ -17,7 +17,6 @@ struct StorePage: Sendable {
 }
 
 extension StorePage {
-    /// Creates an error page.
     init(_ problem: Problem, retryAt target: String) {
         let mayRetry: Bool = problem.status >= 429 || problem.slug == "form-expired"
         self.init(

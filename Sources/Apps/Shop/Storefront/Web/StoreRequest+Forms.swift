@@ -2,7 +2,6 @@ import ApusApp
 import ApusConsole
 
 extension StoreRequest {
-    /// Returns a form with the CSRF token.
     func form(_ action: String, class style: String = "stack", _ content: HTML) -> HTML {
         "<form class='\(style)' method='post' action='\(action)'>\(HTML.hidden("csrf", csrfToken))\(content)</form>"
     }

@@ -1,4 +1,3 @@
-/// A row of a file with metrics.
 struct MetricRow {
     enum Kind {
         case missing, number, date, clock, text

@@ -28,7 +28,6 @@ struct SeriesKeys {
         self.columns.sort()
     }
 
-    /// Returns the name and the rows of each series.
     var series: [(name: String, rows: [Int])] {
         var members = [[Int]](repeating: [], count: Self.count(groups))
         for (row, group) in groups.enumerated() { members[group].append(row) }
@@ -126,7 +125,6 @@ struct SeriesKeys {
         }
     }
 
-    /// Returns the number of distinct times in each group.
     private func distinctTimes(_ groups: [Int]) -> [Int] {
         var seen: Set<Slot<Double>> = []
         var counts = [Int](repeating: 0, count: Self.count(groups))

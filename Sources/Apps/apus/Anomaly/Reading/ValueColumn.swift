@@ -1,7 +1,6 @@
 import ArgumentParser
 import Foundation
 
-/// The numbers and units of one column.
 struct ValueColumn {
     private let table: MetricTable
     private let column: Int

@@ -52,7 +52,6 @@ enum CtlInput {
         return text.prefix(1).lowercased() + text.dropFirst()
     }
 
-    /// All of standard input.
     static func everything() throws -> Data {
         try FileHandle.standardInput.readToEnd() ?? Data()
     }

@@ -67,7 +67,6 @@ struct ServerFlag: Sendable {
         return flags
     }()
 
-    /// The flag for a file with all settings.
     static let configFile = "config-file"
 
     /// The flag most similar to `name`; nil if none is similar.

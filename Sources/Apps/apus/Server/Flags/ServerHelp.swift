@@ -1,7 +1,6 @@
 import ApusEtcdAPI
 import ApusObservability
 
-/// What `apus server --help` prints.
 enum ServerHelp {
     /// Scripts look for the first line, which is etcd's.
     static let version = """
