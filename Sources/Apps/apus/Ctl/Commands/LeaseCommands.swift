@@ -34,9 +34,9 @@ struct LeaseCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else { throw CtlFailure.arguments("lease grant command needs TTL argument") }
-            guard let seconds = Int64(words[0]) else {
-                throw CtlFailure.arguments("bad TTL (\(GoText.notANumber(words[0])))")
+            let ttl: String = try words.only(or: "lease grant command needs TTL argument")
+            guard let seconds = Int64(ttl) else {
+                throw CtlFailure.arguments("bad TTL (\(GoText.notANumber(ttl)))")
             }
             let response: EtcdLeaseGrantResponse
             do {
@@ -62,8 +62,8 @@ struct LeaseCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else { throw CtlFailure.arguments("lease revoke command needs 1 argument") }
-            let id = try LeaseCommand.id(words[0])
+            let word: String = try words.only(or: "lease revoke command needs 1 argument")
+            let id = try LeaseCommand.id(word)
             let response: EtcdLeaseRevokeResponse
             do {
                 response = try await session.client.leaseRevoke(.with { $0.id = id })
@@ -82,10 +82,8 @@ struct LeaseCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else {
-                throw CtlFailure.arguments("lease keep-alive command needs lease ID as argument")
-            }
-            let id = try LeaseCommand.id(words[0])
+            let word: String = try words.only(or: "lease keep-alive command needs lease ID as argument")
+            let id = try LeaseCommand.id(word)
             while true {
                 let response = try await LeaseCommand.ask {
                     try await session.client.leaseKeepAlive(.with { $0.id = id })
@@ -117,10 +115,8 @@ struct LeaseCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else {
-                throw CtlFailure.arguments("lease timetolive command needs lease ID as argument")
-            }
-            let id = try LeaseCommand.id(words[0])
+            let word: String = try words.only(or: "lease timetolive command needs lease ID as argument")
+            let id = try LeaseCommand.id(word)
             let request = EtcdLeaseTimeToLiveRequest.with {
                 $0.id = id
                 $0.keys = keys

@@ -13,9 +13,7 @@ struct CompactionCommand: CtlLeaf {
     @OptionGroup(title: "Global options") var global: GlobalOptions
 
     func run(_ session: CtlSession) async throws {
-        guard let word = words.first, words.count == 1 else {
-            throw CtlFailure.arguments("compaction command needs 1 argument")
-        }
+        let word: String = try words.only(or: "compaction command needs 1 argument")
         guard let revision = Int64(word) else { throw CtlFailure(.error, GoText.notANumber(word)) }
         _ = try await session.client.compact(
             .with {
@@ -57,9 +55,9 @@ struct MoveLeaderCommand: CtlLeaf {
     @OptionGroup(title: "Global options") var global: GlobalOptions
 
     func run(_ session: CtlSession) async throws {
-        guard words.count == 1 else { throw CtlFailure.arguments("move-leader command needs 1 argument") }
-        guard let target = UInt64(words[0], radix: 16) else {
-            throw CtlFailure.arguments(GoText.notANumber(words[0], "ParseUint", radix: 16))
+        let word: String = try words.only(or: "move-leader command needs 1 argument")
+        guard let target = UInt64(word, radix: 16) else {
+            throw CtlFailure.arguments(GoText.notANumber(word, "ParseUint", radix: 16))
         }
         for endpoint in session.client.endpoints {
             let member = session.client.at(endpoint)

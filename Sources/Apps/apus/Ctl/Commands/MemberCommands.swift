@@ -9,7 +9,7 @@ struct MemberCommand: ParsableCommand {
         subcommands: [List.self, Add.self, Remove.self, Update.self, Promote.self])
 
     static func id(_ words: [String]) throws -> UInt64 {
-        guard let word = words.first, words.count == 1 else { throw CtlFailure.arguments("member ID is not provided") }
+        let word: String = try words.only(or: "member ID is not provided")
         guard let id = UInt64(word, radix: 16) else {
             throw CtlFailure.arguments(
                 "bad member ID arg (\(GoText.notANumber(word, "ParseUint", radix: 16))), expecting ID in Hex")
@@ -60,14 +60,14 @@ struct MemberCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else { throw CtlFailure.arguments("member name not provided") }
+            let name: String = try words.only(or: "member name not provided")
             let urls = try MemberCommand.urls(peerUrls)
             let response = try await session.client.memberAdd(
                 .with {
                     $0.peerUrls = urls
                     $0.isLearner = learner
                 })
-            let (new, name) = (response.member, words[0])
+            let new: EtcdMember = response.member
             try session.output.show(response) { text in
                 text.line(
                     "Member \(GoText.wide(new.id)) added to cluster \(GoText.wide(response.header.clusterID))"

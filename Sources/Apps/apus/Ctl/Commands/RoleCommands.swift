@@ -26,11 +26,9 @@ struct RoleCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else {
-                throw CtlFailure.arguments("role add command requires role name as its argument")
-            }
-            let response = try await session.client.roleAdd(.with { $0.name = words[0] })
-            try session.output.confirm(response, response.header, "Role \(words[0]) created")
+            let name: String = try words.only(or: "role add command requires role name as its argument")
+            let response = try await session.client.roleAdd(.with { $0.name = name })
+            try session.output.confirm(response, response.header, "Role \(name) created")
         }
     }
 
@@ -40,11 +38,9 @@ struct RoleCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else {
-                throw CtlFailure.arguments("role delete command requires role name as its argument")
-            }
-            let response = try await session.client.roleDelete(.with { $0.role = words[0] })
-            try session.output.confirm(response, response.header, "Role \(words[0]) deleted")
+            let name: String = try words.only(or: "role delete command requires role name as its argument")
+            let response = try await session.client.roleDelete(.with { $0.role = name })
+            try session.output.confirm(response, response.header, "Role \(name) deleted")
         }
     }
 
@@ -54,11 +50,9 @@ struct RoleCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else {
-                throw CtlFailure.arguments("role get command requires role name as its argument")
-            }
+            let name: String = try words.only(or: "role get command requires role name as its argument")
             try session.output.show(
-                try await session.client.roleGet(.with { $0.role = words[0] }), role: words[0])
+                try await session.client.roleGet(.with { $0.role = name }), role: name)
         }
     }
 

@@ -10,14 +10,12 @@ extension SnapshotCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run() async throws {
-            guard words.count == 1 else {
-                throw CtlFailure.arguments("snapshot status requires exactly one argument")
-            }
+            let file: String = try words.only(or: "snapshot status requires exactly one argument")
             let output = try global.output()
-            if let refusal = CtlInput.refusal(ofOpening: words[0]) { throw CtlFailure(.error, refusal) }
+            if let refusal = CtlInput.refusal(ofOpening: file) { throw CtlFailure(.error, refusal) }
             let status: SnapshotArchive.Status
             do {
-                status = try SnapshotArchive.status(of: words[0])
+                status = try SnapshotArchive.status(of: file)
             } catch {
                 throw CtlFailure(.error, "\(error)")
             }
@@ -69,9 +67,7 @@ extension SnapshotCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run() async throws {
-            guard let file = words.first, words.count == 1 else {
-                throw CtlFailure.arguments("snapshot restore requires exactly one argument")
-            }
+            let file: String = try words.only(or: "snapshot restore requires exactly one argument")
             guard markCompacted == (bumpRevision ?? 0 > 0) else {
                 throw CtlFailure.arguments("--mark-compacted and a --bump-revision above 0 must be given together")
             }

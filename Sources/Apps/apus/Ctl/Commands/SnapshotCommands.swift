@@ -21,14 +21,12 @@ struct SnapshotCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else {
-                throw CtlFailure.arguments("snapshot save expects one argument")
-            }
+            let path: String = try words.only(or: "snapshot save expects one argument")
             guard session.client.endpoints.count == 1 else {
                 throw CtlFailure.arguments(
                     "snapshot must be requested to one selected node, not multiple \(session.given)")
             }
-            let (path, part) = (words[0], words[0] + ".part")
+            let part: String = path + ".part"
             do {
                 try await session.client.snapshot { pieces in
                     var file = try SnapshotFile(part)

@@ -33,9 +33,7 @@ struct UserCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard let word = words.first, words.count == 1 else {
-                throw CtlFailure.arguments("user add command requires user name as its argument")
-            }
+            let word: String = try words.only(or: "user add command requires user name as its argument")
             var request = EtcdAuthUserAddRequest()
             request.name = word
             if noPassword {
@@ -63,11 +61,9 @@ struct UserCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else {
-                throw CtlFailure.arguments("user delete command requires user name as its argument")
-            }
-            let response = try await session.client.userDelete(.with { $0.name = words[0] })
-            try session.output.confirm(response, response.header, "User \(words[0]) deleted")
+            let name: String = try words.only(or: "user delete command requires user name as its argument")
+            let response = try await session.client.userDelete(.with { $0.name = name })
+            try session.output.confirm(response, response.header, "User \(name) deleted")
         }
     }
 
@@ -78,17 +74,15 @@ struct UserCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else {
-                throw CtlFailure.arguments("user get command requires user name as its argument")
-            }
-            let response = try await session.client.userGet(.with { $0.name = words[0] })
+            let name: String = try words.only(or: "user get command requires user name as its argument")
+            let response = try await session.client.userGet(.with { $0.name = name })
             guard detail else {
                 return try session.output.show(response) {
-                    $0.line("User: \(words[0])")
+                    $0.line("User: \(name)")
                     $0.line("Roles:\(response.roles.map { " \($0)" }.joined())")
                 }
             }
-            print("User: \(words[0])")
+            print("User: \(name)")
             for role in response.roles {
                 print("")
                 try session.output.show(try await session.client.roleGet(.with { $0.role = role }), role: role)
@@ -118,13 +112,11 @@ struct UserCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            guard words.count == 1 else {
-                throw CtlFailure.arguments("user passwd command requires user name as its argument")
-            }
-            let password = try UserCommand.password(of: words[0], asks: interactive)
+            let name: String = try words.only(or: "user passwd command requires user name as its argument")
+            let password = try UserCommand.password(of: name, asks: interactive)
             let response = try await session.client.userChangePassword(
                 .with {
-                    $0.name = words[0]
+                    $0.name = name
                     $0.password = password
                 })
             try session.output.confirm(response, response.header, "Password updated")

@@ -43,3 +43,11 @@ enum CtlArguments {
         }
     }
 }
+
+extension [String] {
+    /// Returns the argument of a command that takes exactly one, or fails with etcdctl's `message`.
+    func only(or message: String) throws -> String {
+        guard count == 1 else { throw CtlFailure.arguments(message) }
+        return self[0]
+    }
+}
