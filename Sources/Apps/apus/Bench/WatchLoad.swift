@@ -15,10 +15,6 @@ struct WatchLoad: Sendable {
     private let delivered = Locked(0)
     private let origin = TimeSource.continuous.now()
 
-    init(value: Data, watchers: Int, connections: [EtcdClient]) {
-        (self.value, self.watchers, self.connections) = (value, watchers, connections)
-    }
-
     func run(_ number: Int, for duration: Duration) async throws -> LoadReport {
         let key = Data("watch-\(number)".utf8)
         return try await withThrowingTaskGroup(of: LoadReport.self) { group in

@@ -16,14 +16,10 @@ struct CtlSession: Sendable {
     func eachEndpoint<Value: Sendable>(
         ofCluster: Bool, _ body: (String, EtcdClient) async throws -> Value
     ) async throws -> [Value] {
-        var names = client.endpoints.map { ($0, "\($0)") }.map(\.1)
-        var each = client
-        if ofCluster {
-            names = try await client.memberList().members.flatMap(\.clientUrls)
-            each = try EtcdClient(names, settings: settings, logger: .quiet)
-        }
+        let names: [String] = ofCluster ? try await client.memberList().members.flatMap(\.clientUrls) : given
+        let each: EtcdClient = ofCluster ? try EtcdClient(names, settings: settings, logger: .quiet) : client
         var values: [Value] = []
-        for (endpoint, name) in zip(each.endpoints, ofCluster ? names : given) {
+        for (endpoint, name) in zip(each.endpoints, names) {
             values.append(try await body(name, each.at(endpoint)))
         }
         if ofCluster { await each.close() }

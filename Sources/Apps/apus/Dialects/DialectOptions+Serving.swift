@@ -5,6 +5,7 @@ import ApusCoordination
 import ApusDialects
 import ApusHosting
 import ApusRabbitMQ
+import ApusText
 import Foundation
 import Logging
 import ServiceLifecycle
@@ -32,27 +33,24 @@ extension DialectOptions {
         pages?.consulLocks = { try await store.consulLocks() }
         let console = pages.map { ConsoleServer(store: store, config: config, settings: $0, logger: logger) }
         let relay = broker.map { ConfigBusRelay(config, broker: $0, logger: logger) }
-        let all: [(any Service)?] = [
-            keys?.handler, tokens, store, config, broker, relay, dialects, console,
-            AddressPrinter(dialects: dialects, console: console),
-        ]
+        let printer = AddressPrinter {
+            var lines: String = ""
+            if let address = try await dialects?.boundAddress { lines += "dialects \(address.url)\n" }
+            if let port = try await dialects?.boundDNSPort { lines += "dns \(port)\n" }
+            if let address = try await console?.boundAddress { lines += "console \(address.url)\n" }
+            return lines
+        }
+        let all: [(any Service)?] = [keys?.handler, tokens, store, config, broker, relay, dialects, console, printer]
         return all.compactMap(\.self)
     }
 }
 
 /// Prints the addresses once all of them listen, for scripts that ask for port 0.
-private struct AddressPrinter: Service {
-    let dialects: DialectServer?
-    let console: ConsoleServer?
+struct AddressPrinter: Service {
+    let lines: @Sendable () async throws -> String
 
     func run() async throws {
-        try? await cancelWhenGracefulShutdown {
-            var lines = ""
-            if let address = try await dialects?.boundAddress { lines += "dialects \(address.url)\n" }
-            if let port = try await dialects?.boundDNSPort { lines += "dns \(port)\n" }
-            if let address = try await console?.boundAddress { lines += "console \(address.url)\n" }
-            try FileHandle.standardOutput.write(contentsOf: Data(lines.utf8))
-        }
+        if let text = try? await cancelWhenGracefulShutdown(lines) { StandardStream.output.print(text, terminator: "") }
         try? await gracefulShutdown()
     }
 }

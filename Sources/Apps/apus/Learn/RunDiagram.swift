@@ -38,7 +38,7 @@ struct RunDiagram {
             lines.append(
                 Self.padded(margin, to: Self.marginWidth) + picture(of: entry.event, down: down) + caption(of: entry))
         }
-        lines += [""] + summary + ending.flatMap { [""] + Self.wrapped($0) }
+        lines += [""] + summary + ending.flatMap { [""] + $0.wrapped(to: Self.textWidth) }
         return lines.map { String($0.reversed().drop { $0 == " " }.reversed()) }.joined(separator: "\n")
     }
 
@@ -56,7 +56,7 @@ struct RunDiagram {
                 lines.append("Note over \(span): \(text)")
             }
         }
-        lines += (summary + ending.flatMap(Self.wrapped)).map { "%% \($0)" }
+        lines += (summary + ending.flatMap { $0.wrapped(to: Self.textWidth) }).map { "%% \($0)" }
         return (["sequenceDiagram"] + lines.map { "    \($0)" }).joined(separator: "\n")
     }
 
@@ -131,13 +131,6 @@ struct RunDiagram {
 
     private static func padded(_ text: String, to width: Int) -> String {
         text + String(repeating: " ", count: max(width - text.count, 0))
-    }
-
-    private static func wrapped(_ paragraph: String) -> [String] {
-        paragraph.split(separator: " ").reduce(into: []) { lines, word in
-            guard let last = lines.last, last.count + word.count < textWidth else { return lines.append(String(word)) }
-            lines[lines.count - 1] = "\(last) \(word)"
-        }
     }
 }
 

@@ -39,7 +39,10 @@ extension MeshCommand {
             FileLimit.raise()
             let store: any CoordinationStore & Service = try await connection.serverStore(logger: logger)
             let authority = MeshAuthority(store: store, settings: settings, logger: logger)
-            let printer = AuthorityPrinter(authority: authority, host: settings.listen?.host ?? "")
+            let printer = AddressPrinter { [host = settings.listen?.host ?? ""] in
+                guard let port = try await authority.boundPort else { return "" }
+                return "authority \(HostPort(host: host, port: port))\n"
+            }
             try await runServer(
                 TelemetryExporter.fromEnvironment() + [store, authority, printer],
                 shutdownTimeout: ServerProcess.shutdownLimit, logger: logger)
@@ -61,20 +64,5 @@ extension MeshCommand {
             }
             return settings
         }
-    }
-}
-
-/// Prints the address once the authority serves, for scripts that wait for it or ask for port 0.
-private struct AuthorityPrinter: Service {
-    let authority: MeshAuthority
-    let host: String
-
-    func run() async throws {
-        try? await cancelWhenGracefulShutdown {
-            guard let port = try await authority.boundPort else { return }
-            try FileHandle.standardOutput.write(
-                contentsOf: Data("authority \(HostPort(host: host, port: port))\n".utf8))
-        }
-        try? await gracefulShutdown()
     }
 }

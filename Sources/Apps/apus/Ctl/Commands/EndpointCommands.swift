@@ -128,25 +128,19 @@ struct EndpointCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            let revision = rev
             var failure: GRPCError?
             let found = try await session.eachEndpoint(ofCluster: scope.cluster) {
-                name, member -> (String, Result<EtcdHashKVResponse, GRPCError>) in
+                name, member -> (String, EtcdHashKVResponse)? in
                 do {
-                    let hash = try await member.hashKV(revision: revision)
-                    return (name, .success(hash))
+                    let hash = try await member.hashKV(revision: rev)
+                    return (name, hash)
                 } catch let error as GRPCError {
                     StandardStream.error.print("Failed to get the hash of endpoint \(name) (\(error.explained))")
-                    return (name, .failure(error))
+                    failure = error
+                    return nil
                 }
             }
-            var all: [(String, EtcdHashKVResponse)] = []
-            for (name, result) in found {
-                switch result {
-                case .success(let hash): all.append((name, hash))
-                case .failure(let error): failure = error
-                }
-            }
+            let all: [(String, EtcdHashKVResponse)] = found.compactMap { $0 }
             try session.output.show(nil) {
                 let items = try all.map { "{\"Endpoint\":\"\($0.0)\",\"HashKV\":\(try $0.1.etcdJSON)}" }
                 return "[\(items.joined(separator: ","))]"

@@ -49,8 +49,6 @@ enum TxnText {
         guard words.count >= 2 else { throw CtlFailure(.invalidInput, "invalid txn compare request: \(line)") }
         do {
             return try TxnOperation.parse(CtlArguments.normalized(words)).request()
-        } catch is CtlFailure {
-            throw CtlFailure(.invalidInput, "invalid txn request: \(line)")
         } catch {
             throw CtlFailure(.invalidInput, "invalid txn request: \(line)")
         }
@@ -142,29 +140,17 @@ enum TxnText {
 private struct TxnOperation: ParsableArguments {
     @Argument var words: [String] = []
     @OptionGroup var write: WriteOptions
-    @Option var consistency = "l"
-    @Option var order = ""
-    @Option var sortBy = ""
-    @Option var limit: Int64 = 0
-    @Option var rev: Int64 = 0
-    @Flag var prefix = false
-    @Flag var fromKey = false
-    @Flag var keysOnly = false
-    @Flag var countOnly = false
+    @OptionGroup var read: ReadOptions
 
     func request() throws -> EtcdRequestOp {
         let arguments = Array(words.dropFirst())
         switch words.first {
         case "put": return try .with { $0.requestPut = try write.request(arguments) { nil } }
         case "get":
-            var read = try ReadOptions.parse([])
-            (read.consistency, read.order, read.sortBy) = (consistency, order, sortBy)
-            (read.limit, read.rev, read.prefix, read.fromKey) = (limit, rev, prefix, fromKey)
-            (read.keysOnly, read.countOnly) = (keysOnly, countOnly)
             return try .with { $0.requestRange = try read.request(arguments) }
         case "del":
             var removal = try RemovalOptions.parse([])
-            (removal.prefix, removal.fromKey, removal.prevKv) = (prefix, fromKey, write.prevKv)
+            (removal.prefix, removal.fromKey, removal.prevKv) = (read.prefix, read.fromKey, write.prevKv)
             return try .with { $0.requestDeleteRange = try removal.request(arguments) }
         default: throw CtlFailure(.invalidInput, "unknown request")
         }

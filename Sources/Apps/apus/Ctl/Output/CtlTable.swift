@@ -26,23 +26,20 @@ struct CtlTable {
 
     /// A row as the lines that it takes.
     private static func lines(_ row: [String]) -> [[String]] {
-        let cells = row.map(wrapped)
+        let cells: [[String]] = row.map { $0.count > cellWidth ? $0.wrapped(to: cellWidth) : [$0] }
         let height = cells.map(\.count).max() ?? 0
         return (0..<height).map { line in cells.map { line < $0.count ? $0[line] : "" } }
     }
 
-    private static func wrapped(_ cell: String) -> [String] {
-        guard cell.count > cellWidth else { return [cell] }
-        var lines: [String] = []
-        for word in cell.split(separator: " ") {
-            if let last = lines.last, last.count + word.count < cellWidth {
-                lines[lines.count - 1] = "\(last) \(word)"
-            } else {
-                lines.append(String(word))
-            }
-        }
-        return lines
-    }
-
     private static func blank(_ count: Int) -> String { String(repeating: " ", count: count) }
+}
+
+extension String {
+    /// Returns lines of at most `width` characters, broken at spaces. A longer word stays whole.
+    func wrapped(to width: Int) -> [String] {
+        split(separator: " ").reduce(into: []) { lines, word in
+            guard let last = lines.last, last.count + word.count < width else { return lines.append(String(word)) }
+            lines[lines.count - 1] = "\(last) \(word)"
+        }
+    }
 }
