@@ -1,5 +1,6 @@
 import ApusDeployment
 import ApusPrimitives
+import ApusText
 import ArgumentParser
 import Foundation
 
@@ -35,7 +36,7 @@ struct ChaosCommand: AsyncParsableCommand {
         do {
             verdict = try await perform()
         } catch {
-            announce(line: "Error: \(ErrorText.describe(error))", to: .standardError)
+            StandardStream.error.print("Error: \(ErrorText.describe(error))")
             throw ExitCode(4)
         }
         switch verdict {
@@ -51,17 +52,15 @@ struct ChaosCommand: AsyncParsableCommand {
         experiment.seed = seed ?? experiment.seed
         let supervisor = SupervisorClient(folder: options.folder)
         let targets = try await experiment.targets(on: supervisor).joined(separator: ", ")
-        announce(
-            line:
-                "\(experiment.name): \(experiment.fault) on \(targets) for \(experiment.duration.text), seed \(experiment.seed)"
+        StandardStream.output.print(
+            "\(experiment.name): \(experiment.fault) on \(targets) for \(experiment.duration.text), seed \(experiment.seed)"
         )
         guard !dryRun else { return nil }
         // Detects an invalid path before the fault, and removes the report of an earlier run.
         try save(Data())
-        let outcome = try await experiment.run(on: supervisor) { announce(line: "\($0)") }
-        announce(
-            line:
-                "Verdict: \(outcome.verdict.rawValue); \(outcome.failedRounds) of \(outcome.rounds) rounds failed during the fault."
+        let outcome = try await experiment.run(on: supervisor) { StandardStream.output.print("\($0)") }
+        StandardStream.output.print(
+            "Verdict: \(outcome.verdict.rawValue); \(outcome.failedRounds) of \(outcome.rounds) rounds failed during the fault."
         )
         try save(JSONEncoder.forPeople.encode(outcome) + [0x0A])
         return outcome.verdict

@@ -120,8 +120,3 @@ extension JSONEncoder {
         return encoder
     }
 }
-
-/// Writes a line without buffering, and ignores a closed pipe.
-func announce(line: String, to output: FileHandle = .standardOutput) {
-    try? output.write(contentsOf: Data((line + "\n").utf8))
-}

@@ -46,11 +46,11 @@ struct UpCommand: AsyncParsableCommand {
         }
         ApusObservability.bootstrap(service: "up", logLevel: .error)
         let supervisor = try LocalSupervisor(plans, folder: options.folder, allowsChaos: chaos) {
-            announce(line: "\($0)")
+            StandardStream.output.print("\($0)")
         }
         let opening: any Service = supervisor.whenReady(within: limit) { _ in
-            announce(line: DeploymentTable(supervisor.services()).text)
-            announce(line: "\nAll services are ready. Logs are in \(supervisor.logs). Ctrl-C stops them.")
+            StandardStream.output.print(DeploymentTable(supervisor.services()).text)
+            StandardStream.output.print("\nAll services are ready. Logs are in \(supervisor.logs). Ctrl-C stops them.")
         }
         // Its shutdown needs no limit: each service has a grace period.
         try await runServer(

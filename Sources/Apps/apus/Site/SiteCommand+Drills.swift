@@ -46,15 +46,11 @@ extension SiteCommand {
             do {
                 report = try await SiteOperator(map).run(drill, at: name, force: force, patience: patience)
             } catch let error as SiteError where error.code == .refused {
-                throw RejectionError(description: "rejected: \(error); use --force to proceed")
+                throw ServerFlaw("rejected: \(error); use --force to proceed")
             }
             print(json ? try SiteText.json(report) : SiteText.drill(report))
             if !report.waitingFor.isEmpty { throw ExitCode.failure }
         }
-    }
-
-    private struct RejectionError: Error, CustomStringConvertible {
-        let description: String
     }
 
     static func timeout(_ text: String) throws -> Duration {

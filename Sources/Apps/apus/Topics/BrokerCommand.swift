@@ -2,6 +2,7 @@ import ApusHosting
 import ApusMessaging
 import ApusObservability
 import ApusPrimitives
+import ApusText
 import ArgumentParser
 import Foundation
 import Logging
@@ -27,10 +28,6 @@ struct BrokerCommand: AsyncParsableCommand {
     var listen = BrokerPlace.defaultAddress
     @OptionGroup var admin: AdminOptions
 
-    private struct Failure: Error, CustomStringConvertible {
-        let description: String
-    }
-
     func validate() throws {
         guard !dataDir.isEmpty else { throw ValidationError("--data-dir: the path of a directory is missing") }
         _ = try address()
@@ -41,16 +38,16 @@ struct BrokerCommand: AsyncParsableCommand {
         let (logger, (host, port)) = (Logger(label: "apus.broker"), try address())
         let broker = try EmbeddedBroker(directory: dataDir, logger: logger)
         let server = BrokerServer(broker, host: host, port: port, logger: logger)
-        async let _ = announce(server, on: HostPort.bracketed(host))
+        async let _ = StandardStream.output.print("The broker listens at \(HostPort.bracketed(host)):\(server.port)")
         let services = admin.surrounding([broker, server], name: "broker", logger: logger) { _ = try await server.port }
         do {
             try await runServer(
                 services, shutdownTimeout: Self.shutdownLimit,
                 cancellationTimeout: Self.shutdownLimit, logger: logger)
         } catch let error as HostError {
-            throw Failure(description: "--admin: \(error)")
+            throw ServerFlaw("--admin: \(error)")
         } catch {
-            throw Failure(description: "cannot serve \(dataDir) at \(listen): \(error)")
+            throw ServerFlaw("cannot serve \(dataDir) at \(listen): \(error)")
         }
     }
 
@@ -59,10 +56,5 @@ struct BrokerCommand: AsyncParsableCommand {
             throw ValidationError("--listen: '\(listen)' is not host:port, such as \(BrokerPlace.defaultAddress)")
         }
         return address
-    }
-
-    private func announce(_ server: BrokerServer, on host: String) async throws {
-        let line = "The broker listens at \(host):\(try await server.port)\n"
-        try FileHandle.standardOutput.write(contentsOf: Data(line.utf8))
     }
 }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusHTTP
 import ApusMessaging
 import ApusResilience
@@ -65,14 +66,7 @@ struct TopicOptions: ParsableArguments {
         }
         let opened = try BrokerPlace(value(broker, "BROKER") ?? BrokerPlace.defaultAddress)
             .open(creates: creates, certificate: certificate)
-        do {
-            let report = try await body(opened.broker)
-            await opened.close()
-            return report
-        } catch {
-            await opened.close()
-            throw error
-        }
+        return try await closing(opened.close) { try await body(opened.broker) }
     }
 
     private func value(_ flag: String?, _ name: String) -> String? {

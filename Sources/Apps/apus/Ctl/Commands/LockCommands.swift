@@ -1,3 +1,4 @@
+import ApusApp
 import ApusChannels
 import ApusEtcd
 import ApusEtcdAPI
@@ -13,26 +14,20 @@ enum LeaseSession {
         _ client: EtcdClient, ttlSeconds: Int64, _ body: @escaping @Sendable (Int64) async throws -> Value
     ) async throws -> Value {
         let lease = try await client.leaseGrant(.with { $0.ttl = ttlSeconds })
-        let outcome: Result<Value, any Error>
-        do {
-            outcome = .success(
-                try await withThrowingTaskGroup(of: Value?.self) { group in
-                    group.addTask { try await body(lease.id) }
-                    group.addTask {
-                        try await keep(client, lease)
-                        return nil
-                    }
-                    defer { group.cancelAll() }
-                    guard let value = try await group.next() ?? nil else {
-                        throw CtlFailure(.error, "session expired")
-                    }
-                    return value
-                })
-        } catch {
-            outcome = .failure(error)
+        return try await closing {
+            _ = try? await client.leaseRevoke(.with { $0.id = lease.id })
+        } after: {
+            try await withThrowingTaskGroup(of: Value?.self) { group in
+                group.addTask { try await body(lease.id) }
+                group.addTask {
+                    try await keep(client, lease)
+                    return nil
+                }
+                defer { group.cancelAll() }
+                guard let value = try await group.next() ?? nil else { throw CtlFailure(.error, "session expired") }
+                return value
+            }
         }
-        _ = try? await client.leaseRevoke(.with { $0.id = lease.id })
-        return try outcome.get()
     }
 
     /// Returns when the lease is gone.
