@@ -130,8 +130,7 @@ struct CartReplica: Sendable {
                 SELECT user_id FROM carts LEFT JOIN shared_carts USING (user_id)
                 WHERE user_id > \(last) AND carts.version <> COALESCE(shared_carts.version, 0)
                 ORDER BY user_id LIMIT \(Self.adoptedAtOnce)
-                """
-            ).map { try $0.decode(at: 0) }
+                """, as: String.self)
             guard let end = users.last else { return }
             try await withThrowingDiscardingTaskGroup { group in
                 for user in users { group.addTask { try await adopt(cartOf: user) } }

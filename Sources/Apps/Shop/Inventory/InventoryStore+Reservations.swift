@@ -96,8 +96,7 @@ extension InventoryStore {
                 """
                 SELECT order_id FROM reservations
                 WHERE state = 'held' AND expires_at <= \(now) ORDER BY expires_at LIMIT \(limit)
-                """
-            ).map { try $0.decode(at: 0) }
+                """, as: String.self)
             let reservations = try ReservationBook.find(due, connection)
             let productIDs = Set(reservations.flatMap { $0?.lines ?? [] }.map(\.productID))
             var book = try ReservationBook(of: productIDs, in: table, connection)

@@ -1,8 +1,9 @@
 import ApusObservability
+import ApusSQL
 
 /// A sale: what was bought, at the prices of that moment, and how far it has come.
 struct Order: Codable, Sendable, Equatable {
-    enum Status: String, Sendable, Codable, CaseIterable {
+    enum Status: String, Sendable, Codable, CaseIterable, SQLDecodable {
         /// Accepted; its saga runs. Becomes `confirmed` or `cancelled`.
         case pending
         /// Paid, and its goods have left the stock. Final, unless it is refunded.

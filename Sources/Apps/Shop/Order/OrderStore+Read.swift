@@ -86,18 +86,10 @@ extension OrderStore {
 
     private static func order(_ row: SQLRow, lines: [SQLRow]) throws -> Order {
         Order(
-            id: try row.decode("id"), userID: try row.decode("user_id"), status: try status(row),
+            id: try row.decode("id"), userID: try row.decode("user_id"), status: try row.decode("status"),
             reason: try row.decode("reason"),
             total: try row.decode("total"), currency: try row.decode("currency"), lines: try lines.map(line),
             createdAt: try row.decode("created_at"))
-    }
-
-    private static func status(_ row: SQLRow) throws -> Order.Status {
-        let text = try row.decode("status", as: String.self)
-        guard let status = Order.Status(rawValue: text) else {
-            throw SQLError(.corrupt, "an order has the status '\(text)'")
-        }
-        return status
     }
 
     private static func line(_ row: SQLRow) throws -> OrderLine {

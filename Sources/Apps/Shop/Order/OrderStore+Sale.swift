@@ -137,8 +137,6 @@ extension OrderStore {
     }
 
     static func ids(after last: String, limit: Int, in connection: any SQLConnection) throws -> [String] {
-        try connection.query("SELECT id FROM orders WHERE id > \(last) ORDER BY id LIMIT \(limit)").map {
-            try $0.decode(at: 0)
-        }
+        try connection.query("SELECT id FROM orders WHERE id > \(last) ORDER BY id LIMIT \(limit)", as: String.self)
     }
 }

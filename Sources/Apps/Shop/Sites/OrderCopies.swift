@@ -112,8 +112,7 @@ struct OrderCopies: Sendable {
             """
             SELECT id FROM order_copies
             WHERE chore IS NOT NULL AND chore = \(Chore.check) AND stage = \(OrderCopy.Stage.confirmed.rawValue)
-            """
-        ).map { try $0.decode(at: 0) }
+            """, as: String.self)
     }
 
     /// The earliest confirmed order with the user and key of `copy`.

@@ -4,7 +4,7 @@ import ApusPlacement
 import ApusSQL
 
 /// The one row that says which site a database belongs to. Under another name, or none, it would sell the stock of others.
-struct SiteMark: Sendable, Equatable {
+struct SiteMark: Decodable, Sendable, Equatable {
     let name: String
     /// Whether it was first in the file when it became a site.
     let isFirst: Bool
@@ -28,9 +28,7 @@ struct SiteMark: Sendable, Equatable {
     }
 
     static func read(_ connection: any SQLConnection) throws -> SiteMark? {
-        try connection.queryOne("SELECT name, is_first FROM shop_site").map {
-            SiteMark(name: try $0.decode(at: 0), isFirst: try $0.decode(at: 1, as: Int64.self) != 0)
-        }
+        try connection.queryOne("SELECT name, is_first FROM shop_site", as: SiteMark.self)
     }
 
     /// - Throws: `AppError` if the data cannot be that of `choice`.

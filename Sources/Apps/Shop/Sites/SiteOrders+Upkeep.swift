@@ -71,8 +71,7 @@ extension SiteOrders {
 
     private func publish(after last: String, in store: OrderStore) async throws -> [String] {
         let ids: [String] = try await store.database.query(
-            "SELECT id FROM orders WHERE id > \(last) ORDER BY id LIMIT \(RowSweep.pageRows)"
-        ).map { try $0.decode(at: 0) }
+            "SELECT id FROM orders WHERE id > \(last) ORDER BY id LIMIT \(RowSweep.pageRows)", as: String.self)
         let published = try await copies.stages(of: ids)
         try await publish(ids.filter { published[$0] == nil }, in: store)
         return ids

@@ -109,8 +109,7 @@ struct SiteUsers: Sendable {
     /// - Returns: the last ID of the page, or nil after the last page.
     private func applyIgnoredChanges(after last: String) async throws -> String? {
         let ids: [String] = try await database.query(
-            "SELECT id FROM user_homes WHERE id > \(last) ORDER BY id LIMIT \(RowSweep.pageRows)"
-        ).map { try $0.decode("id") }
+            "SELECT id FROM user_homes WHERE id > \(last) ORDER BY id LIMIT \(RowSweep.pageRows)", as: String.self)
         for id in ids {
             let isBehind: Bool = try await store.view(id, .eventual) { value, connection in
                 guard let account = try UserStore.accounts(ids: [id], on: connection).first else { return false }

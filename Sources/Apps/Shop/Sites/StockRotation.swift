@@ -21,8 +21,7 @@ final class StockRotation: Sendable {
     func next(in database: any SQLDatabase) async throws -> [String] {
         let last = cursor.withLock { $0 }
         let page: [String] = try await database.query(
-            "SELECT id FROM products WHERE id > \(last) ORDER BY id LIMIT \(Self.pageSize)"
-        ).map { try $0.decode(at: 0) }
+            "SELECT id FROM products WHERE id > \(last) ORDER BY id LIMIT \(Self.pageSize)", as: String.self)
         cursor.withLock { $0 = page.count < Self.pageSize ? "" : page.last ?? "" }
         let active: [String] = try await database.query(InventoryStore.activeProducts).map { try $0.decode(at: 0) }
         return Array(noted.withLock { exchange(&$0, with: []) }.union(page + active))

@@ -41,8 +41,8 @@ struct PendingStock: Sendable {
     /// Returns the number of changes that it has found.
     private func applyBatch(where condition: SQLQuery) async throws -> Int {
         let ids: [String] = try await database.query(
-            "SELECT product_id FROM pending_stock WHERE \(condition) ORDER BY product_id LIMIT \(Self.batchSize)"
-        ).map { try $0.decode(at: 0) }
+            "SELECT product_id FROM pending_stock WHERE \(condition) ORDER BY product_id LIMIT \(Self.batchSize)",
+            as: String.self)
         guard !ids.isEmpty else { return 0 }
         try await withAllUnits(of: ids) {
             if let shares { return try await shares.stock.applyPending(ids) }

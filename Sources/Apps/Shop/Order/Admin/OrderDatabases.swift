@@ -52,9 +52,8 @@ struct OrderDatabases: Sendable {
 
     /// Unlike `UserStore`, this also reads the data of earlier releases. A deleted account has no e-mail address.
     private func buyers(where condition: SQLQuery) async throws -> [OrderRecord.Buyer] {
-        try await users.query("SELECT id, name, email FROM users WHERE \(condition) AND email LIKE '%@%'").map {
-            try OrderRecord.Buyer(id: $0.decode(at: 0), name: $0.decode(at: 1), email: $0.decode(at: 2))
-        }
+        try await users.query(
+            "SELECT id, name, email FROM users WHERE \(condition) AND email LIKE '%@%'", as: OrderRecord.Buyer.self)
     }
 
     private func search(_ filter: OrderFilter) async throws -> [OrderBatch] {
