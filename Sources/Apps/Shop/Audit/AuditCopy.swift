@@ -38,12 +38,9 @@ final class AuditCopy: Sendable {
             try FileManager.default.createDirectory(
                 at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: NSNumber(value: 0o700)])
             sites = try await Self.open(data, in: folder)
-        } catch let failure as AppError {
-            try? FileManager.default.removeItem(at: folder)
-            throw failure
         } catch {
             try? FileManager.default.removeItem(at: folder)
-            throw AppError("cannot open the databases of \(path): \(error)")
+            throw error as? AppError ?? AppError("cannot open the databases of \(path): \(error)")
         }
     }
 

@@ -1,13 +1,5 @@
 enum CartAPI {
-    struct AddRequest: Codable, Hashable, Sendable {
-        let productID: String
-        let quantity: Int64
-
-        enum CodingKeys: String, CodingKey {
-            case productID = "product_id"
-            case quantity
-        }
-    }
+    typealias AddRequest = Cart.Line
 
     struct SetRequest: Codable, Hashable, Sendable {
         /// 0 removes the line.

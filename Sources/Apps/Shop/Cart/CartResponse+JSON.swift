@@ -5,14 +5,9 @@ extension CartAPI.CartResponse {
     var json: [UInt8] {
         var text = JSONText()
         text.object { text in
-            func flag(_ name: String, _ value: Bool?) {
-                guard let value else { return }
-                text.key(name)
-                text.literal(String(value))
-            }
             text.member("currency", currency)
-            flag("cut_off", cutOff)
-            flag("degraded", degraded)
+            text.member("cut_off", flag: cutOff)
+            text.member("degraded", flag: degraded)
             text.key("lines")
             text.array(lines) { text, line in
                 text.object { text in
@@ -22,10 +17,7 @@ extension CartAPI.CartResponse {
                     text.member("quantity", line.quantity)
                     text.member("total", line.total.minorUnits)
                     text.member("unit_price", line.unitPrice.minorUnits)
-                    if let withdrawn = line.withdrawn {
-                        text.key("withdrawn")
-                        text.literal(String(withdrawn))
-                    }
+                    text.member("withdrawn", flag: line.withdrawn)
                 }
             }
             if let pricedAt { text.member("priced_at", pricedAt) }

@@ -13,10 +13,7 @@ extension OrderEvent {
             }
             text.member("order_id", orderID)
             if let reason { text.member("reason", reason) }
-            if let refund {
-                text.key("refund")
-                text.literal(String(refund))
-            }
+            text.member("refund", flag: refund)
             text.member("time_ms", time)
             text.member("total", total)
             text.member("user_id", userID)

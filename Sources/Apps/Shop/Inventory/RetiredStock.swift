@@ -11,9 +11,7 @@ enum RetiredStock {
 
     /// Returns the units by product.
     static func read(_ connection: any SQLConnection) throws -> [String: Int64] {
-        try connection.query("SELECT product_id, sold FROM retired_stock").reduce(into: [:]) { units, row in
-            units[try row.decode(at: 0)] = try row.decode(at: 1, as: Int64.self)
-        }
+        try Books.Quantities(rows: connection.query("SELECT product_id, sold FROM retired_stock"))
     }
 
     fileprivate static func add(_ units: [(String, Int64)], _ connection: any SQLConnection) throws {

@@ -6,15 +6,7 @@ import Foundation
 ///
 /// It holds a token for the card, never its number. It is a class, because every step passes it on several times.
 final class OrderSagaState: Codable, Sendable {
-    struct Line: Codable, Sendable, Equatable {
-        let productID: String
-        let quantity: Int64
-
-        enum CodingKeys: String, CodingKey {
-            case productID = "product_id"
-            case quantity
-        }
-    }
+    typealias Line = Cart.Line
 
     let orderID: String
     let userID: String

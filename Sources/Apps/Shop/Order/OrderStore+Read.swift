@@ -18,18 +18,10 @@ extension OrderStore {
 
     /// The user's orders, newest first, older than the order `before`.
     func orders(of user: String, before: String?, limit: Int) async throws -> [Order] {
-        try await database.read { connection in
-            let rows =
-                if let before {
-                    try connection.query(
-                        """
-                        SELECT * FROM orders WHERE user_id = \(user) AND id < \(before)
-                        ORDER BY id DESC LIMIT \(limit)
-                        """)
-                } else {
-                    try connection.query(
-                        "SELECT * FROM orders WHERE user_id = \(user) ORDER BY id DESC LIMIT \(limit)")
-                }
+        let older: SQLQuery = before.map { "AND id < \($0)" } ?? ""
+        return try await database.read { connection in
+            let rows: [SQLRow] = try connection.query(
+                "SELECT * FROM orders WHERE user_id = \(user) \(older) ORDER BY id DESC LIMIT \(limit)")
             return try Self.orders(rows, in: connection)
         }
     }

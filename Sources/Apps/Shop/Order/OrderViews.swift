@@ -90,10 +90,7 @@ struct OrderView: Sendable {
                         "ended_at": refund.endedAt, "reason": refund.reason, "requested_at": refund.requestedAt,
                         "requested_by": refund.requestedBy,
                     ])
-                    if let restock = refund.restock {
-                        text.key("restock")
-                        text.literal(String(restock))
-                    }
+                    text.member("restock", flag: refund.restock)
                     text.member("status", refund.status.rawValue)
                 }
             }
@@ -110,6 +107,13 @@ struct OrderView: Sendable {
 }
 
 extension JSONText {
+    /// Writes nothing for nil.
+    mutating func member(_ name: String, flag: Bool?) {
+        guard let flag else { return }
+        key(name)
+        literal(String(flag))
+    }
+
     /// Writes an object with those of the fields that have a value.
     fileprivate mutating func member(_ name: String, fields: KeyValuePairs<String, String?>) {
         key(name)

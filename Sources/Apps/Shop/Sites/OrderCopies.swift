@@ -142,10 +142,7 @@ struct OrderCopies: Sendable {
     func lostPieces() async throws -> Books.Quantities {
         let rows = try await database.query(
             "SELECT product_id, CAST(SUM(quantity) AS BIGINT) FROM lost_lines GROUP BY product_id")
-        return Dictionary(
-            uniqueKeysWithValues: try rows.map {
-                (try $0.decode(at: 0, as: String.self), try $0.decode(at: 1, as: Int64.self))
-            })
+        return try Books.Quantities(rows: rows)
     }
 
     static func decoded(_ bytes: Bytes) throws -> OrderCopy {

@@ -26,10 +26,7 @@ extension StockLedger {
 
     /// The pieces of orders that this site lost when it was restored, by product.
     static func lost(_ connection: any SQLConnection) throws -> Books.Quantities {
-        Dictionary(
-            uniqueKeysWithValues: try connection.query("SELECT product_id, pieces FROM lost_stock").map {
-                (try $0.decode(at: 0, as: String.self), try $0.decode(at: 1, as: Int64.self))
-            })
+        try Books.Quantities(rows: connection.query("SELECT product_id, pieces FROM lost_stock"))
     }
 
     /// Stores the entries, and makes the product's row show the site's share.

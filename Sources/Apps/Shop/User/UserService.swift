@@ -39,7 +39,7 @@ struct UserService: Sendable {
         var errors = FieldErrors()
         let name = request.name.plain.trimmed
         errors.check(
-            Self.isText(name, of: Self.nameLength) && !name.hasControlCharacters, "name",
+            Self.isText(name, of: Self.nameLength) && name == name.withoutControls, "name",
             "must have 1 to 100 characters and no control characters")
         let email = EmailAddress(request.email)
         errors.check(email != nil, "email", Self.emailRule)
@@ -48,7 +48,7 @@ struct UserService: Sendable {
         try errors.throwIfAny()
         guard let email else { throw errors.problem }
         // Before the costly hash; the database decides.
-        guard try await !store.exists(email: email.text) else { throw Self.emailTaken }
+        guard try await store.account(email: email.text) == nil else { throw Self.emailTaken }
         let hash = try await hashing { try await hasher.hash(request.password) }
         let user = User(
             id: Identifiers.next(at: clock), name: name, email: email.text, createdAt: clock.milliseconds)
@@ -106,12 +106,5 @@ struct UserService: Sendable {
             "email-taken", status: 409, title: "Email Taken",
             detail: "An account with this e-mail address already exists.",
             extensions: ["field": "email"])
-    }
-}
-
-extension String {
-    /// Whether it holds a character that moves a cursor instead of showing something.
-    var hasControlCharacters: Bool {
-        unicodeScalars.contains { $0.properties.generalCategory == .control }
     }
 }

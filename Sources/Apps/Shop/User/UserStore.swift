@@ -35,12 +35,6 @@ struct UserStore: Sendable {
         }
     }
 
-    func exists(email: String) async throws -> Bool {
-        try await database.read { connection in
-            try !connection.query("SELECT id FROM users WHERE email = \(email)").isEmpty
-        }
-    }
-
     func user(id: String) async throws -> User? { try await users(ids: [id]).first }
 
     /// Returns those of the users that exist and are not deleted.
