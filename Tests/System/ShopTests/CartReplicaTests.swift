@@ -31,8 +31,8 @@ struct CartReplicaTests {
                 }
             }
             for index in 0..<2 {
-                let database = try await Fixtures.database(CartService.migrations + [PartitionedCarts.migration])
-                let first = isPartitioned && index == 0 ? try await Fixtures.database(CartService.migrations) : nil
+                let database = try await Fixtures.database(CartStore.migrations + [PartitionedCarts.migration])
+                let first = isPartitioned && index == 0 ? try await Fixtures.database(CartStore.migrations) : nil
                 let link = CRDTPeer("other") { try await known.withLock { $0[1 - index] }.store.changes(after: $1) }
                 let clock = MovableClock(milliseconds: 1_700_000_000_000 + Int64(index) * 3_600_000).clock
                 let replica = CartReplica(

@@ -11,7 +11,7 @@ import Testing
     }
 
     func service(known: [Product] = products) async throws -> CartService {
-        CartService(database: try await Fixtures.database(CartService.migrations)) { ids in
+        CartService(database: try await Fixtures.database(CartStore.migrations)) { ids in
             known.filter { ids.contains($0.id) }
         }
     }
@@ -123,7 +123,7 @@ import Testing
     }
 
     @Test func `the inventory's problem reaches the caller`() async throws {
-        let service = CartService(database: try await Fixtures.database(CartService.migrations)) { _ in
+        let service = CartService(database: try await Fixtures.database(CartStore.migrations)) { _ in
             throw Problem.unavailable("away")
         }
         #expect(

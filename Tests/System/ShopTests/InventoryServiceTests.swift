@@ -11,7 +11,7 @@ import Testing
 
     func service() async throws -> InventoryService {
         InventoryService(
-            database: try await Fixtures.database(InventoryService.migrations), clock: clock.clock)
+            database: try await Fixtures.database(InventoryStore.migrations), clock: clock.clock)
     }
 
     static func request(_ order: String, _ lines: [(String, Int64)]) -> InventoryAPI.ReserveRequest {

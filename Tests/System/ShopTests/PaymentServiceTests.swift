@@ -17,7 +17,7 @@ import Testing
 
     func service(tunables: SettingValues = .defaults, time: TimeSource? = nil) async throws -> PaymentService {
         PaymentService(
-            database: try await Fixtures.database(PaymentService.migrations), vault: Fixtures.vault,
+            database: try await Fixtures.database(PaymentStore.migrations), vault: Fixtures.vault,
             tunables: tunables, clock: clock.clock, time: time ?? .continuous)
     }
 

@@ -9,7 +9,7 @@ import Testing
 @Suite struct TypedTextTests {
     private func service() async throws -> UserService {
         UserService(
-            database: try await Fixtures.database(UserService.migrations),
+            database: try await Fixtures.database(UserStore.migrations),
             hasher: PasswordHasher { Fixtures.cheapCost }, clock: MovableClock().clock)
     }
 

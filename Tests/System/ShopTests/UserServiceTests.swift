@@ -10,7 +10,7 @@ import Testing
 
     func service(cost: PasswordHash.Cost = Fixtures.cheapCost) async throws -> UserService {
         UserService(
-            database: try await Fixtures.database(UserService.migrations), hasher: PasswordHasher { cost },
+            database: try await Fixtures.database(UserStore.migrations), hasher: PasswordHasher { cost },
             clock: clock.clock)
     }
 
@@ -25,8 +25,8 @@ import Testing
         let user = try await service.create(Self.request(name: "  Ada Lovelace ", email: " Ada@Example.ORG "))
         #expect(user.name == "Ada Lovelace")
         #expect(user.email == "ada@example.org")
-        #expect(try await service.user(id: user.id) == user)
-        #expect(try await service.user(id: "nobody") == nil)
+        #expect(try await service.store.user(id: user.id) == user)
+        #expect(try await service.store.user(id: "nobody") == nil)
     }
 
     @Test func `an address is taken once, in any case`() async throws {
@@ -95,7 +95,7 @@ import Testing
     }
 
     @Test func `a login renews the hash when the cost was changed`() async throws {
-        let database = try await Fixtures.database(UserService.migrations)
+        let database = try await Fixtures.database(UserStore.migrations)
         let old = UserService(
             database: database, hasher: PasswordHasher { Fixtures.cheapCost }, clock: clock.clock)
         _ = try await old.create(Self.request())

@@ -9,8 +9,6 @@ import ApusSecurity
 final class CartService: Sendable {
     typealias ProductLookup = @Sendable (_ ids: [String]) async throws -> [Product]
 
-    static var migrations: [SQLMigration] { CartStore.migrations }
-
     /// After this time, a cart is shown without its shortages.
     private static let totalsTimeout: Duration = .milliseconds(500)
 

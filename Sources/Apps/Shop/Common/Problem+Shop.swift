@@ -8,11 +8,6 @@ extension Problem {
         detail: "The e-mail address or the password is wrong.",
         headers: ["WWW-Authenticate": #"Bearer realm="shop""#])
 
-    /// 503: a bounded line is full.
-    static func busy(_ detail: String, policy: String, retryAfterSeconds: Int64) -> Problem {
-        .unavailable(detail, policy: policy, retryAfter: .seconds(retryAfterSeconds))
-    }
-
     /// 422: the key of a request belongs to a different one.
     static func idempotencyKeyReuse(with difference: String) -> Problem {
         Problem(

@@ -16,11 +16,11 @@ extension ShopPart {
 
     var migrations: [SQLMigration] {
         switch self {
-        case .user: UserService.migrations
+        case .user: UserStore.migrations
         case .auth: AuthStore.migrations
-        case .cart: CartService.migrations
-        case .inventory: InventoryService.migrations
-        case .payment: PaymentService.migrations
+        case .cart: CartStore.migrations
+        case .inventory: InventoryStore.migrations
+        case .payment: PaymentStore.migrations
         case .order: OrderStore.migrations + SagaCoordinator.migrations
         case .mail, .dashboard, .gateway: []
         }

@@ -29,7 +29,11 @@ enum InventoryHost {
             borrower: borrower,
             isMoving: { partition?.isMoving == true }, gate: RetentionGate(calling: platform.client))
         let catalogue = ShownCatalogue(of: service, caches: platform.caches)
-        var services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
+        let sweeps = PeriodicWork(
+            name: "expiring reservations",
+            pause: { .milliseconds(service.tunables[InventoryTunable.sweepMilliseconds]) },
+            logger: platform.logger, work: { try await service.sweep() })
+        var services: [any Service] = [config, sweeps]
         if let cache = catalogue.cache { services.append(cache) }
         if let pending = service.editor.pendingStock {
             services.append(

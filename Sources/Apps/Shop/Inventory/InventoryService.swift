@@ -6,8 +6,6 @@ import ApusSites
 
 /// The stock: what there is, and what is set aside or sold for which order.
 final class InventoryService: Sendable {
-    static var migrations: [SQLMigration] { InventoryStore.migrations }
-
     /// The most different products in one reservation, and of identifiers in one look-up.
     static let maxLines = 100
     /// The most pieces of one product in one reservation.

@@ -73,8 +73,8 @@ final class OrderService: Sendable {
         return try await placeAgain(attempt, of: user, after: Self.cartKeepsChanging)
     }
 
-    private static let cartKeepsChanging: any Error = Problem.busy(
-        "Your cart keeps changing.", policy: "order.cart", retryAfterSeconds: 1)
+    private static let cartKeepsChanging: any Error = Problem.unavailable(
+        "Your cart keeps changing.", policy: "order.cart", retryAfter: .seconds(1))
 
     private static let cardIsMissing: any Error = FieldErrors.fail("card_number", "is required unless the total is 0")
 

@@ -11,8 +11,11 @@ enum PaymentHost {
         let service = PaymentService(
             database: platform.data.database, vault: vault,
             tunables: SettingValues(config), clock: platform.clock, logger: platform.logger)
-        let services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
-        platform.serve(services: services, rpc: PaymentRPC.serving(service)) {
+        let sweeps = PeriodicWork(
+            name: "deleting expired cards",
+            pause: { .milliseconds(service.tunables[PaymentTunable.sweepMilliseconds]) },
+            logger: platform.logger, work: { try await service.sweep() })
+        platform.serve(services: [config, sweeps], rpc: PaymentRPC.serving(service)) {
             PaymentRoutes(service: service, gate: OrderGate(partition: platform.partition)).add(to: $0)
         }
     }

@@ -8,8 +8,6 @@ import Logging
 
 /// Takes and gives back the money of orders at the test bank; each at most once for an order.
 final class PaymentService: Sendable {
-    static var migrations: [SQLMigration] { PaymentStore.migrations }
-
     /// The largest charge, in minor units.
     static let maxAmount = Money(1_000_000_000_000)
     static let maxCardTokenLength = 64
@@ -126,8 +124,8 @@ final class PaymentService: Sendable {
             return true
         }
         guard isAdmitted else {
-            throw Problem.busy(
-                "Too many charges are waiting for the bank.", policy: "bank-bulkhead", retryAfterSeconds: 1)
+            throw Problem.unavailable(
+                "Too many charges are waiting for the bank.", policy: "bank-bulkhead", retryAfter: .seconds(1))
         }
         defer { inFlight.withLock { $0 -= 1 } }
         return try await body()

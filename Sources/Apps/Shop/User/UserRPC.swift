@@ -34,7 +34,7 @@ enum UserRPC {
                 return Found(user: try await users.store.account(email: email.text).map { .init($0.user) })
             }
             service.on(verify) { try await users.verify($0) }
-            service.on(find) { Found(user: try await users.user(id: $0).map(UserAPI.UserResponse.init)) }
+            service.on(find) { Found(user: try await users.store.user(id: $0).map(UserAPI.UserResponse.init)) }
             service.on(findAll) { try await users.store.users(ids: validIDs($0)).map(UserAPI.UserResponse.init) }
             service.on(deleted) {
                 try await users.store.accounts(ids: validIDs($0)).filter(\.state.isDeleted).map(\.id)

@@ -7,8 +7,6 @@ import ApusText
 
 /// Accounts: who somebody is, and whether a password is theirs.
 struct UserService: Sendable {
-    static var migrations: [SQLMigration] { UserStore.migrations }
-
     /// In characters as a person counts them: a family emoji is one.
     static let nameLength = 1...100
     static let passwordLength = 8...128
@@ -56,10 +54,6 @@ struct UserService: Sendable {
         return user
     }
 
-    func user(id: String) async throws -> User? {
-        try await store.user(id: id)
-    }
-
     /// Checks an address and a password. It takes the same time whether there is such a user or not.
     ///
     /// - Throws: `Problem` 401 `invalid-credentials`, 429 `too-many-failed-logins`, 503.
@@ -96,8 +90,9 @@ struct UserService: Sendable {
         do {
             return try await body()
         } catch is PasswordHasher.Overloaded {
-            throw Problem.busy(
-                "Too many passwords are being checked at the moment.", policy: "password-lanes", retryAfterSeconds: 1)
+            throw Problem.unavailable(
+                "Too many passwords are being checked at the moment.", policy: "password-lanes", retryAfter: .seconds(1)
+            )
         }
     }
 

@@ -17,7 +17,7 @@ struct AccountChangeTests {
 
     init() async throws {
         service = UserService(
-            database: try await Fixtures.database(UserService.migrations),
+            database: try await Fixtures.database(UserStore.migrations),
             hasher: PasswordHasher { Fixtures.cheapCost }, clock: clock.clock)
         id = try await service.create(.init(name: "Ada", email: Self.email, password: "correct horse")).id
     }
@@ -114,7 +114,7 @@ struct AccountChangeTests {
         #expect(calls.withLock { $0 } == ["end all but none", "erase", "erase"])
         let left: Account = try await account()
         #expect([left.name, left.email, left.encodedHash] == ["", "deleted:\(id)", ""])
-        #expect(try await service.user(id: id) == nil)
+        #expect(try await service.store.user(id: id) == nil)
     }
 
     @Test func `a merge brings back no password, link, role or account`() async throws {

@@ -15,7 +15,7 @@ import Testing
     @Test func aCartIsShownWithThePricesKnownLastAndNotOrdered() async throws {
         let isAway = Locked(false)
         let clock = MovableClock()
-        let service = CartService(database: try await Fixtures.database(CartService.migrations), clock: clock.clock) {
+        let service = CartService(database: try await Fixtures.database(CartStore.migrations), clock: clock.clock) {
             ids in
             if isAway.withLock({ $0 }) { throw Problem.unavailable("away", policy: "test") }
             return [Self.mug].filter { ids.contains($0.id) }
@@ -41,7 +41,7 @@ import Testing
     }
 
     @Test func whatTheInventoryRefusesIsItsAnswer() async throws {
-        let service = CartService(database: try await Fixtures.database(CartService.migrations)) { _ in
+        let service = CartService(database: try await Fixtures.database(CartStore.migrations)) { _ in
             throw Problem.badRequest("no such thing")
         }
         await #expect(throws: Problem.badRequest("no such thing")) {

@@ -19,7 +19,7 @@ struct StockLineTests {
 
     private func inventory(pieces: Int64, lineLength: Int64? = nil) async throws -> InventoryService {
         let inventory = InventoryService(
-            database: try await Fixtures.database(InventoryService.migrations),
+            database: try await Fixtures.database(InventoryStore.migrations),
             tunables: SettingValues { $0 == "line_length" ? lineLength?.settingValue : nil }, clock: clock.clock)
         _ = try await inventory.restock(.init(productID: "wind-vane", available: pieces))
         return inventory

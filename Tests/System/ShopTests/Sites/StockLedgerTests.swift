@@ -40,7 +40,7 @@ struct StockLedgerTests {
     func `a reservation of the backup gives back only what lost orders have left`(
         pieces: (lost: Int64, left: Int64), expires: Bool
     ) async throws {
-        let database = try await Fixtures.database(InventoryService.migrations + [StockLedger.migration])
+        let database = try await Fixtures.database(InventoryStore.migrations + [StockLedger.migration])
         let (store, product) = (InventoryStore(database: database, site: "a"), Catalogue.entries[0].id)
         _ = try await store.reserve([.init(productID: product, quantity: 5)], for: "o", token: 1, expiresAt: 1, now: 0)
         try await database.transaction { connection in

@@ -80,9 +80,9 @@ struct OrderAdmin: Sendable {
             if batch.isComplete(for: filter) { return try await addingBuyers(to: batch) }
             try await Task.sleep(for: .milliseconds(100))
         } while .now < deadline
-        throw Problem.busy(
+        throw Problem.unavailable(
             "A partition is unavailable, so orders could be missing. Try again.", policy: "partition",
-            retryAfterSeconds: 1)
+            retryAfter: .seconds(1))
     }
 
     /// Returns nil after the last batch.
