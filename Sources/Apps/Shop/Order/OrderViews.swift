@@ -152,11 +152,11 @@ struct OrderStep: Codable, Sendable, Equatable {
     let phase: String
     /// How often it was tried; its undoing is counted apart.
     let attempts: Int
-    let undoAttempts: Int
-    let startedAt: String?
-    let endedAt: String?
+    var undoAttempts: Int = 0
+    var startedAt: String?
+    var endedAt: String?
     /// When it is tried again, while it waits because a service gave no answer.
-    let retryAt: String?
+    var retryAt: String?
 
     /// In the order of their names, which saves the encoder from sorting them.
     enum CodingKeys: String, CodingKey {
@@ -167,29 +167,6 @@ struct OrderStep: Codable, Sendable, Equatable {
         case retryAt = "retry_at"
         case startedAt = "started_at"
         case undoAttempts = "undo_attempts"
-    }
-
-    init(_ status: SagaStepStatus) {
-        name = status.name
-        phase = status.phase.rawValue
-        attempts = status.attempts
-        undoAttempts = status.compensationAttempts
-        startedAt = status.startedAt.map(Self.text)
-        endedAt = status.endedAt.map(Self.text)
-        retryAt = status.retryAt.map(Self.text)
-    }
-
-    init(
-        name: String, phase: String, attempts: Int, undoAttempts: Int = 0, startedAt: String? = nil,
-        endedAt: String? = nil, retryAt: String? = nil
-    ) {
-        self.name = name
-        self.phase = phase
-        self.attempts = attempts
-        self.undoAttempts = undoAttempts
-        self.startedAt = startedAt
-        self.endedAt = endedAt
-        self.retryAt = retryAt
     }
 
     fileprivate func write(to text: inout JSONText) {
@@ -206,5 +183,14 @@ struct OrderStep: Codable, Sendable, Equatable {
 
     static func text(_ date: Date) -> String {
         WallClock.text(milliseconds: Int64((date.timeIntervalSince1970 * 1000).rounded()))
+    }
+}
+
+extension OrderStep {
+    init(_ status: SagaStepStatus) {
+        self.init(
+            name: status.name, phase: status.phase.rawValue, attempts: status.attempts,
+            undoAttempts: status.compensationAttempts, startedAt: status.startedAt.map(Self.text),
+            endedAt: status.endedAt.map(Self.text), retryAt: status.retryAt.map(Self.text))
     }
 }

@@ -136,10 +136,6 @@ extension PaymentStore {
         try book.write()
         return outcomes
     }
-
-    func charge(orderID: String) async throws -> Charge? {
-        try await database.read { try ChargeBook($0).find([orderID])[0]?.charge }
-    }
 }
 
 extension Charge {

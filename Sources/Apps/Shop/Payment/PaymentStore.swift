@@ -125,17 +125,4 @@ extension PaymentStore {
             }
         }
     }
-
-    /// The sum of the ledger, or of one order's entries.
-    func balance(of orderID: String? = nil) async throws -> Money {
-        try await database.read { connection in
-            let entries: [SQLRow]
-            if let orderID {
-                entries = try connection.query("SELECT amount FROM ledger WHERE order_id = \(orderID)")
-            } else {
-                entries = try connection.query("SELECT COALESCE(SUM(amount), 0) AS amount FROM ledger")
-            }
-            return try Money.sum(of: entries.map { try $0.decode("amount") })
-        }
-    }
 }
