@@ -145,10 +145,11 @@ struct UploadTests {
         try await runGallery(isPartitioned: true) { port in
             let content = String(repeating: "a", count: 10_000)
             let headers = ["Content-Type: \(Self.formType)"]
-            #expect(try await port.send("PUT /raw/1", content).bodyText == "10000")
+            let raw = try await port.send("PUT /raw/1", content)
+            #expect(raw.bodyText == "10000")
             let form = Self.photoHead + content
-            #expect(
-                try await port.send("POST /forms/1", form + "\r\n--edge--", headers: headers).bodyText == "a - 10000")
+            let whole = try await port.send("POST /forms/1", form + "\r\n--edge--", headers: headers)
+            #expect(whole.bodyText == "a - 10000")
             #expect(try await port.send("POST /forms/1", form, headers: headers).status == 400)
         }
     }
