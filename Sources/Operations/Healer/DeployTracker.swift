@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusDeployment
 import ApusHealing
+import ApusJSON
 import Foundation
 
 /// Turns the revisions of a deployment's services into changes that can be rolled back.
@@ -32,9 +33,8 @@ struct DeployTracker {
                     + "deploy a fix, or restore a backup"
                 return change
             }
-            let handle: Data? = service.previousRevision.flatMap {
-                try? JSONEncoder.sorted.encode(
-                    Handle(service: service.name, revision: service.revision, previousRevision: $0))
+            let handle: [UInt8]? = service.previousRevision.flatMap {
+                try? JSONCoding.encode(Handle(service: service.name, revision: service.revision, previousRevision: $0))
             }
             return Change(
                 .deploy, of: service.name, by: "the deployment", at: time,

@@ -1,4 +1,5 @@
 import ApusHealing
+import ApusJSON
 import ApusPrimitives
 import ApusRuntime
 import ApusStorage
@@ -54,7 +55,7 @@ final class HealerLog: Sendable {
         for line in lines {
             logger.notice("\(line.event.kind.rawValue): \(line.event.text)", metadata: ["incident": "\(line.incident)"])
         }
-        let data = Data(lines.compactMap { try? JSONEncoder.sorted.encode($0) + [0x0A] }.joined())
+        let data = Data(lines.compactMap { try? JSONCoding.encode($0) + [0x0A] }.joined())
         await queue.perform { [self] in
             do { try append(data) } catch {
                 logger.error("cannot write the healer's audit log", metadata: ["error": "\(error)"])

@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusDeployment
 import ApusHealing
+import ApusJSON
 import ApusKV
 import ApusPrimitives
 import Foundation
@@ -50,7 +51,7 @@ struct LedgerStore: Sendable {
     }
 
     private static func encode(_ content: some Codable) throws -> Bytes {
-        Bytes(try JSONEncoder.sorted.encode(Stored(version: version, content: content)))
+        Bytes(try JSONCoding.encode(Stored(version: version, content: content)))
     }
 
     private static func decode<Content: Codable>(_ entry: KeyValue) throws -> Content {

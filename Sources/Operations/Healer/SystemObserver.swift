@@ -2,6 +2,7 @@ import ApusConsole
 import ApusCoordination
 import ApusDeployment
 import ApusHealing
+import ApusJSON
 import ApusObservability
 import ApusTelemetryStore
 import Foundation
@@ -123,7 +124,7 @@ struct SystemObserver {
 
 extension Change {
     init?(_ entry: AuditEntry) {
-        guard let origin = entry.origin, let handle = try? JSONEncoder.sorted.encode(origin) else { return nil }
+        guard let origin = entry.origin, let handle = try? JSONCoding.encode(origin) else { return nil }
         let (kind, subject): (Cause.Kind, String) =
             switch origin {
             case .setting: (.setting, entry.subject)
@@ -133,14 +134,5 @@ extension Change {
         self.init(
             kind, of: subject, by: entry.author, at: Int64(entry.time.timeIntervalSince1970 * 1_000),
             handle: String(decoding: handle, as: UTF8.self))
-    }
-}
-
-extension JSONEncoder {
-    /// The same value always gives the same bytes.
-    static var sorted: JSONEncoder {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return encoder
     }
 }

@@ -142,7 +142,7 @@ final class DNSZone: DNSResponder {
         for target in rotated(targets) {
             guard response.answers.count < limit else { break }
             let name =
-                target.address.map { DNSName(labels: [hex($0), "addr"] + domain.labels) }
+                target.address.map { DNSName(labels: [$0.hexDigits, "addr"] + domain.labels) }
                 ?? DNSName(target.instance.host)
             guard let name else { continue }
             let record = DNSRecord.service(weight: target.instance.weight, port: target.instance.port, target: name)
@@ -153,8 +153,6 @@ final class DNSZone: DNSResponder {
         }
         return response
     }
-
-    private static func hex(_ address: [UInt8]) -> String { ByteBuffer(bytes: address).hexDump(format: .compact) }
 
     private static func address(hex: String) -> [UInt8]? {
         let digits = hex.compactMap(\.hexDigitValue)

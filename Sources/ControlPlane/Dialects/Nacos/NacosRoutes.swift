@@ -48,8 +48,7 @@ struct NacosRoutes {
 
 extension NacosRoutes.Call {
     fileprivate init(_ request: Request, _ context: ServiceContext, manager: ConfigManager) async throws {
-        // Any web page can make a browser post a form to this port.
-        guard request.headers[.origin] == nil else { throw Problem.forbidden("Requests from web pages are rejected.") }
+        try request.refuseWebPages()
         var form = try await request.form(context)
         for name in ["accessToken", "betaIps", "casMd5", "Long-Pulling-Timeout", "Long-Pulling-Timeout-No-Hangup"] {
             form[name] = request.field(name) ?? form[name]

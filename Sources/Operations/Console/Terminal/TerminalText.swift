@@ -1,4 +1,5 @@
 import ApusCSV
+import ApusJSON
 import ApusText
 import Foundation
 
@@ -21,9 +22,7 @@ enum TerminalText {
 
     /// On one line. JSON itself leaves DEL, C1 and the marks of direction as they are.
     static func json(_ value: some Encodable) throws -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return String(decoding: try encoder.encode(value), as: UTF8.self).visible
+        String(decoding: try JSONCoding.encode(value), as: UTF8.self).visible
     }
 
     /// ` key=value`, by key; a value that could be taken for several is quoted.
