@@ -87,7 +87,8 @@ package final class ChangeDesk: Sendable {
     {
         let center = try await connect().history.center(for: key, in: scope)
         guard let entry = center.entry(for: key), entry.storedText == old else { return false }
-        try await center.store(new, of: entry, note: SignedNote(reason: reason, author: author))
+        try await center.store(
+            new, of: entry.key, expecting: entry.revision, note: SignedNote(reason: reason, author: author))
         return true
     }
 

@@ -2,7 +2,6 @@ import ApusCoordination
 import ApusJSON
 import ApusKV
 import ApusMessaging
-import ApusObservability
 import ApusPlacement
 import ApusPrimitives
 import ApusRPC
@@ -66,12 +65,7 @@ struct EventClient: Sendable {
         // Any partition responds for the whole component.
         let partition: Int? = PartitionedService(service, in: directory)?.members.first(where: \.isServing)?.label
             .number
-        let response: ServiceResponse = try await TraceContext.$current.withValue(.single()) {
-            try await PartitionRoute.$current.withValue(partition.map { .partition($0) }) {
-                try await client.send(request, to: service)
-            }
-        }
-        if let problem = response.problem { throw problem }
-        return try response.decode(Output.self)
+        let source = RunClient.Source(service: service, partition: partition)
+        return try await source.send(request, with: client).decode(Output.self)
     }
 }

@@ -16,20 +16,7 @@ struct RunActionPage: Sendable {
     }
 
     func addRoutes(to routes: PageRoutes) {
-        routes.get(Self.path) { visit in
-            guard visit.mayChange else {
-                throw Problem.forbidden("Changes require permission to edit in the namespace \(Gate.namespace).")
-            }
-            return try form(visit, nonce: UUID().uuidString)
-        }
-        routes.post(Self.path) { visit in
-            let form: ConsolePage = try form(visit, nonce: visit["nonce"])
-            do {
-                return .redirect(try await perform(visit))
-            } catch {
-                return .page(try PageFailure(error).shown(on: form))
-            }
-        }
+        routes.addForm(at: Self.path, page: { try form($0, nonce: $1) }, submit: { .redirect(try await perform($0)) })
     }
 
     /// Returns the link to the run.
@@ -92,6 +79,29 @@ struct RunActionPage: Sendable {
         case (.cancel, .saga): "The saga stops, and every step that may have taken effect is compensated."
         case (.cancel, .workflow):
             "The run ends immediately. None of its code runs, so nothing is undone, and its children continue."
+        }
+    }
+}
+
+extension PageRoutes {
+    /// Adds a form for those who may make changes. After a failure it keeps its nonce, so that it can be repeated.
+    func addForm(
+        at path: String, page: @escaping @Sendable (Visit, _ nonce: String) throws -> ConsolePage,
+        submit: @escaping @Sendable (Visit) async throws -> Outcome
+    ) {
+        self.get(path) { visit in
+            guard visit.mayChange else {
+                throw Problem.forbidden("Changes require permission to edit in the namespace \(Gate.namespace).")
+            }
+            return try page(visit, UUID().uuidString)
+        }
+        self.post(path) { visit in
+            let form: ConsolePage = try page(visit, visit["nonce"])
+            do {
+                return try await submit(visit)
+            } catch {
+                return .page(try PageFailure(error).shown(on: form))
+            }
         }
     }
 }

@@ -16,6 +16,17 @@ struct RunClient: Sendable {
         let partition: Int?
 
         var name: String { service + (partition.map { ", partition \($0)" } ?? "") }
+
+        /// The call is not sampled, or a page that refreshes itself would bury the application's traces.
+        func send(_ request: ServiceRequest, with client: ServiceClient) async throws -> ServiceResponse {
+            let response: ServiceResponse = try await TraceContext.$current.withValue(.single()) {
+                try await PartitionRoute.$current.withValue(partition.map { .partition($0) }) {
+                    try await client.send(request, to: service)
+                }
+            }
+            if let problem = response.problem { throw problem }
+            return response
+        }
     }
 
     struct Findings: Sendable {
@@ -132,14 +143,7 @@ struct RunClient: Sendable {
             "POST", path, headers: [("content-type", "application/json"), (RunAPI.tokenHeader, token)],
             body: try JSONCoding.encode(body), timeout: Self.timeout)
         request.effect = .idempotent
-        // The calls are not sampled, or a page that refreshes itself would bury the application's traces.
-        let response: ServiceResponse = try await TraceContext.$current.withValue(.single()) {
-            try await PartitionRoute.$current.withValue(source.partition.map { .partition($0) }) {
-                try await client.send(request, to: source.service)
-            }
-        }
-        if let problem = response.problem { throw problem }
-        return response
+        return try await source.send(request, with: client)
     }
 
     private static func gap(_ source: String, _ reason: String) -> String { "Runs of \(source) are missing. \(reason)" }

@@ -26,20 +26,7 @@ struct StuckRunsPage: Sendable {
     }
 
     func addRoutes(to routes: PageRoutes) {
-        routes.get(Self.path) { visit in
-            guard visit.mayChange else {
-                throw Problem.forbidden("Changes require permission to edit in the namespace \(Gate.namespace).")
-            }
-            return try form(visit, nonce: UUID().uuidString)
-        }
-        routes.post(Self.path) { visit in
-            let page: ConsolePage = try form(visit, nonce: visit["nonce"])
-            do {
-                return .page(try await perform(visit))
-            } catch {
-                return .page(try PageFailure(error).shown(on: page))
-            }
-        }
+        routes.addForm(at: Self.path, page: { try form($0, nonce: $1) }, submit: { .page(try await perform($0)) })
     }
 
     private static func action(of visit: Visit) throws -> RunAction.Kind {

@@ -69,7 +69,8 @@ struct LiveSettingsHistory: AuditSource {
             throw Problem.conflict("\(key) has been changed again since. Review the later change first.")
         }
         let reason = "reverts change \(number)" + (reason.map { ": \($0)" } ?? "")
-        try await center.store(change.old, of: entry, note: SignedNote(reason: reason, author: author))
+        try await center.store(
+            change.old, of: entry.key, expecting: entry.revision, note: SignedNote(reason: reason, author: author))
     }
 
     private func entry(
@@ -122,12 +123,12 @@ struct SignedNote {
 }
 
 extension ConfigCenter {
-    /// Unless the setting has changed since `entry`; nil resets it.
-    func store(_ text: String?, of entry: Entry, note: SignedNote) async throws {
+    /// Sets a value, or resets it if `text` is nil.
+    func store(_ text: String?, of key: String, expecting: Revision?, note: SignedNote) async throws {
         if let text {
-            try await set(entry.key, to: .string(text), expecting: entry.revision, note: note.text)
+            try await set(key, to: .string(text), expecting: expecting, note: note.text)
         } else {
-            try await reset(entry.key, expecting: entry.revision, note: note.text)
+            try await reset(key, expecting: expecting, note: note.text)
         }
     }
 }

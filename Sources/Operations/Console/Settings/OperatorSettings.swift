@@ -76,11 +76,7 @@ public final class OperatorSettings: Sendable {
             throw Problem.unprocessable("The reason has more than \(Self.maximumReasonBytes) bytes.", field: "note")
         }
         do {
-            if let text {
-                try await drawer.center.set(key, to: .string(text), expecting: expecting, note: note.text)
-            } else {
-                try await drawer.center.reset(key, expecting: expecting, note: note.text)
-            }
+            try await drawer.center.store(text, of: key, expecting: expecting, note: note)
         } catch let error as CoordinationError where error.code == .unknownSetting {
             throw Problem.notFound(error.message)
         } catch let error as CoordinationError where error.code == .wrongType {
