@@ -41,9 +41,6 @@ struct Registration: Hashable, Sendable {
         (revision, createRevision, lease) = (kv.modRevision, kv.createRevision, kv.lease)
     }
 
-    /// In milliseconds since 1970.
-    static var now: Int64 { WallClock.system.milliseconds }
-
     var key: InstanceKey { InstanceKey(service: instance.service, id: instance.id) }
 
     subscript(check id: String) -> HealthCheck? {
@@ -81,7 +78,7 @@ struct Registration: Hashable, Sendable {
     /// The value to store now.
     func encoded() throws -> Bytes {
         var stored = self
-        stored.updatedAt = Self.now
+        stored.updatedAt = WallClock.system.milliseconds
         stored.instance.health = checks.map(\.status).max() ?? instance.health
         return Bytes(try JSONCoding.encode(stored))
     }

@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusJSON
+import ApusRuntime
 
 extension Registration {
     private static let eurekaTexts = [
@@ -87,7 +88,7 @@ extension Registration {
     }
 
     private static func leaseInfo(_ fields: LooseFields) throws -> JSONValue {
-        var json = EurekaInstance.leaseInfo(since: now)
+        var json = EurekaInstance.leaseInfo(since: WallClock.system.milliseconds)
         for name in ["renewalIntervalInSecs", "durationInSecs"] {
             if let seconds = try fields.integer(name, in: 0...Int(Int32.max)), seconds > 0 {
                 json[name] = .int(seconds)

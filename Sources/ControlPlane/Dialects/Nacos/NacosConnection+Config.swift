@@ -20,18 +20,6 @@ extension NacosConnection {
         ]
     }
 
-    func publish(_ fields: LooseFields, by caller: ConfigCaller) async throws -> [String: JSONValue] {
-        try await NacosConfigKey(fields).publish(
-            fields.required("content"), casMD5: fields.text("casMd5"), options: fields.object("additionMap"), by: caller
-        )
-        return [:]
-    }
-
-    func remove(_ fields: LooseFields, by caller: ConfigCaller) async throws -> [String: JSONValue] {
-        try await NacosConfigKey(fields).remove(options: fields, by: caller)
-        return [:]
-    }
-
     func listen(_ fields: LooseFields, by caller: ConfigCaller) throws -> [String: JSONValue] {
         let entries = try fields.objects("configListenContexts").map { (try NacosConfigKey($0), $0.text("md5") ?? "") }
         guard try fields.bool("listen") ?? true else {

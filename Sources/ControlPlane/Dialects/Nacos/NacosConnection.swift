@@ -59,8 +59,14 @@ final class NacosConnection: Sendable {
         switch kind {
         case .healthCheck: return [:]
         case .configQuery: return try read(fields, by: caller)
-        case .configPublish: return try await publish(fields, by: caller)
-        case .configRemove: return try await remove(fields, by: caller)
+        case .configPublish:
+            try await NacosConfigKey(fields).publish(
+                fields.required("content"), casMD5: fields.text("casMd5"), options: fields.object("additionMap"),
+                by: caller)
+            return [:]
+        case .configRemove:
+            try await NacosConfigKey(fields).remove(options: fields, by: caller)
+            return [:]
         case .configListen: return try listen(fields, by: caller)
         case .instance, .batchInstance: return try await changeEphemeral(fields)
         case .persistentInstance: return try await changePersistent(fields)

@@ -5,6 +5,7 @@ public import ApusHosting
 import ApusObservability
 import ApusPrimitives
 public import ApusResilience
+import ApusRuntime
 import Hummingbird
 public import Logging
 public import ServiceLifecycle
@@ -46,7 +47,7 @@ public struct DialectServer: Service {
         ]
 
         var random = SystemRandomNumberGenerator()
-        let id = "\(ULID(unixMilliseconds: UInt64(clamping: Registration.now), using: &random))"
+        let id = "\(ULID(unixMilliseconds: UInt64(clamping: WallClock.system.milliseconds), using: &random))"
         var services: [any Service] = [catalog, HealthMonitor(context, serverID: id)] + dialects.flatMap(\.services)
         dns = settings.dnsPort.map {
             DNSServer(

@@ -107,7 +107,7 @@ struct NoticeMessage: Encodable, Sendable {
 extension RecentChange {
     fileprivate func line(externalURL: String) -> String {
         let address = link.map { " " + ($0.hasPrefix("/") ? externalURL : "") + $0 } ?? ""
-        return "\(GoFormat.timestamp(time / 1000 * 1000)) \(who): \(what)\(address)".singleLine
+        return "\(GoTime(milliseconds: time / 1000 * 1000).rfc3339) \(who): \(what)\(address)".singleLine
     }
 }
 

@@ -88,9 +88,6 @@ enum GoFormat {
         return GoTime(milliseconds: nanoseconds / 1_000_000).description
     }
 
-    /// RFC 3339 in UTC, with as many digits of the second as it needs.
-    static func timestamp(_ milliseconds: Int64) -> String { GoTime(milliseconds: milliseconds).rfc3339 }
-
     /// Formats a duration as Go prints it, such as `1h2m0.5s` or `250ms`.
     static func duration(_ nanoseconds: Int) -> String {
         let total: UInt = nanoseconds.magnitude

@@ -11,20 +11,18 @@ struct TemplateLibrary {
 
     /// Reads the files that match the patterns. A later definition replaces an earlier one.
     init(patterns: [PolicyNode]) throws {
-        definitions = try parse(PolicyText(name: "default.tmpl", text: Self.defaults), after: [:])
+        try parse(PolicyText(name: "default.tmpl", text: Self.defaults))
         for pattern in patterns {
             let paths: [String] = Self.files(matching: pattern.resolve(try pattern.string()))
             guard paths.count <= Self.maxFiles else { throw pattern.error("matches more than \(Self.maxFiles) files") }
             if paths.isEmpty { warnings.append(pattern.error("no file matches \(try pattern.string())").description) }
-            for file in try PolicyText.read(paths) { definitions = try parse(file, after: definitions) }
+            for file in try PolicyText.read(paths) { try parse(file) }
         }
     }
 
-    private mutating func parse(_ file: PolicyText, after earlier: [String: [GoTemplate.Node]]) throws
-        -> [String: [GoTemplate.Node]]
-    {
+    private mutating func parse(_ file: PolicyText) throws {
         guard !CombiningMarks.exceed(in: file.text) else { throw PolicyError(CombiningMarks.excess(), file: file.name) }
-        var parser = TemplateParser(file.text, purpose: .notice, definitions: earlier, isFile: true)
+        var parser = TemplateParser(file.text, purpose: .notice, definitions: definitions, isFile: true)
         do {
             // Go names the text outside of definitions after its file.
             let nodes: [GoTemplate.Node] = try parser.template()
@@ -33,7 +31,7 @@ struct TemplateLibrary {
             throw PolicyError("\(error)", file: file.name, line: parser.line)
         }
         warnings += parser.warnings.map { PolicyError($0.message, file: file.name, line: $0.line).description }
-        return parser.definitions
+        definitions = parser.definitions
     }
 
     /// Returns the sorted paths, without directories.
