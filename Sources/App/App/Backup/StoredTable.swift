@@ -3,7 +3,7 @@ import Foundation
 
 /// A table as its engine's catalog describes it, with the means to read and write all of its rows.
 struct StoredTable: Sendable {
-    struct Column: Sendable {
+    struct Column: Decodable, Sendable {
         let name: String
         /// Whether the engine rewrites values in a canonical form, as PostgreSQL does with dates, UUIDs and JSON.
         var isNormalized: Bool = false
@@ -34,19 +34,14 @@ struct StoredTable: Sendable {
         if isOnServer {
             columns = try connection.query(
                 """
-                SELECT attname,
-                    typname NOT IN ('bool', 'bytea', 'int2', 'int4', 'int8', 'float8', 'numeric', 'text', 'varchar'),
-                    quote_ident(attname) = attname AND quote_ident(relname) = relname, typname = 'timestamptz'
+                SELECT attname AS name,
+                    typname NOT IN ('bool', 'bytea', 'int2', 'int4', 'int8', 'float8', 'numeric', 'text', 'varchar') AS is_normalized,
+                    quote_ident(attname) = attname AND quote_ident(relname) = relname AS allows_copy, typname = 'timestamptz' AS has_zone
                 FROM pg_attribute JOIN pg_class ON pg_class.oid = attrelid JOIN pg_type ON pg_type.oid = atttypid
                 WHERE relnamespace = to_regnamespace(current_schema()) AND relname = \(name)
                     AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
                 ORDER BY attnum
-                """
-            ).map {
-                try Column(
-                    name: $0.decode(at: 0), isNormalized: $0.decode(at: 1), allowsCopy: $0.decode(at: 2),
-                    hasZone: $0.decode(at: 3))
-            }
+                """, as: Column.self)
         } else {
             let names = try connection.strings("SELECT name FROM pragma_table_info(\(name)) ORDER BY cid")
             columns = names.map { Column(name: $0) }

@@ -5,8 +5,8 @@ import Foundation
 /// The row that says whether a component's data is in use at a location. Only moves, restores and merges write it.
 ///
 /// Where the data is not in use, its tables are renamed ("parked"), so that no statement of any process can reach them.
-struct Residence: Sendable {
-    enum State: String, SQLBindable, SQLDecodable {
+struct Residence: Decodable, Sendable {
+    enum State: String, Decodable, SQLBindable, SQLDecodable {
         /// The data is in use here. The commit that decides a move changes this to `moved`.
         case live
         /// The data has left. This becomes `arriving` if it comes back.
@@ -42,11 +42,7 @@ extension StoredDatabase {
 
     func residence(_ connection: any SQLConnection) throws -> Residence? {
         guard try tables(connection).contains(residenceTable) else { return nil }
-        return try connection.queryOne("SELECT * FROM \(raw: residenceTable)").map {
-            Residence(
-                identity: try $0.decode("identity"), state: try $0.decode("state"), move: try $0.decode("move"),
-                other: try $0.decode("other"))
-        }
+        return try connection.queryOne("SELECT * FROM \(raw: residenceTable)", as: Residence.self)
     }
 
     /// Writes the row, and puts the tables in use.

@@ -5,7 +5,7 @@ import ApusPostgres
 /// The operator gives data up with a token. It contains the object ID of a schema, so it excuses no later loss or rename.
 struct SchemaRecord {
     /// A schema with a `DatabaseMark`, of any application.
-    private struct Found {
+    private struct Found: Decodable {
         /// The application's part of the name, with the underscore.
         let prefix: String
         let component: String
@@ -69,10 +69,8 @@ struct SchemaRecord {
                 "INSERT INTO apus_schemas VALUES (\($0.name), \($0.id)) ON CONFLICT (name) DO UPDATE SET id = excluded.id"
             }
         }
-        let id: Int = try await database.query("SELECT oid::bigint FROM pg_namespace WHERE nspname = current_schema()")[
-            0
-        ]
-        .decode(at: 0)
+        let schemaID: SQLQuery = "SELECT oid::bigint FROM pg_namespace WHERE nspname = current_schema()"
+        let id: Int = try await database.query(schemaID, as: Int.self)[0]
         for found in new {
             let table: SQLQuery = "\(quoted: found.name).\(quoted: layout.identifier("mark"))"
             // The table may belong to another user, or a move may have renamed it. One comment is enough.
@@ -122,11 +120,10 @@ struct SchemaRecord {
     private func find() async throws -> [Found] {
         try await database.query(
             """
-            SELECT prefix, component, n.oid::bigint FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace,
+            SELECT prefix, component, n.oid::bigint AS id FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace,
                 substring(relname::text, '^(?:parked_)?(.+_)mark$') AS prefix,
                 substr(nspname::text, length(prefix) + 1) AS component
             WHERE relkind = 'r' AND nspname = prefix || component AND component !~ '^partitions$|_p?[0-9]+$' ORDER BY 3
-            """
-        ).map { try Found(prefix: $0.decode(at: 0), component: $0.decode(at: 1), id: $0.decode(at: 2)) }
+            """, as: Found.self)
     }
 }

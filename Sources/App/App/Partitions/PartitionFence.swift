@@ -6,7 +6,7 @@ import ApusChannels
 /// take the stored epoch back, so an owner is also bound to the runs of the PostgreSQL servers that it has found.
 struct PartitionFence: Sendable {
     /// The row of `apus_partition`.
-    struct Row: Sendable, Equatable {
+    struct Row: Decodable, Sendable, Equatable {
         let identity: String
         let number: Int
         let epoch: Int64
@@ -28,9 +28,7 @@ struct PartitionFence: Sendable {
     let lost: Signal<Void> = Signal()
 
     static func read(_ connection: any SQLConnection) throws -> Row? {
-        try connection.queryOne("SELECT identity, number, owner_epoch FROM apus_partition").map {
-            try Row(identity: $0.decode(at: 0), number: $0.decode(at: 1), epoch: $0.decode(at: 2))
-        }
+        try connection.queryOne("SELECT identity, number, owner_epoch AS epoch FROM apus_partition", as: Row.self)
     }
 
     /// Returns a number that changes whenever the database may have lost commits, or nil for a file.

@@ -106,8 +106,7 @@ extension AuthStore {
                 WHERE expires_at <= \(now) AND access_expires_at <= \(now)
                     AND (revoked_at IS NULL OR is_published = 1)
                 ORDER BY expires_at LIMIT \(limit)
-                """
-            ).map { try $0.decode("id") }
+                """, as: String.self)
             guard !ids.isEmpty else { return 0 }
             try connection.execute("DELETE FROM refresh_tokens WHERE session_id IN (\(list: ids))")
             return try connection.execute("DELETE FROM sessions WHERE id IN (\(list: ids))")

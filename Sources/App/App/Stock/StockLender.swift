@@ -111,9 +111,7 @@ public final class StockLender<Product: StockProduct>: Sendable {
     /// Call it about once a second. It also reclaims the units of partitions that were given up, and exports the deficit.
     public func dropAbsentClaims(now: Int64) async throws {
         try await recall.settle()
-        let queued: [String] = try await database.query("SELECT DISTINCT order_id FROM stock_line").map {
-            try $0.decode(at: 0)
-        }
+        let queued: [String] = try await database.query("SELECT DISTINCT order_id FROM stock_line", as: String.self)
         let absent: [String] = lastPolls.withLock { polls in
             polls = Dictionary(uniqueKeysWithValues: queued.map { ($0, min(now, polls[$0] ?? now)) })
             return polls.filter { now - $0.value > Self.maxAbsence }.map(\.key)
@@ -179,9 +177,8 @@ public final class StockLender<Product: StockProduct>: Sendable {
             served += entries.filter { $0.claimID == demand.id }
             for line in demand.lines { demanded[line.productID, default: 0] += line.quantity }
         }
-        let queued: [String] = try connection.query(
-            "SELECT DISTINCT product_id FROM stock_line WHERE expires_at > \(now)"
-        ).map { try $0.decode(at: 0) }
+        let queued: [String] = try connection.strings(
+            "SELECT DISTINCT product_id FROM stock_line WHERE expires_at > \(now)")
         let partitions = recall.borrowers().count + 1
         let grants: [String: StockPool.Grant] = try table.updatePools(
             of: reported, at: StockPool.home, borrower: borrower, connection

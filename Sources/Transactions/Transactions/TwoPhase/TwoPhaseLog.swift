@@ -81,12 +81,10 @@ struct TwoPhaseLog: Sendable {
 
     func view(of branches: [String]) async throws -> View {
         try await database.read { connection in
-            let runs = try connection.query("SELECT run FROM apus_two_phase_runs WHERE run IS NOT NULL")
+            let runs = try connection.query("SELECT run FROM apus_two_phase_runs WHERE run IS NOT NULL", as: Int64.self)
             let decided = try connection.query(
-                "SELECT branch FROM apus_two_phase_decisions WHERE branch IN (\(list: branches))")
-            return View(
-                liveRuns: Set(try runs.map { try $0.decode(at: 0) }),
-                decided: Set(try decided.map { try $0.decode(at: 0) }))
+                "SELECT branch FROM apus_two_phase_decisions WHERE branch IN (\(list: branches))", as: String.self)
+            return View(liveRuns: Set(runs), decided: Set(decided))
         }
     }
 

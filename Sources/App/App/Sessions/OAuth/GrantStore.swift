@@ -13,10 +13,8 @@ struct GrantStore: AuthorizationStore {
     private var now: Int64 { sessions.clock.milliseconds }
 
     func client(_ id: String) async throws -> OAuthClient? {
-        guard let row = try await database.query("SELECT document FROM oauth_clients WHERE id = \(id)").first else {
-            return nil
-        }
-        return try AuthStore.value(row) as OAuthClient
+        try await database.query("SELECT document FROM oauth_clients WHERE id = \(id)").first
+            .map { try AuthStore.value($0) as OAuthClient }
     }
 
     func save(_ code: AuthorizationCode, key: String) async throws {

@@ -35,13 +35,11 @@ enum DatabaseDump {
     private static func insertion(into table: String, _ connection: any SQLConnection) throws -> [String] {
         let source: String = "FROM \(quoted(table)) NOT INDEXED"
         guard try !connection.query(SQLQuery(stringLiteral: "SELECT 1 \(source) LIMIT 1")).isEmpty else { return [] }
-        let columns: [String] = try connection.query("SELECT name FROM pragma_table_info(\(table))").map {
-            quoted(try $0.decode(at: 0))
-        }
+        let columns: [String] = try connection.query("SELECT name FROM pragma_table_info(\(table))", as: String.self)
+            .map(quoted)
         let literals: String = columns.map { "quote(\($0))" }.joined(separator: " || ',' || ")
-        let rows: [String] = try connection.query(SQLQuery(stringLiteral: "SELECT \(literals) \(source)")).map {
-            try $0.decode(at: 0)
-        }
+        let selection = SQLQuery(stringLiteral: "SELECT \(literals) \(source)")
+        let rows: [String] = try connection.query(selection, as: String.self)
         return [
             "INSERT INTO \(quoted(table)) (\(columns.joined(separator: ","))) VALUES (\(rows.joined(separator: "),(")))"
         ]

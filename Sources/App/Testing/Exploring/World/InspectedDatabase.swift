@@ -23,9 +23,7 @@ struct InspectedDatabase: Sendable {
             for file in files
             where file == schema.fileName() || file.hasPrefix("\(schema.name)-") && file.hasSuffix(".db") {
                 let database: SQLiteDatabase = try SQLiteDatabase(path: directory.appending(path: file).path)
-                let names: [String] = try await database.query("SELECT name FROM sqlite_master").map {
-                    try $0.decode(at: 0)
-                }
+                let names: [String] = try await database.query("SELECT name FROM sqlite_master", as: String.self)
                 all.append(InspectedDatabase(component: schema.name, database: database, tables: Set(names)))
             }
         }
