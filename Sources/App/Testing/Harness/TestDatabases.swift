@@ -34,8 +34,7 @@ enum TestDatabases {
     ) async throws {
         let prefix: String = "apus_test_\(String(UInt64.random(in: 0 ... .max), radix: 16))_"
         var opened: [(schema: String, database: PostgresDatabase)] = []
-        var failure: (any Error)?
-        do {
+        try await closing({ await drop(opened, logger: logger) }) {
             for component in components {
                 let schema: String = prefix + component.name
                 let database: PostgresDatabase = try await open(schema)
@@ -43,11 +42,12 @@ enum TestDatabases {
                 try await component.prepare(database, isOnServer: true)
             }
             try await body(opened.map { $0.database })
-        } catch {
-            failure = error
         }
+    }
+
+    private static func drop(_ opened: [(schema: String, database: PostgresDatabase)], logger: Logger) async {
         // It needs a task that is not cancelled.
-        await Task { [opened] in
+        await Task {
             for (schema, database) in opened {
                 do {
                     try await database.execute("DROP SCHEMA IF EXISTS \(raw: schema) CASCADE")
@@ -58,7 +58,6 @@ enum TestDatabases {
                 database.close()
             }
         }.value
-        if let failure { throw failure }
     }
 
     /// Transactions take turns, as those of a running component do.
