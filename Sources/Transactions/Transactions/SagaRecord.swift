@@ -50,11 +50,6 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     /// The history of the action and the compensation; nil unless an attempt has failed.
     var failedAttempts: [FailedAttempts]?
 
-    init(name: String, hasCompensation: Bool) {
-        self.name = name
-        self.hasCompensation = hasCompensation
-    }
-
     /// Whether its effect may be there, and there is something to undo it.
     var needsCompensation: Bool {
         guard hasCompensation else { return false }

@@ -14,7 +14,8 @@ struct FaultInjectorTests {
     }
 
     @Test func `a fault is parsed`() throws {
-        #expect(try FaultSetting("") == .off)
+        #expect(try FaultSetting("").delayMilliseconds == 0)
+        #expect(try FaultSetting("").failShare == 0)
         #expect(try FaultSetting(#"{"delayMilliseconds": 20, "failShare": 0.5}"#).delayMilliseconds == 20)
         #expect(try FaultSetting(#"{"failShare": 1}"#).failShare == 1)
     }

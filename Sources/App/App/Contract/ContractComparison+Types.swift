@@ -50,9 +50,7 @@ extension ContractComparison {
     mutating func compareTypes(_ before: String, _ after: String, in use: TypeUse) {
         var comparison = TypeComparison(old: old.types, new: new.types, use: use)
         comparison.run(before, after)
-        for change in comparison.changes {
-            if change.isCompatible { allow(change.message) } else { reject(change.message) }
-        }
+        changes += comparison.changes
     }
 }
 

@@ -18,12 +18,7 @@ struct ContractComparison {
 
     let old: AppContract
     let new: AppContract
-    private(set) var changes: [ContractChange] = []
-
-    init(old: AppContract, new: AppContract) {
-        self.old = old
-        self.new = new
-    }
+    var changes: [ContractChange] = []
 
     mutating func allow(_ message: String) { changes.append(.compatible(message)) }
     mutating func reject(_ message: String) { changes.append(.incompatible(message)) }

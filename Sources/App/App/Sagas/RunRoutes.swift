@@ -7,20 +7,17 @@ import ServiceLifecycle
 /// A caller needs the component's token, which only those can read who may read the control plane.
 struct RunRoutes: Sendable {
     private let engines: [any RunEngine]
-    private let store: any CoordinationStore
-    private let key: Bytes
+    private let token: OperatorToken
     private let logger: Logger
 
     /// Returns nil for a component without sagas and workflows.
     init?(_ context: ComponentContext) {
         engines = context.runEngines
         guard !engines.isEmpty else { return nil }
-        store = context.store
-        key = Bytes(RunAPI.componentPrefix + context.instance.component)
+        let key = Bytes(RunAPI.componentPrefix + context.instance.component)
+        token = OperatorToken(store: context.store, key: key, logger: context.logger)
         logger = context.logger
     }
-
-    private var token: OperatorToken { OperatorToken(store: store, key: key, logger: logger) }
 
     var announcement: any Service { token.announcement(of: "the sagas") }
 

@@ -58,8 +58,7 @@ public struct FaultMiddleware: RouterMiddleware, RPCMiddleware {
     }
 
     private func inject() async throws {
-        guard case .string(let text) = center.value(for: service) else { return }
-        let fault: FaultSetting = (try? FaultSetting(text)) ?? .off
+        guard case .string(let text) = center.value(for: service), let fault = try? FaultSetting(text) else { return }
         if fault.delayMilliseconds > 0 {
             try await TimeSource.continuous.sleep(for: .milliseconds(fault.delayMilliseconds))
         }

@@ -1,13 +1,11 @@
 import ApusRPC
 
 /// The value of a `FaultInjector`'s setting.
-struct FaultSetting: Sendable, Equatable {
+struct FaultSetting: Sendable {
     /// The delay of each request, up to a minute.
     var delayMilliseconds: Int64 = 0
     /// The share of the requests that fail with status 500, from 0 to 1.
     var failShare: Double = 0
-
-    static let off: FaultSetting = FaultSetting()
 
     /// - Throws: `AppError` that names the invalid member. An empty text means no fault.
     init(_ json: String) throws(AppError) {
@@ -28,6 +26,4 @@ struct FaultSetting: Sendable, Equatable {
             }
         }
     }
-
-    private init() {}
 }

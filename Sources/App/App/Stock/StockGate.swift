@@ -40,7 +40,7 @@ final class StockGate: Sendable {
         self.log = log
         self.peers = peers
         self.timeout = timeout
-        state = Locked(Self.initialState(peers: peers(), timeout: timeout))
+        state = Locked(State(verification: Self.newVerification(peers: peers(), timeout: timeout)))
     }
 
     /// Changes whenever a new verification begins.
@@ -81,9 +81,9 @@ final class StockGate: Sendable {
 
     /// Begins a new verification.
     func restart() {
-        let initial: State = Self.initialState(peers: peers(), timeout: timeout)
+        let verification: StockVerification = Self.newVerification(peers: peers(), timeout: timeout)
         state.withLock { state in
-            state.verification = initial.verification
+            state.verification = verification
             state.wanted = []
         }
     }
@@ -114,10 +114,8 @@ final class StockGate: Sendable {
         }
     }
 
-    private static func initialState(peers: [Int], timeout: Duration) -> State {
-        State(
-            verification: StockVerification(
-                round: Int64.random(in: 1..<(1 << 53)), peers: peers, timeout: timeout, now: TimeSource.continuous.now()
-            ))
+    private static func newVerification(peers: [Int], timeout: Duration) -> StockVerification {
+        StockVerification(
+            round: Int64.random(in: 1..<(1 << 53)), peers: peers, timeout: timeout, now: TimeSource.continuous.now())
     }
 }

@@ -75,10 +75,9 @@ final class WorkerConnection: Sendable {
         close(socket)
     }
 
-    #if os(Linux)
-        private static func spawn(_ arguments: [String], _ variables: [String: String], log: String) throws -> (
-            pid_t, CInt
-        ) {
+    private static func spawn(_ arguments: [String], _ variables: [String: String], log: String) throws -> (pid_t, CInt)
+    {
+        #if os(Linux)
             var ends: [CInt] = [0, 0]
             guard socketpair(AF_UNIX, SocketType.stream | SocketType.closeOnExec, 0, &ends) == 0 else {
                 throw AppError("cannot start a child process: \(String(cString: strerror(errno)))")
@@ -104,12 +103,8 @@ final class WorkerConnection: Sendable {
                 throw AppError("cannot start \(program): \(String(cString: strerror(error)))")
             }
             return (id, ends[0])
-        }
-    #else
-        private static func spawn(_ arguments: [String], _ variables: [String: String], log: String) throws -> (
-            pid_t, CInt
-        ) {
+        #else
             throw AppError("`explore` needs Linux")
-        }
-    #endif
+        #endif
+    }
 }

@@ -41,23 +41,15 @@ extension World: SQLSimulator {
         async throws -> T
     {
         guard current !== host else { return try await run(body) }
-        let (value, statements): (T, [RecordingConnection.Statement]) = try await recording(body, run: run)
-        guard polls.isIdle(task: apus_sim_task(), statements, on: path) else { return value }
-        try await polls.change(of: path).waitForAWhile()
-        return try await run(body)
-    }
-
-    private func recording<T: Sendable>(_ body: @escaping Body<T>, run: (@escaping Body<T>) async throws -> T)
-        async throws
-        -> (T, [RecordingConnection.Statement])
-    {
         let statements: Locked<[RecordingConnection.Statement]> = Locked([])
         let value: T = try await run { connection in
             let recorder: RecordingConnection = RecordingConnection(connection)
             defer { statements.withLock { $0 = recorder.queries } }
             return try body(recorder)
         }
-        return (value, statements.withLock { $0 })
+        guard polls.isIdle(task: apus_sim_task(), statements.withLock({ $0 }), on: path) else { return value }
+        try await polls.change(of: path).waitForAWhile()
+        return try await run(body)
     }
 
     /// Ends the name of a change to the `DatabaseMark`, which every process advances periodically.
