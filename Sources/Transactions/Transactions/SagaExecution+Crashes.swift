@@ -6,7 +6,6 @@ extension SagaStepRecord {
 }
 
 extension ClaimedSaga {
-    /// Its name in a `CrashLog`.
     fileprivate var crashName: String { "saga \(record.id)" }
 }
 

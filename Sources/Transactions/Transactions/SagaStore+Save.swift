@@ -2,7 +2,6 @@ import ApusPrimitives
 import ApusSQL
 
 extension SagaStore {
-    /// The row of a new saga.
     final class NewRow: Sendable {
         let id: String
         let name: String

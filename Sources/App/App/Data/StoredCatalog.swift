@@ -41,12 +41,10 @@ struct StoredCatalog: Sendable {
         self.catalog = catalog
     }
 
-    /// Reads the catalog again.
     func current() async throws -> PartitionCatalog {
         try await control.database.read { try PartitionCatalog.read($0) } ?? catalog
     }
 
-    /// Opens the databases of a partition for maintenance.
     func open(_ member: PartitionCatalog.Member) async throws -> [StoredDatabase] {
         try await control.layout.open(member, of: catalog, first: control.location, for: .maintenance)
     }

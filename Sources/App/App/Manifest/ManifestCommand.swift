@@ -1,7 +1,6 @@
 import ArgumentParser
 import Foundation
 
-/// Prints or writes the files that deploy an application.
 struct ManifestCommand<A: App>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(

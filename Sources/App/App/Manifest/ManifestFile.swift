@@ -1,7 +1,6 @@
 import ApusPrimitives
 import Foundation
 
-/// A generated file.
 struct ManifestFile {
     let name: String
     /// The contents, without the final newline.

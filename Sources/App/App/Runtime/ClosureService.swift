@@ -1,6 +1,5 @@
 public import ServiceLifecycle
 
-/// A service that is a closure.
 struct ClosureService: Service {
     let body: @Sendable () async throws -> Void
 

@@ -27,7 +27,6 @@ struct StockVerification: Sendable {
     /// Returns whether units of the product may leave the shelf.
     func admits(_ product: String) -> Bool { pending.values.allSatisfy { $0.contains(product) } }
 
-    /// Returns whether the product waits for this peer.
     func awaits(_ product: String, from peer: Int) -> Bool { pending[peer]?.contains(product) == false }
 
     /// Records an exchange whose repairs are stored.

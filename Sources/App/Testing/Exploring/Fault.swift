@@ -50,6 +50,5 @@ public struct Fault: Hashable, Sendable, CustomStringConvertible {
 
     private static let byCode: [Character: Fault] = Dictionary(uniqueKeysWithValues: all.map { ($0.code, $0) })
 
-    /// Returns the kind with this letter.
     static func named(_ code: Character) -> Fault? { byCode[code] }
 }

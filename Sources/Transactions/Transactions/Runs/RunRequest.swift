@@ -47,7 +47,6 @@ package struct RunRequest: Sendable, Codable {
         self.reason = reason
     }
 
-    /// The key of its `RunIntervention`.
     var key: String { RunIntervention.keyPrefix + requestID }
 
     /// - Throws: `invalidArgument`.

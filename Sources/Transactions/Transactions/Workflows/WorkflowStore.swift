@@ -1,7 +1,6 @@
 import ApusSQL
 import Foundation
 
-/// A run that a worker has claimed.
 struct WorkflowClaim: Sendable {
     let id: String
     let workflow: String

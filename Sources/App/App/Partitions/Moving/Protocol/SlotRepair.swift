@@ -38,7 +38,6 @@ struct SlotRepair: Sendable, Equatable {
 
     var isEmpty: Bool { superseded.isEmpty && confirmed.isEmpty && stopped.isEmpty }
 
-    /// The states to store.
     var states: [Int: SlotState] {
         var states: [Int: SlotState] = superseded.merging(confirmed) { home, _ in home }
             .mapValues { SlotState(phase: .gone, peer: $0) }

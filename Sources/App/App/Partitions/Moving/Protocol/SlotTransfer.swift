@@ -22,7 +22,6 @@ struct SlotTransfer: Sendable {
         given = catalog.movingSlots(from: source)
     }
 
-    /// Returns the state to store for a phase.
     func state(_ phase: SlotState.Phase) -> SlotState {
         switch phase {
         case .owned: .owned

@@ -120,7 +120,6 @@ enum ChangeCapture {
                 + [LogTriggers(of: component.groups).statements.map(\.sql)])
     }
 
-    /// Returns the statements that remove the triggers.
     static func removal(from stored: StoredDatabase, _ connection: any SQLConnection) throws -> [SQLQuery] {
         try existingTriggers(in: stored, connection).map { "\(verbatim: try $0.decode(at: 1))" }
     }
