@@ -41,9 +41,12 @@ public struct AppContext: Sendable {
 
     /// Returns the value of a secret, or throws `AppError` if it is not set.
     public func secret(_ secret: Secret) throws -> SecretValue {
-        if let value = try environment.secrets.value(of: secret) { return value }
+        if let value = try optionalSecret(secret) { return value }
         throw AppError.invalid("set \(secret.name) or \(secret.name)_FILE")
     }
+
+    /// Returns the value of an optional secret, or nil if it is not set. It throws `AppError` if its file cannot be read.
+    public func optionalSecret(_ secret: Secret) throws -> SecretValue? { try environment.secrets.value(of: secret) }
 
     /// Writes a line to standard output, or to the result of `TestApp.run`.
     public func print(_ line: String) { output(line) }

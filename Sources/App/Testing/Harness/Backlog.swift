@@ -51,7 +51,7 @@ struct Backlog: Sendable {
             items.append(Item(name: name, due: isWaiting ? due : nil, isTimer: isTimer))
             if isWaiting { continue }
             if !isClaimed { process.coordinator.wake() }
-            let now = Date(timeIntervalSince1970: Double(clock.wall.milliseconds) / 1_000)
+            let now: Date = clock.wall.date
             running += repeatElement(name, count: max(1, steps.count { $0.retryAt ?? now <= now }))
         }
         runningSteps.append((process.steps, running))
