@@ -1,4 +1,6 @@
-/// Maps the errors of a component's handlers that their caller has caused: a duplicate key, and an exceeded rate limit.
+import ApusSecurity
+
+/// Maps the errors of a component's handlers that callers cause: a duplicate key, an exceeded rate limit, and too many logins.
 struct CallerProblems: RouterMiddleware {
     let logger: Logger
 
@@ -12,6 +14,9 @@ struct CallerProblems: RouterMiddleware {
     func problem(for error: any Error) -> any Error {
         if let error = error as? ResilienceError, error.code == .rateLimited {
             return Problem.tooManyRequests("The rate limit is exceeded.", retryAfter: error.retryAfter ?? .seconds(1))
+        }
+        if error is PasswordHasher.Overloaded {
+            return Problem.unavailable("Too many passwords are being checked.", retryAfter: .seconds(1))
         }
         guard (error as? SQLError)?.code == .uniqueViolation else { return error }
         logger.info("a request has a duplicate key", metadata: ["error": "\(error)"])
