@@ -519,6 +519,7 @@ house.example(
     using: [.hummingbird, .logging])
 house.example("Tickets", product: "tickets", on: ["App"])
 house.example("Bank", product: "bank", on: ["App", "Coordination"])
+house.example("Courses", product: "courses", on: ["App"])
 house.example("Arith", product: "arith", on: ["RPC", "Hosting"])
 house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],
@@ -786,7 +787,7 @@ house.tests(
         "PostgresBroker", "Observability", "GRPC",
     ], support: ["TestSupport", "TestTiers"],
     using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore])
-house.tests("Bank", on: ["bank", "Testing"], support: ["TestSupport", "TestTiers"])
+house.tests("Example", on: ["bank", "courses", "Testing"], support: ["TestSupport", "TestTiers"])
 
 house.enter("Tests/System")
 house.tests(
