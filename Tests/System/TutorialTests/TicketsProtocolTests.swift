@@ -1,6 +1,7 @@
 import ApusApp
 import ApusCoordination
 import ApusPrimitives
+import Foundation
 import TestSupport
 import Testing
 

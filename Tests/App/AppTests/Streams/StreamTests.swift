@@ -82,7 +82,8 @@ struct StreamTests {
         try await Academy.test { app in
             await expectAppError("does not end") { try await app.request(.get, "/times") }
             await expectAppError("does not end") { try await app.request(.get, "/ticks") }
-            #expect(try await app.request(.head, "/times").headers[.contentType] == "text/event-stream")
+            let head = try await app.request(.head, "/times")
+            #expect(head.headers[.contentType] == "text/event-stream")
         }
     }
 
