@@ -38,9 +38,17 @@ class Retries(httpx.HTTPTransport):
 
     def handle_request(self, request: httpx.Request) -> httpx.Response:
         request.read()
-        statuses = [503] if request.method == "POST" else [502, 503, 504]
+        statuses = [429, 503] if request.method == "POST" else [429, 502, 503, 504]
         send = super().handle_request
-        return poll(lambda: send(request), lambda response: response.status_code not in statuses)
+
+        def is_final(response: httpx.Response) -> bool:
+            if response.status_code not in statuses:
+                return True
+            # An unread response would keep its connection.
+            response.read()
+            return False
+
+        return poll(lambda: send(request), is_final)
 
 
 def connect(port: str, tokens: models.SessionTokens | None = None, **headers: str) -> Any:

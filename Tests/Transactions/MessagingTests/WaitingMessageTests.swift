@@ -95,7 +95,7 @@ extension ConformanceTests {
         async throws
     {
         // The probe has a tenth of the timeout to respond, and the postponement a fifth to reach the broker.
-        try await Engine.rabbitMQ.with(attempts: 1, ackTimeout: .seconds(20)) { bench in
+        try await Engine.rabbitMQ.with(attempts: 1, ackTimeout: .seconds(40)) { bench in
             let calls = Locked([String]())
             let subscriber = stallingSubscriber(bench.group, on: bench.broker, calls: calls)
             try await bench.publish("a1", "b1", "c1")

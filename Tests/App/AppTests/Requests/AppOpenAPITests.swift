@@ -83,9 +83,10 @@ struct AppOpenAPITests {
         let (museum, depot) = (try await APIDocument(of: Museum.self), try await APIDocument(of: Depot.self))
         #expect(museum["info"] == ["title": "museum", "version": "2.1.0"])
         #expect(museum["paths", "/Rooms/Count"] == .null)
-        try await Museum.test { app in
+        let academy = try await APIDocument(of: Academy.self)
+        try await Academy.test { app in
             let served = try await app.request(.get, "/openapi.json")
-            #expect(served.body == museum.bytes)
+            #expect(served.body == academy.bytes)
         }
         try await Depot.test { app in
             let served = try await app.request(.get, "/openapi.json")

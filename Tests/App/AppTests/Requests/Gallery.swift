@@ -73,7 +73,7 @@ struct Gallery<Key: GalleryKey>: App {
         let defaults = [
             "APUS_DATA": directory.file("data"), "APUS_PORT": "0", "APUS_RPC_PORT": "0", "APUS_MAX_BODY_BYTES": "2000",
             "APUS_REQUEST_TIMEOUT_SECONDS": "60", "APUS_READ_TIMEOUT_SECONDS": "59",
-            "APUS_DEREGISTRATION_DELAY_SECONDS": "0.001",
+            "APUS_DEREGISTRATION_DELAY_SECONDS": "0.001", "APUS_LEASE_TTL_SECONDS": "600",
         ]
         var settings = try AppEnvironment(of: name, defaults.merging(variables) { $1 }).runtime(for: ["photos"])
         settings.host.authenticate = { Caller(user: $0) }

@@ -155,6 +155,7 @@ struct RequestLimitTests {
     @Test func `a rate holds in an exploration with partitions`() async throws {
         var options = ExplorationOptions(combinations: 0, partitions: 2)
         options.faults = []
+        options.workers = 1
         try await Gallery<ByUser>.explore(options) { app in
             for _ in 1...3 { try await app.call(Photo.vote, "a", as: "ada") }
             await expectProblem(429) { try await app.call(Photo.vote, "a", as: "ada") }

@@ -146,6 +146,7 @@ private struct AcademyProcess {
         let revoked = Locked("")
         var settings = try AppEnvironment(of: Academy.name, variables).runtime(for: ["board", "teams"])
         settings.host.port = 0
+        settings.data.maxConnections = 6
         settings.host.authenticate = { token in revoked.withLock { $0 } == token ? .anonymous : Caller(user: token) }
         var limits = settings.host
         limits.maxConnections = 16
