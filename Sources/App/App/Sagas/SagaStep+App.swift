@@ -68,7 +68,8 @@ extension SagaStep {
     private static func decision(for error: any Error) -> RetryDecision {
         switch error {
         case let problem as Problem where (400..<500).contains(problem.status):
-            [408, 429].contains(problem.status) ? .retry : .stop
+            // A duplicate key may come from an overlapping attempt, whose effect must not be compensated.
+            [408, 429].contains(problem.status) || problem.slug == "duplicate-key" ? .retry : .stop
         case let error as SQLError where error.retry == .never && error.code != .outcomeUnknown: .stop
         default: .standard(error)
         }
