@@ -43,7 +43,8 @@ extension ComponentContext {
         for limit in parts.limits {
             let (name, bytes): (String, Int?) = (limit.rule.name, limit.rule.maxBodyBytes)
             let routes: [AppDescription.Route] = Array(publicRoutes.dropFirst(parts.exposedRoutes.count))
-            if routes.contains(where: { RequestRules.key($0.method, $0.path) == limit.route }) {
+            if let route = routes.first(where: { RequestRules.key($0.method, $0.path) == limit.route }) {
+                limit.needsToken.withLock { $0 = route.needsToken && environment.isFront }
                 limitRoute(by: limit)
             } else if parts.audiences[name] == nil {
                 throw AppError("\(instance.component) has no exposed method or plain route '\(name)'")
@@ -53,10 +54,10 @@ extension ComponentContext {
             }
             let isStrict: Bool = limit.rule.ignoresUnknownMembers != true
             exposed = exposed.map { $0.limiting(name, by: limit, maxBytes: bytes, isStrict: isStrict) }
+            guard partition != nil else { continue }
             // The private ports get the requests for partitions, whose encoding may be longer than the client's.
             hostSettings.maxBodyBytes = max(hostSettings.maxBodyBytes, 2 * (bytes ?? 0))
-            let forwardedTimeout: Duration? = partition == nil ? nil : limit.timeout
-            hostSettings.requestTimeout = max(hostSettings.requestTimeout, forwardedTimeout ?? .zero)
+            hostSettings.requestTimeout = max(hostSettings.requestTimeout, limit.timeout ?? .zero)
         }
         declare { $0.exposed = exposed }
         declare { $0.methods = $0.methods.map { $0.mappingErrors(problems.problem) } + $0.limits.compactMap(\.counter) }

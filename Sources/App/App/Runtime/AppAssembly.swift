@@ -112,6 +112,7 @@ extension AppRuntime {
         // The public port and the subscribers have their own limits.
         calls.policy.bulkhead = nil
         calls.policy.deadline = nil
+        calls.maxResponseBytes = 1 << 30
         var environment = ComponentEnvironment(
             instance: instance, components: layout.schemas.map(\.name),
             database: data.databases(of: instance.component).first,

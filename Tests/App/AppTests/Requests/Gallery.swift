@@ -50,6 +50,7 @@ struct Gallery<Key: GalleryKey>: App {
                     try await "\(request.body.collect(upTo: .max).readableBytes) \(secondsLeft() > 60)"
                 }
             }
+            app.router.get("/poster") { _, _ in String(repeating: "a", count: 5 << 20) }
             app.router.get("/likes") { _, _ in "liked" }
             app.router.post("/albums") { _, _ in try await String(addAlbum()) }
             app.router.post("/copies") { request, context in try await request.decode(as: Photo.self, context: context)

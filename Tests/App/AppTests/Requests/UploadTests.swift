@@ -1,4 +1,3 @@
-import ApusApp
 import ApusPrimitives
 import ApusTesting
 import Foundation
@@ -6,6 +5,8 @@ import HTTPTypes
 import NIOCore
 import TestSupport
 import Testing
+
+@testable import ApusApp
 
 struct Uploads: Component {
     /// What the handlers have received, by the ID in their paths.
@@ -15,6 +16,7 @@ struct Uploads: Component {
         app.upload("PUT /raw/{id}", to: .users, maxBodyBytes: 20_000, timeout: .seconds(600)) { request, context in
             try await count(request.body.makeAsyncIterator(), as: context.parameters.require("id"))
         }
+        app.upload("PUT /films", to: .users, maxBodyBytes: 500 << 20) { _, _ in "stored" }
         app.upload("PUT /avatar", to: .scope("staff"), maxBodyBytes: 10, body: .raw("image/*")) { _, _ in "stored" }
         app.upload(
             "POST /forms/{id}", to: .users, maxBodyBytes: 20_000, timeout: .seconds(600),
@@ -141,6 +143,11 @@ struct UploadTests {
         }
     }
 
+    @Test func `an upload does not raise the limit of the private port without partitions`() async throws {
+        let limits = try await Archive.withBuiltComponents { $0.map(\.hostSettings.maxBodyBytes) }
+        #expect(limits == [HostSettings().maxBodyBytes])
+    }
+
     @Test func `an upload above the limit of the port reaches its partition`() async throws {
         try await runGallery(isPartitioned: true) { port in
             let content = String(repeating: "a", count: 10_000)
@@ -151,6 +158,9 @@ struct UploadTests {
             let whole = try await port.send("POST /forms/1", form + "\r\n--edge--", headers: headers)
             #expect(whole.bodyText == "a - 10000")
             #expect(try await port.send("POST /forms/1", form, headers: headers).status == 400)
+            // The body is never sent, so the front must not wait for it.
+            #expect(try await port.send("PUT /raw/1", as: nil, headers: ["Content-Length: 10000"]).status == 401)
+            #expect(try await port.send("GET /poster").body.count == 5 << 20)
         }
     }
 }
