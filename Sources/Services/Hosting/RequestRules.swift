@@ -34,7 +34,12 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
             count.withLock { $0 += chunk.readableBytes }
             if count.withLock({ $0 }) <= limit { return chunk } else { throw Problem.payloadTooLarge(limit: limit) }
         }
-        if length == nil { request.body = RequestBody(asyncSequence: request.body.map(counting)) }
+        if length == nil, request.method == .get {
+            // Hummingbird can report a closed connection only through a body that has not been wrapped.
+            _ = try await request.collectBody(upTo: limit)
+        } else if length == nil {
+            request.body = RequestBody(asyncSequence: request.body.map(counting))
+        }
         let fields: [String] = request.headers[values: Self.forwardedFor]
         return try await run(for: context.remoteAddress, fields) { try await next(request, context) }
     }

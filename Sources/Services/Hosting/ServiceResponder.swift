@@ -99,6 +99,7 @@ final class ServiceResponder: Sendable {
         _ control: ConnectionControl
     ) async -> Int {
         let (port, trace): (HostSettings, TraceContext) = (settings.current, arrival.trace)
+        guard !port.routeLimits.isEmpty else { return port.maxBodyBytes }
         let probe = ServiceContext(source: source, trace: trace, deadline: nil, maxUploadSize: 0)
         // This records the route in the context, and runs no handler.
         _ = await table.methods(at: (try? spelling.respelled(request)) ?? request, context: probe)

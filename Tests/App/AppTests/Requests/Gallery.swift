@@ -51,6 +51,11 @@ struct Gallery<Key: GalleryKey>: App {
                 }
             }
             app.router.get("/poster") { _, _ in String(repeating: "a", count: 5 << 20) }
+            app.router.get("/watch") { request, _ -> String in
+                var request = request
+                _ = try await request.collectBody(upTo: 100)
+                return try await request.body.consumeWithCancellationOnInboundClose { _ in "watched" }
+            }
             app.router.get("/likes") { _, _ in "liked" }
             app.router.post("/albums") { _, _ in try await String(addAlbum()) }
             app.router.post("/copies") { request, context in try await request.decode(as: Photo.self, context: context)

@@ -143,6 +143,14 @@ struct UploadTests {
         }
     }
 
+    @Test func `a handler of a request without a length can watch for a closed connection`() async throws {
+        try await runGallery(isPartitioned: false) { port in
+            let request = "GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n"
+            let response = try await RawConnection.exchange(request, port: port.http, within: .seconds(60))
+            #expect(response.bodyText == "watched")
+        }
+    }
+
     @Test func `an upload does not raise the limit of the private port without partitions`() async throws {
         let limits = try await Archive.withBuiltComponents { $0.map(\.hostSettings.maxBodyBytes) }
         #expect(limits == [HostSettings().maxBodyBytes])
