@@ -28,7 +28,7 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
     ) async throws -> Value {
         try checkMediaType(of: request)
         let buffer = try await request.body.collect(upTo: limit)
-        return try JSONCoding.listingCases {
+        return try TypeSchema.listingCases {
             try JSONCoding.decode(type, from: buffer.readableBytesView, strictly: strictly)
         }
     }
@@ -85,6 +85,6 @@ extension Request {
     {
         try ServiceJSON.checkMediaType(of: self)
         let bytes: [UInt8] = Array(buffer: try await body.collect(upTo: context.maxUploadSize))
-        return try JSONCoding.listingCases { try JSONCoding.decodeQuickly(type, from: bytes) }
+        return try TypeSchema.listingCases { try JSONCoding.decodeQuickly(type, from: bytes) }
     }
 }

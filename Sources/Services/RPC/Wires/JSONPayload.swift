@@ -26,7 +26,7 @@ struct JSONPayload: RPCPayload {
     }
 
     private func decode<Value: Decodable>(_ type: Value.Type, from json: JSONFragment) throws -> Value {
-        try JSONCoding.listingCases { try JSONCoding.decode(type, fromChecked: json.bytes, strictly: isStrict) }
+        try TypeSchema.listingCases { try JSONCoding.decode(type, fromChecked: json.bytes, strictly: isStrict) }
     }
 
     /// Nothing is `null`.

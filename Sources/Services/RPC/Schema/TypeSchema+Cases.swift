@@ -1,6 +1,6 @@
 import Foundation
 
-extension JSONCoding {
+extension TypeSchema {
     /// Returns what `decode` returns. If that fails for a value which an enum does not have, its `Problem` lists the valid ones.
     package static func listingCases<Value: Decodable>(_ decode: () throws -> Value) throws -> Value {
         do {
