@@ -61,10 +61,15 @@ final class RequestLimit: MethodMiddleware, RouterMiddleware {
         return try await next(request, context)
     }
 
-    private func admit(_ user: String?) async throws {
+    /// Returns the name under which a user, or else the address of the current request, is counted.
+    static func client(_ user: String?) -> String {
         // A subscriber has a whole /64 of IPv6.
         let network: UInt128 = RequestRules.clientAddress.map { $0.isIPv4 ? $0.bits : ($0.bits >> 64) << 64 } ?? 0
-        let client: String = user.map { "user \($0)" } ?? "network \(network)"
+        return user.map { "user \($0)" } ?? "network \(network)"
+    }
+
+    private func admit(_ user: String?) async throws {
+        let client: String = Self.client(user)
         let shared: Int64? = try? await PartitionRoute.$current.withValue(.key(client)) {
             try await peers?.call(method, client, of: environment.instance.component, by: .frames, key: client)
         }

@@ -40,14 +40,15 @@ struct DeclaredStream: Sendable {
                 let body = ResponseBody(byteBuffer: ByteBuffer(string: StreamHub.text(of: first)))
                 return Response(status: .ok, headers: headers, body: body)
             }
-            if hub.isFull { throw Problem.unavailable("There are too many open streams.", retryAfter: .seconds(5)) }
+            let caller: String = RequestLimit.client(Caller.current.subject)
+            if let problem = hub.rejection(of: caller) { throw problem }
             headers[.endlessStream] = "1"
             headers[HTTPField.Name("x-accel-buffering")!] = "no"
             let fields: [String] = request.headers[values: .authorization]
             let body = ResponseBody { writer in
                 var checked: MonotonicTime = hub.time.now()
                 // After any failure the client connects again, and then gets its status.
-                try? await hub.follow(channels, from: first) { text in
+                try? await hub.follow(channels, of: caller, from: first) { text in
                     if verified.subject != nil, hub.time.now() - checked >= Self.recheckInterval {
                         checked = hub.time.now()
                         try await Self.check(fields, stillBelongTo: verified, at: hub)

@@ -5,7 +5,7 @@ import ServiceLifecycle
 /// The clients of a component's streams in one process. One poll of the log serves all of them, and none runs without a client.
 struct StreamHub: Sendable {
     /// An empty list in the inbox is a heartbeat.
-    private typealias Client = (channels: [String], inbox: Channel<[StreamLog.Entry]>)
+    private typealias Client = (caller: String, channels: [String], inbox: Channel<[StreamLog.Entry]>)
 
     private struct State {
         var clients: [Client] = []
@@ -18,6 +18,8 @@ struct StreamHub: Sendable {
     private static let heartbeatInterval: Duration = .seconds(15)
     /// A client that falls further behind is disconnected, and resumes from the log.
     static let maxBufferedPages: Int = 32
+    /// The second half of the slots is kept for callers that have fewer streams than this.
+    private static let maxStreamsOfCaller: Int = 16
 
     let log: StreamLog
     let time: TimeSource
@@ -27,8 +29,6 @@ struct StreamHub: Sendable {
     private let state: Locked<State> = Locked(State())
     private let arrivals: Channel<Void> = Channel(capacity: 1)
 
-    var isFull: Bool { state.withLock { $0.clients.count } >= port.withLock { $0.maxClients } }
-
     /// It runs on the machine's clock, so that it does not hold up that of a test.
     var poller: PeriodicWork {
         PeriodicWork(name: "polling the streams", pause: { Self.pollInterval }, logger: logger) {
@@ -36,16 +36,28 @@ struct StreamHub: Sendable {
         }
     }
 
+    /// Returns nil if there is a slot for another stream of this `RequestLimit.client`.
+    func rejection(of caller: String) -> Problem? {
+        let slots: Int = port.withLock { $0.maxClients }
+        let clients: [Client] = state.withLock { $0.clients }
+        if clients.count >= slots { return .unavailable("There are too many open streams.", retryAfter: .seconds(5)) }
+        let half: Int = (slots + 1) / 2
+        let own: Int = clients.count(where: { $0.caller == caller })
+        guard clients.count >= half, own >= min(half, Self.maxStreamsOfCaller) else { return nil }
+        return .tooManyRequests("You have too many open streams.", retryAfter: .seconds(5))
+    }
+
     /// Writes the first page and all later entries of the channels, until a shutdown, or until the client is too slow.
     @concurrent
-    func follow(_ channels: [String], from first: StreamLog.Page, write: @concurrent (String) async throws -> Void)
-        async throws
-    {
+    func follow(
+        _ channels: [String], of caller: String, from first: StreamLog.Page,
+        write: @concurrent (String) async throws -> Void
+    ) async throws {
         let inbox: Channel<[StreamLog.Entry]> = Channel(capacity: Self.maxBufferedPages)
-        guard !isFull else { return }
+        guard rejection(of: caller) == nil else { return }
         state.withLock { state in
             if state.clients.isEmpty { state.position = first.head }
-            state.clients.append((channels, inbox))
+            state.clients.append((caller, channels, inbox))
         }
         defer { state.withLock { $0.clients.removeAll { $0.inbox === inbox } } }
         _ = arrivals.trySend(())
@@ -95,7 +107,7 @@ struct StreamHub: Sendable {
             return (isDue || page.end > position ? state.clients : [], isDue)
         }
         let byChannel: [String: [StreamLog.Entry]] = Dictionary(grouping: page.entries, by: \.channel)
-        for (channels, inbox) in clients {
+        for (_, channels, inbox) in clients {
             let entries: [StreamLog.Entry] = channels.flatMap { byChannel[$0] ?? [] }.sorted { $0.id < $1.id }
             if isHeartbeat || !entries.isEmpty, !inbox.trySend(entries).isSent { inbox.close() }
         }

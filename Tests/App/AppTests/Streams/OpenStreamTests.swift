@@ -27,7 +27,7 @@ struct OpenStreamTests {
             let first = try #require(page)
             let text = Locked("")
             let task = Task {
-                try await hub.follow(channels, from: first) { chunk in
+                try await hub.follow(channels, of: course, from: first) { chunk in
                     text.withLock { $0 += chunk }
                     try await gate?.value
                 }
@@ -64,15 +64,35 @@ struct OpenStreamTests {
         }
     }
 
-    @Test func `streams have their own limit, outlast the timeouts, and end with their token or the process`()
+    @Test func `the second half of the slots is kept for callers with few streams`() async throws {
+        try await Academy.test { app in
+            _ = try await app.posts()
+            let hub = try #require(try app.harness.process(of: "board").context.parts.streamHub)
+            hub.port.withLock { $0.maxClients = 34 }
+            var followers: [Follower] = []
+            defer { for follower in followers { follower.task.cancel() } }
+            // A follower's caller is the name of its course.
+            for _ in 1...16 { followers.append(try await Follower.start("swim", in: app)) }
+            #expect(hub.rejection(of: "swim") == nil)
+            followers.append(try await Follower.start("run", in: app))
+            #expect(hub.rejection(of: "swim")?.status == 429)
+            #expect(hub.rejection(of: "run") == nil)
+        }
+    }
+
+    @Test func `streams have their own limits, outlast the timeouts, and end with their token or the process`()
         async throws
     {
         let directory = try TemporaryDirectory()
         let process = try await AcademyProcess.start(["APUS_DATA": directory.file("data")])
         var clients: [RawConnection] = []
-        for user in ["ada", "bob", "cy", "dee"] {
+        for user in ["ada", "bob", "bob"] {
             clients.append(try await process.connect("/courses/swim/posts", as: user))
         }
+        let third = "GET /times HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer bob\r\n\r\n"
+        let limited = try await RawConnection.exchange(third, port: process.port, within: .seconds(60))
+        #expect(limited.status == 429)
+        clients.append(try await process.connect("/courses/swim/posts", as: "cy"))
         let fifth = "GET /times HTTP/1.1\r\nHost: localhost\r\n\r\n"
         let rejected = try await RawConnection.exchange(fifth, port: process.port, within: .seconds(60))
         #expect(rejected.status == 503 && rejected.bodyText.contains("too many open streams"))
