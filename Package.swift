@@ -676,9 +676,9 @@ house.tests(
     ],
     support: ["DiskSimulation", "TestSupport", "TestTiers"], using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
-    "Transactions", on: ["Primitives", "Channels", "Resilience", "SQL", "Transactions", "Postgres"],
+    "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Transactions", "Postgres"],
     support: ["TestSupport", "TestTiers"],
-    using: [.lifecycle, .logging])
+    using: [.lifecycle, .logging, .metrics])
 house.tests("Barrier", on: ["Primitives", "SQL", "Transactions", "Postgres"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "TwoPhase", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Transactions", "Postgres"],

@@ -52,6 +52,7 @@ struct SagaMetrics: Sendable {
     private let ends = Locked<[End: Counter]>([:])
     private let gaugeLabels: Locked<[(String, String)]> = Locked([])
     private let active = Locked<Meter?>(nil)
+    private let added: Locked<(active: Int, overdue: Int, stuck: Int)> = Locked((0, 0, 0))
 
     /// A saga left the machine for good.
     func ended(_ record: SagaRecord) {
@@ -89,25 +90,28 @@ struct SagaMetrics: Sendable {
         gaugeLabels.withLock { $0 = [("partition", String(partition))] }
     }
 
-    /// Resets the gauges of a partition, which its next owner reports from now on.
+    /// Withdraws its counts, which another coordinator reports from now on.
     func stopped() {
-        guard gaugeLabels.withLock({ !$0.isEmpty }) else { return }
         counted(overdue: 0)
         counted(stuck: 0)
+        if added.withLock({ $0.active }) != 0 { counted(active: 0) }
     }
 
     func counted(overdue: Int) {
-        Meter(label: "apus_saga_overdue", dimensions: gaugeLabels.withLock { $0 }).set(Double(overdue))
+        let change: Int = overdue - added.withLock { exchange(&$0.overdue, with: overdue) }
+        Meter(label: "apus_saga_overdue", dimensions: gaugeLabels.withLock { $0 }).add(change)
     }
 
     func counted(stuck: Int) {
-        Meter(label: "apus_saga_stuck", dimensions: gaugeLabels.withLock { $0 }).set(Double(stuck))
+        let change: Int = stuck - added.withLock { exchange(&$0.stuck, with: stuck) }
+        Meter(label: "apus_saga_stuck", dimensions: gaugeLabels.withLock { $0 }).add(change)
     }
 
     func counted(active count: Int) {
-        if let meter = active.withLock({ $0 }) { return meter.set(Double(count)) }
+        let change: Int = count - added.withLock { exchange(&$0.active, with: count) }
+        if let meter = active.withLock({ $0 }) { return meter.add(change) }
         let meter = Meter(label: "apus_saga_active", dimensions: gaugeLabels.withLock { $0 })
         active.withLock { $0 = meter }
-        meter.set(Double(count))
+        meter.add(change)
     }
 }

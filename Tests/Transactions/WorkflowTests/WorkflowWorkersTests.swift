@@ -226,6 +226,26 @@ import Testing
         #expect(registry.exposition().contains("apus_workflow_overdue 0"))
     }
 
+    @Test func `the active runs of the workers of a process add up`() async throws {
+        var workers: [WorkflowWorker] = []
+        for _ in 1...2 {
+            let bench = try await WorkflowBench()
+            let flow = gated(bench) { _ in false }
+            let worker = try bench.worker().with(flow)
+            try await worker.start(flow, id: "r", input: 0)
+            workers.append(worker)
+        }
+        let (first, second) = (workers[0], workers[1])
+        let registry = PrometheusRegistry(includesProcess: false)
+        try await withMetricsFactory(registry) {
+            try await first.running { _ in
+                try await second.running { _ in
+                    try await eventually { registry.exposition().contains("apus_workflow_active 2") }
+                }
+            }
+        }
+    }
+
     @Test func `the claimed runs are found without reading those that have ended`() async throws {
         let bench = try await WorkflowBench()
         let claimed: SQLQuery = "SELECT name FROM apus_workflows WHERE \(WorkflowStore.isClaimed(after: 0))"

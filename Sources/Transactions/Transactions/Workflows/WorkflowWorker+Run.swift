@@ -85,9 +85,9 @@ extension WorkflowWorker {
 
     private func changeActive(_ change: (inout Set<String>) -> Void) {
         state.withLock { state in
+            let earlier: Int = state.active.count
             change(&state.active)
-            // Under the lock, so that the last count is the one that stays.
-            Meter(label: "apus_workflow_active").set(Double(state.active.count))
+            Meter(label: "apus_workflow_active").add(state.active.count - earlier)
         }
     }
 
@@ -100,10 +100,9 @@ extension WorkflowWorker {
 
     /// Purges what ended long ago, and counts what needs an operator.
     private func keepHouse() async {
-        // The workers of all components and partitions in a process share the gauges, so each adds only its own counts.
         let gauges: [Meter] = [Meter(label: "apus_workflow_stuck"), Meter(label: "apus_workflow_overdue")]
         var added: [Int] = [0, 0]
-        defer { for (gauge, count) in zip(gauges, added) { gauge.decrement(by: Double(count)) } }
+        defer { for (gauge, count) in zip(gauges, added) { gauge.add(-count) } }
         while !Task.isCancelled {
             var isClear: Bool = false
             do {
@@ -112,8 +111,7 @@ extension WorkflowWorker {
                 let troubles = try await store.countTroubles(
                     dueBefore: now - settings.claimTTL.milliseconds, limited: limited)
                 for (index, count) in [troubles.stuck, troubles.overdue].enumerated() {
-                    let change = Double(count - exchange(&added[index], with: count))
-                    if change < 0 { gauges[index].decrement(by: -change) } else { gauges[index].increment(by: change) }
+                    gauges[index].add(count - exchange(&added[index], with: count))
                 }
                 isClear = troubles == (0, 0)
                 let limit = now - settings.retention.milliseconds
