@@ -78,9 +78,8 @@ public struct ExploredApp: Sendable {
         _ method: HTTPRequest.Method, _ target: String, headers: HTTPFields = [:], upload body: TestUpload?,
         as user: String? = nil, scopes: [String]? = nil
     ) async throws -> TestResponse {
-        var fields: HTTPFields = headers
-        if fields[.contentType] == nil { fields[.contentType] = body?.contentType }
-        if let user { fields[.authorization] = "Bearer \(world.token(for: Caller(user: user, scopes: scopes)))" }
+        let token: String? = user.map { world.token(for: Caller(user: $0, scopes: scopes)) }
+        let fields: HTTPFields = TestPort.head(method, target, headers, body: body, token: token).headerFields
         let request: ServiceRequest = ServiceRequest(
             method.rawValue, target, headers: fields.map { ($0.name.canonicalName, $0.value) },
             body: body?.bytes)
@@ -168,7 +167,10 @@ public struct ExploredApp: Sendable {
 
 extension AppDescription.Route {
     func matches(_ request: ServiceRequest) -> Bool {
-        guard request.method == method || (request.method, method) == ("HEAD", "GET") else { return false }
+        // A CORS preflight goes to any component that has the path.
+        guard [method, "OPTIONS"].contains(request.method) || (request.method, method) == ("HEAD", "GET") else {
+            return false
+        }
         var segments: [Substring] = request.path.prefix { $0 != "?" }.split(separator: "/").reversed()
         for pattern in path.split(separator: "/") {
             if pattern == "**" { return true }

@@ -64,6 +64,22 @@ struct UploadTests {
         static let components: [any Component.Type] = [Uploads.self]
     }
 
+    private struct Depot: App {
+        static let components: [any Component.Type] = [Uploads.self, Shelves.self]
+        static let cors = CORSSettings(origins: ["https://app.example"])
+    }
+
+    private struct Shelves: Component {
+        static let partitionKey: PartitionKey? = .user(tables: [:])
+
+        static func build(_ app: ComponentContext) {
+            app.upload("PUT /shelf", to: .users, maxBodyBytes: 2 << 20) { request, context -> String in
+                let content = try await request.body.collect(upTo: context.maxUploadSize)
+                return "\(content.readableBytes)"
+            }
+        }
+    }
+
     private static let formType = "multipart/form-data; boundary=edge"
     private static let photoHead = "--edge\r\nContent-Disposition: form-data; name=photo; filename=a\r\n\r\n"
 
@@ -118,6 +134,27 @@ struct UploadTests {
                 let response = try await app.request(.post, "/forms/1", upload: form, as: "ada")
                 #expect(response.status == status, "\(index): \(response.text)")
             }
+        }
+    }
+
+    @Test func `an exploration has uploads with their limits and preflights, also with partitions`() async throws {
+        var options = ExplorationOptions(combinations: 0, partitions: 2)
+        options.faults = []
+        options.workers = 1
+        try await Depot.explore(options) { app in
+            let form = TestUpload.multipart(fields: ["title": "Pool"], files: [("photo", "a.png", Self.bytes(5_000))])
+            let parts = try await app.request(.post, "/forms/1", upload: form, as: "ada")
+            #expect(parts.text == "Pool, a.png image/png 5000")
+            // The handler does not read the body, so only its length can reject it.
+            let avatar = try await app.request(.put, "/avatar", upload: Self.bytes(11), as: "ada", scopes: ["staff"])
+            #expect(avatar.status == 413)
+            let large = TestUpload.raw([UInt8](repeating: 0, count: 1_100_000))
+            let stored = try await app.request(.put, "/shelf", upload: large, as: "ada")
+            #expect(stored.text == "1100000")
+            let asked: HTTPFields = [.origin: "https://app.example", .accessControlRequestMethod: "PUT"]
+            let preflight = try await app.request(.options, "/shelf", headers: asked)
+            #expect(preflight.headers[.accessControlAllowMethods] == "PUT")
+        } check: { _ in
         }
     }
 

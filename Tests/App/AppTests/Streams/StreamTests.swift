@@ -100,6 +100,24 @@ struct StreamTests {
         }
     }
 
+    @Test func `a stream of a partitioned component works in an exploration`() async throws {
+        var options = ExplorationOptions(combinations: 0, partitions: 2)
+        options.faults = []
+        options.workers = 1
+        try await Academy.explore(options) { app in
+            var streams: [TestStream<String>] = []
+            for (user, course) in [("ada", "swim"), ("bob", "run")] {
+                try await app.call(Academy.Teams.join, course, as: user)
+                streams.append(try await app.stream("/team", of: String.self, as: user))
+            }
+            try await app.call(Academy.Board.post, Academy.Post(text: "a"))
+            let swimmer = try await streams[0].all()
+            let runner = try await streams[1].all()
+            #expect(swimmer == ["a"] && runner.isEmpty)
+        } check: { _ in
+        }
+    }
+
     private struct Notices: App {
         static let components: [any Component.Type] = [Academy.Board.self]
     }
