@@ -88,9 +88,9 @@ package enum OpenAPIDocument {
     {
         let media: JSONValue
         switch body.kind {
-        // Apple's generator skips a schema that has the type `null` as an alternative.
+        // Apple's generator skips an alternative of the type `null`, and its decoder of `anyOf` rejects a null.
         case .json(let type, true) where isResponse:
-            media = ["schema": ["anyOf": [schemas.schema(type), ["description": "Null if there is no result."]]]]
+            media = ["schema": ["oneOf": [schemas.schema(type), ["enum": .array([.null])]]]]
         case .json(let type, _): media = ["schema": schemas.schema(type)]
         case .events(let type): media = ["schema": ["type": "string"], "x-data-schema": schemas.schema(type)]
         case .other(let schema): media = ["schema": schema]

@@ -73,13 +73,11 @@ import Testing
             try value("components", "schemas", "File2", "properties", "mood", "$ref") == "#/components/schemas/Mood")
     }
 
-    @Test func `an optional result has no alternative of the type null, which Apple's generator skips`() throws {
+    @Test func `an optional result uses neither the type null nor anyOf, with which Apple's generator fails`() throws {
         let schema = try value(
             "paths", "/products/{id}", "get", "responses", "200", "content", "application/json", "schema")
-        let alternatives: JSONValue = [
-            ["$ref": "#/components/schemas/Change"], ["description": "Null if there is no result."],
-        ]
-        #expect(schema == ["anyOf": alternatives])
+        let alternatives: JSONValue = [["$ref": "#/components/schemas/Change"], ["enum": .array([.null])]]
+        #expect(schema == ["oneOf": alternatives])
     }
 
     @Test func `an input without a schema has a body beside its path`() throws {
