@@ -69,12 +69,12 @@ import Testing
             grpc-keepalive-timeout: 20000000000
             """)
         let options = try ServerOptions(given)
-        #expect(options.name == "infra0")
-        #expect(options.dataFolder == "/var/lib/etcd")
-        #expect(options.heartbeatMilliseconds == 50)
+        #expect(options.member.name == "infra0")
+        #expect(options.member.dataFolder == "/var/lib/etcd")
+        #expect(options.member.heartbeatInterval == .milliseconds(50))
         #expect(options.listenClientURLs.map(\.port) == [2379, 3379])
-        #expect(options.clusterToken == "token")
-        #expect(!options.strictReconfigurationCheck)
+        #expect(options.member.clusterToken == "token")
+        #expect(!options.member.strictReconfigurationCheck)
         #expect(
             options.withoutEffect == [
                 "snapshot-count in e.yml (a snapshot is taken after 64 MiB of changes, without blocking requests)",
@@ -89,7 +89,7 @@ import Testing
         #expect(options.client.key == "k.pem")
         #expect(options.log.level == "debug")
         #expect(options.log.outputs == ["stderr", "/tmp/log"])
-        #expect(options.autoCompaction == .periodic(.seconds(3_600)))
+        #expect(options.member.autoCompaction == .periodic(.seconds(3_600)))
     }
 
     /// The settings of etcd's `etcd.conf.yml.sample`, unchanged.
@@ -146,10 +146,10 @@ import Testing
             tls-max-version: 'TLS1.3'
             """
         let options = try ServerOptions(parse(text))
-        #expect(options.name == "default")
-        #expect(options.dataFolder == "default.etcd")
-        #expect(options.initialCluster == [.init(name: "default", peerURL: "http://localhost:2380")])
-        #expect(options.clusterToken == "etcd-cluster")
+        #expect(options.member.name == "default")
+        #expect(options.member.dataFolder == "default.etcd")
+        #expect(options.member.initialCluster == [.init(name: "default", peerURL: "http://localhost:2380")])
+        #expect(options.member.clusterToken == "etcd-cluster")
         #expect(options.listenClientURLs.map(\.port) == [2379])
     }
 
@@ -271,12 +271,12 @@ import Testing
         let options = try ServerOptions(
             ServerArguments(["--config-file", "e.yml", "--name", "x"]), environment: ["ETCD_NAME": "y"],
             readFile: { path throws(ServerFlaw) in try ServerConfigFile.parse("name: z", path: path) })
-        #expect(options.name == "z")
+        #expect(options.member.name == "z")
         #expect(options.remarks == ["--name ignored: --config-file is given"])
         let quoted = try ServerOptions(
             ServerArguments([]), environment: ["ETCD_CONFIG_FILE": "\"/etc/e.yml\" "],
             readFile: { path throws(ServerFlaw) in try ServerConfigFile.parse("name: \(path)", path: path) })
-        #expect(quoted.name == "/etc/e.yml")
+        #expect(quoted.member.name == "/etc/e.yml")
     }
 
     @Test func `a wrong value in a file is named with its key`() {

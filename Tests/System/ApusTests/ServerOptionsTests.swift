@@ -18,28 +18,28 @@ import Testing
 
     @Test func `the defaults are those of etcd`() throws {
         let options = try options()
-        #expect(options.name == "default")
-        #expect(options.dataFolder == "default.etcd")
+        #expect(options.member.name == "default")
+        #expect(options.member.dataFolder == "default.etcd")
         #expect(options.listenClientURLs.map(\.description) == ["http://localhost:2379"])
         #expect(options.advertiseClientURLs.map(\.description) == ["http://localhost:2379"])
         #expect(options.listenPeerURLs.map(\.description) == ["http://localhost:2380"])
-        #expect(options.initialCluster == [.init(name: "default", peerURL: "http://localhost:2380")])
-        #expect(options.isNew)
-        #expect(options.clusterToken == "etcd-cluster")
-        #expect(options.heartbeatMilliseconds == 100)
-        #expect(options.electionMilliseconds == 1_000)
-        #expect(options.maxTxnOperations == 128)
-        #expect(options.maxRequestBytes == 1_572_864)
-        #expect(options.autoCompaction == .off)
+        #expect(options.member.initialCluster == [.init(name: "default", peerURL: "http://localhost:2380")])
+        #expect(options.member.isNew)
+        #expect(options.member.clusterToken == "etcd-cluster")
+        #expect(options.member.heartbeatInterval == .milliseconds(100))
+        #expect(options.member.electionTimeout == .milliseconds(1_000))
+        #expect(options.member.maxTxnOperations == 128)
+        #expect(options.member.maxRequestBytes == 1_572_864)
+        #expect(options.member.autoCompaction == .off)
         #expect(options.withoutEffect.isEmpty)
         #expect(options.remarks.isEmpty)
     }
 
     @Test func `the hash check of compactions sets the time between corruption checks`() throws {
         let isEnabled = "--experimental-compact-hash-check-enabled"
-        #expect(try options(isEnabled).corruptCheckTime == .seconds(60))
-        #expect(try options(isEnabled, "--corrupt-check-time=5s").corruptCheckTime == .seconds(5))
-        #expect(try options("--compact-hash-check-time=5s").corruptCheckTime == .zero)
+        #expect(try options(isEnabled).member.corruptCheckTime == .seconds(60))
+        #expect(try options(isEnabled, "--corrupt-check-time=5s").member.corruptCheckTime == .seconds(5))
+        #expect(try options("--compact-hash-check-time=5s").member.corruptCheckTime == .zero)
     }
 
     @Test func `the version and the flags are those of a late etcd`() throws {
@@ -51,27 +51,27 @@ import Testing
         let options = try options(
             "-name", "a", "--data-dir=/x=y", "-heartbeat-interval=20", "--election-timeout", "200", "-client-cert-auth",
             "--trusted-ca-file", "ca")
-        #expect(options.name == "a")
-        #expect(options.dataFolder == "/x=y")
-        #expect(options.heartbeatMilliseconds == 20)
-        #expect(options.electionMilliseconds == 200)
+        #expect(options.member.name == "a")
+        #expect(options.member.dataFolder == "/x=y")
+        #expect(options.member.heartbeatInterval == .milliseconds(20))
+        #expect(options.member.electionTimeout == .milliseconds(200))
         #expect(options.client.asksForCertificates)
-        #expect(try self.options("--name=a", "--name=b").name == "b")
+        #expect(try self.options("--name=a", "--name=b").member.name == "b")
         #expect(try self.options("--client-cert-auth=false").client.asksForCertificates == false)
         #expect(flaw("--name") == "--name needs a value: --name=…")
         #expect(flaw("--client-cert-auth", "true").hasPrefix("'true' is not a flag"))
         #expect(flaw("run").hasPrefix("'run' is not a flag"))
-        #expect(try self.options("--name", "x", "--").name == "x")
+        #expect(try self.options("--name", "x", "--").member.name == "x")
     }
 
     @Test func `whatever scripts give to etcd is understood`() throws {
-        #expect(try options("--quota-backend-bytes=0x40000000").quotaBytes == 1 << 30)
-        #expect(try options("--quota-backend-bytes=8_589_934_592").quotaBytes == 8 << 30)
+        #expect(try options("--quota-backend-bytes=0x40000000").member.quotaBytes == 1 << 30)
+        #expect(try options("--quota-backend-bytes=8_589_934_592").member.quotaBytes == 8 << 30)
         #expect(try options("--ca-file=ca", "--cert-file=c", "--key-file=k").client.authorities == "ca")
         #expect(try options("--debug").log.level == "debug")
         #expect(try options("--debug", "--log-level=warn").log.level == "warn")
-        #expect(try options("--wal-dir=/wal").formerLogFolder == "/wal")
-        #expect(try options("--metrics=extensive").measuresCalls)
+        #expect(try options("--wal-dir=/wal").member.formerLogFolder == "/wal")
+        #expect(try options("--metrics=extensive").member.measuresCalls)
         #expect(
             try options("--listen-client-http-urls=http://127.0.0.1:9").listenClientURLs.map(\.port) == [2379, 9])
         #expect(
@@ -86,9 +86,9 @@ import Testing
         let renamed = try options(environment: [
             "ETCD_NAME": "n", "ETCD_INITIAL_CLUSTER": "default=http://localhost:2380",
         ])
-        #expect(renamed.initialCluster == [.init(name: "n", peerURL: "http://localhost:2380")])
+        #expect(renamed.member.initialCluster == [.init(name: "n", peerURL: "http://localhost:2380")])
         let old = try options("-v", "-name", "a", "-snapshot=true", "-cluster-active-size=9")
-        #expect(old.name == "a")
+        #expect(old.member.name == "a")
         #expect(old.withoutEffect.count == 3)
         #expect(flaw("--config=/etc/etcd.yml").contains("did you mean --config-file?"))
         let twice = "http://127.0.0.1:2379,http://127.0.0.1:2379,http://127.0.0.1:4001"
@@ -100,7 +100,7 @@ import Testing
         let templated = try options(
             "--listen-metrics-urls=http://127.0.0.1:1,", "--initial-cluster=default=http://a:1,")
         #expect(templated.listenMetricsURLs.count == 1)
-        #expect(templated.initialCluster.count == 1)
+        #expect(templated.member.initialCluster.count == 1)
         #expect(flaw("gateway", "start").hasPrefix("'gateway' is not supported; use etcd's own program for it"))
         #expect(flaw("--proxy=on").contains("would respond from an empty store"))
     }
@@ -114,14 +114,14 @@ import Testing
                 "ETCD_STRICT_RECONFIG_CHECK": "No", "ETCD_LOGGER": "capnslog", "ETCD_HEARTBEAT_INTERVAL": "'50'\r",
                 "ETCD_LISTEN_PEER_URLS": "\u{201C}http://127.0.0.1:2380\u{201D}", "ETCD_SNAPSHOT_COUNT": "0",
             ])
-        #expect(options.name == "n1")
-        #expect(options.initialCluster.map(\.name) == ["n1", "n2"])
-        #expect(options.initialCluster.map(\.peerURL) == ["http://10.0.0.1:2380", "http://10.0.0.2:2380"])
-        #expect(options.dataFolder == "/var/lib/my etcd")
+        #expect(options.member.name == "n1")
+        #expect(options.member.initialCluster.map(\.name) == ["n1", "n2"])
+        #expect(options.member.initialCluster.map(\.peerURL) == ["http://10.0.0.1:2380", "http://10.0.0.2:2380"])
+        #expect(options.member.dataFolder == "/var/lib/my etcd")
         #expect(options.log.level == "warn")
         #expect(options.tls.minimum == "TLS1.3")
-        #expect(!options.strictReconfigurationCheck)
-        #expect(options.heartbeatMilliseconds == 50)
+        #expect(!options.member.strictReconfigurationCheck)
+        #expect(options.member.heartbeatInterval == .milliseconds(50))
         #expect(options.listenPeerURLs.map(\.port) == [2380])
         #expect(options.withoutEffect.contains("ETCD_LOGGER (the log is always JSON)"))
     }
@@ -289,11 +289,11 @@ import Testing
     }
 
     @Test func `auto compaction counts hours, durations or revisions`() throws {
-        #expect(try options("--auto-compaction-retention=2").autoCompaction == .periodic(.seconds(7_200)))
-        #expect(try options("--auto-compaction-retention=5m").autoCompaction == .periodic(.seconds(300)))
-        #expect(try options("--auto-compaction-retention=0").autoCompaction == .off)
+        #expect(try options("--auto-compaction-retention=2").member.autoCompaction == .periodic(.seconds(7_200)))
+        #expect(try options("--auto-compaction-retention=5m").member.autoCompaction == .periodic(.seconds(300)))
+        #expect(try options("--auto-compaction-retention=0").member.autoCompaction == .off)
         #expect(
-            try options("--auto-compaction-mode=revision", "--auto-compaction-retention=1000").autoCompaction
+            try options("--auto-compaction-mode=revision", "--auto-compaction-retention=1000").member.autoCompaction
                 == .revision(1_000))
     }
 
@@ -311,8 +311,8 @@ import Testing
             "ETCD_NAME_PORT": "tcp://10.96.0.13:2379", "ETCD_NAME_SERVICE_HOST": "10.96.0.13",
         ]
         let options = try options("--name=f", environment: environment)
-        #expect(options.name == "f")
-        #expect(options.heartbeatMilliseconds == 50)
+        #expect(options.member.name == "f")
+        #expect(options.member.heartbeatInterval == .milliseconds(50))
         #expect(
             options.remarks == [
                 "ETCD_NAME has no effect: --name is set too", "ETCD_VER is set in the environment, but is not a flag",
@@ -343,7 +343,7 @@ import Testing
             "--peer-cert-file=/pki/peer.crt", "--peer-client-cert-auth=true", "--peer-key-file=/pki/peer.key",
             "--peer-trusted-ca-file=/pki/ca.crt", "--snapshot-count=10000", "--trusted-ca-file=/pki/ca.crt")
         #expect(options.listenClientURLs.count == 2)
-        #expect(options.watchProgressInterval == .seconds(5))
+        #expect(options.member.watchProgressInterval == .seconds(5))
         #expect(options.peer.asksForCertificates)
     }
 

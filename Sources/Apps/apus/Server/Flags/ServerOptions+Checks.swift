@@ -1,8 +1,9 @@
 import ApusControlPlane
+import ApusPrimitives
 
 extension ServerOptions {
     /// Checks that involve several flags: etcd's, and more.
-    mutating func check(_ given: GivenValues) throws(ServerFlaw) {
+    mutating func check() throws(ServerFlaw) {
         try checkTimes()
         try checkListening()
         try checkTLS()
@@ -16,10 +17,10 @@ extension ServerOptions {
     }
 
     private func checkTimes() throws(ServerFlaw) {
-        guard electionMilliseconds >= 5 * heartbeatMilliseconds else {
+        guard member.electionTimeout >= member.heartbeatInterval * 5 else {
             throw ServerFlaw(
-                "--election-timeout: \(electionMilliseconds) ms is too short; it must be at least 5 times "
-                    + "--heartbeat-interval, which is \(heartbeatMilliseconds) ms")
+                "--election-timeout: \(member.electionTimeout.milliseconds) ms is too short; it must be at least "
+                    + "5 times --heartbeat-interval, which is \(member.heartbeatInterval.milliseconds) ms")
         }
     }
 

@@ -5,9 +5,9 @@ extension ServerOptions {
     static let mostMembers = 7
 
     mutating func readCluster(_ values: FlagValues, _ given: GivenValues) throws(ServerFlaw) {
-        clusterToken = values.text("initial-cluster-token")
-        strictReconfigurationCheck = values.truth("strict-reconfig-check")
-        isNew = values.text("initial-cluster-state") == "new"
+        member.clusterToken = values.text("initial-cluster-token")
+        member.strictReconfigurationCheck = values.truth("strict-reconfig-check")
+        member.isNew = values.text("initial-cluster-state") == "new"
         listenClientURLs = values.urls("listen-client-urls")
         listenPeerURLs = values.urls("listen-peer-urls")
         initialAdvertisePeerURLs = values.urls("initial-advertise-peer-urls")
@@ -25,11 +25,11 @@ extension ServerOptions {
         listenClientURLs += values.urls("listen-client-http-urls")
         // With another --name, etcd ignores an --initial-cluster that is the default.
         if let value = given["initial-cluster"], !value.text.isEmpty,
-            name == "default" || value.text != ServerFlag.byName["initial-cluster"]?.standard
+            member.name == "default" || value.text != ServerFlag.byName["initial-cluster"]?.standard
         {
-            initialCluster = try Self.members(value)
+            member.initialCluster = try Self.members(value)
         } else {
-            initialCluster = initialAdvertisePeerURLs.map { .init(name: name, peerURL: $0.description) }
+            member.initialCluster = initialAdvertisePeerURLs.map { .init(name: member.name, peerURL: $0.description) }
         }
     }
 
@@ -66,9 +66,10 @@ extension ServerOptions {
             guard count <= 1_000_000_000_000, !isPeriodic || count <= 1_000_000 else {
                 throw ServerFlaw("--auto-compaction-retention: \(retention) is too large")
             }
-            autoCompaction = count == 0 ? .off : isPeriodic ? .periodic(.seconds(count * 3_600)) : .revision(count)
+            member.autoCompaction =
+                count == 0 ? .off : isPeriodic ? .periodic(.seconds(count * 3_600)) : .revision(count)
         } else if isPeriodic, let duration = GoDuration.parse(retention) {
-            autoCompaction = duration == .zero ? .off : .periodic(duration)
+            member.autoCompaction = duration == .zero ? .off : .periodic(duration)
         } else {
             let right =
                 isPeriodic

@@ -31,7 +31,7 @@ extension ServerOptions {
             }
             tokens.ttl = ttl
         }
-        signedTokens = tokens
+        member.signedTokens = tokens
         let unknown = Set(options.keys).subtracting(["sign-method", "priv-key", "pub-key", "ttl"]).sorted()
         if !unknown.isEmpty {
             remarks.append("\(value.source): \(unknown.joined(separator: ", ")) are unknown and have no effect")

@@ -2,36 +2,13 @@ import ApusControlPlane
 
 /// The options of `apus server`, validated as far as possible without I/O.
 struct ServerOptions: Sendable {
-    var name = "default"
-    var dataFolder = "default.etcd"
-    /// --wal-dir: only checked for data of etcd.
-    var formerLogFolder: String?
+    /// The settings that come straight from flags. `settings()` adds the URLs and TLS.
+    var member = ControlPlaneSettings(dataFolder: "default.etcd")
     var listenClientURLs: [ServiceURL] = []
     var listenPeerURLs: [ServiceURL] = []
     var advertiseClientURLs: [ServiceURL] = []
     var initialAdvertisePeerURLs: [ServiceURL] = []
     var listenMetricsURLs: [ServiceURL] = []
-    var measuresCalls = false
-    var servesGateway = true
-    var initialCluster: [ControlPlaneSettings.InitialMember] = []
-    var isNew = true
-    var clusterToken = "etcd-cluster"
-    var strictReconfigurationCheck = true
-    var heartbeatMilliseconds = 100
-    var electionMilliseconds = 1_000
-    var quotaBytes: Int64 = 0
-    var maxTxnOperations = 128
-    var maxRequestBytes = 1_572_864
-    var maxConcurrentStreams = 4_096
-    var autoCompaction = ControlPlaneSettings.AutoCompaction.off
-    var watchProgressInterval = Duration.seconds(600)
-    var authTokenSeconds: Int64 = 300
-    var signedTokens: SignedTokens?
-    var bcryptCost = 10
-    var corruptCheckTime = Duration.zero
-    var minimumPingInterval = Duration.seconds(5)
-    var keepaliveInterval = Duration.seconds(7_200)
-    var keepaliveTimeout = Duration.seconds(20)
     var client = TLSFiles()
     var peer = TLSFiles()
     var tls = TLSChoices()
@@ -40,8 +17,6 @@ struct ServerOptions: Sendable {
     /// Names that certificates must have, if any.
     var clientNames = CertificateNames()
     var peerNames = CertificateNames()
-    var corsOrigins: [String] = []
-    var hosts: [String] = []
     var log = LogChoices()
     var dialects: DialectOptions?
     /// Empty without --config-file.
@@ -108,38 +83,38 @@ struct ServerOptions: Sendable {
         readSecurity(values)
         try readTokens(given)
         dialects = try DialectOptions(values)
-        try check(given)
+        try check()
     }
 
     private mutating func readMember(_ values: FlagValues) {
-        name = values.text("name")
-        dataFolder = values.text("data-dir", or: "\(name).etcd")
-        formerLogFolder = values.isGiven("wal-dir") ? values.text("wal-dir") : nil
-        heartbeatMilliseconds = Int(values.number("heartbeat-interval"))
-        electionMilliseconds = Int(values.number("election-timeout"))
-        quotaBytes = values.number("quota-backend-bytes")
-        maxTxnOperations = Int(values.number("max-txn-ops"))
-        maxRequestBytes = Int(values.number("max-request-bytes"))
+        member.name = values.text("name")
+        member.dataFolder = values.text("data-dir", or: "\(member.name).etcd")
+        member.formerLogFolder = values.isGiven("wal-dir") ? values.text("wal-dir") : nil
+        member.heartbeatInterval = .milliseconds(values.number("heartbeat-interval"))
+        member.electionTimeout = .milliseconds(values.number("election-timeout"))
+        member.quotaBytes = values.number("quota-backend-bytes")
+        member.maxTxnOperations = Int(values.number("max-txn-ops"))
+        member.maxRequestBytes = Int(values.number("max-request-bytes"))
         // etcd's default is no limit; this server has one.
         if values.isGiven("max-concurrent-streams") {
-            maxConcurrentStreams = Int(min(values.number("max-concurrent-streams"), 0x7FFF_FFFF))
+            member.maxConcurrentStreams = Int(min(values.number("max-concurrent-streams"), 0x7FFF_FFFF))
         }
-        watchProgressInterval = values.duration("experimental-watch-progress-notify-interval")
-        bcryptCost = Int(values.number("bcrypt-cost"))
-        corruptCheckTime = values.duration("experimental-corrupt-check-time")
+        member.watchProgressInterval = values.duration("experimental-watch-progress-notify-interval")
+        member.bcryptCost = Int(values.number("bcrypt-cost"))
+        member.corruptCheckTime = values.duration("experimental-corrupt-check-time")
         if values.truth("experimental-compact-hash-check-enabled") {
-            let times: [Duration] = [corruptCheckTime, values.duration("experimental-compact-hash-check-time")]
-            corruptCheckTime = times.filter { $0 > .zero }.min() ?? .zero
+            let times: [Duration] = [member.corruptCheckTime, values.duration("experimental-compact-hash-check-time")]
+            member.corruptCheckTime = times.filter { $0 > .zero }.min() ?? .zero
         }
-        minimumPingInterval = values.duration("grpc-keepalive-min-time")
-        keepaliveInterval = values.duration("grpc-keepalive-interval")
-        keepaliveTimeout = values.duration("grpc-keepalive-timeout")
-        authTokenSeconds = values.number("auth-token-ttl")
+        member.minimumPingInterval = values.duration("grpc-keepalive-min-time")
+        member.keepaliveInterval = values.duration("grpc-keepalive-interval")
+        member.keepaliveTimeout = values.duration("grpc-keepalive-timeout")
+        member.authTokenTTL = .seconds(values.number("auth-token-ttl"))
         let level = values.truth("debug") && !values.isGiven("log-level") ? "debug" : values.text("log-level")
         log = LogChoices(level: level, outputs: values.names("log-outputs"))
         listenMetricsURLs = values.urls("listen-metrics-urls")
-        measuresCalls = values.text("metrics") == "extensive"
-        servesGateway = values.truth("enable-grpc-gateway")
+        member.measuresCalls = values.text("metrics") == "extensive"
+        member.servesGateway = values.truth("enable-grpc-gateway")
     }
 
     private mutating func readSecurity(_ values: FlagValues) {
@@ -155,8 +130,8 @@ struct ServerOptions: Sendable {
             cipherSuites: values.names("cipher-suites"))
         makesCertificate = values.truth("auto-tls")
         certificateYears = Int(values.number("self-signed-cert-validity"))
-        corsOrigins = values.names("cors")
-        hosts = values.names("host-whitelist")
+        member.corsOrigins = values.names("cors")
+        member.allowedHosts = values.names("host-whitelist")
         clientNames = CertificateNames(
             common: values.names("client-cert-allowed-cn"), hosts: values.names("client-cert-allowed-hostname"))
         peerNames = CertificateNames(

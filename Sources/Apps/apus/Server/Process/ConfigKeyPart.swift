@@ -17,7 +17,7 @@ struct ConfigKeyPart {
     init?(_ options: ServerOptions) {
         guard let file = options.dialects?.keyFile else { return nil }
         self.file = file
-        installation = DataFolder(path: options.dataFolder).installation(wayOut: .withoutPart)
+        installation = DataFolder(path: options.member.dataFolder).installation(wayOut: .withoutPart)
     }
 
     /// Rejects a file without the key that encrypted at the last start.

@@ -11,7 +11,7 @@ extension ServerOptions {
         guard isNeeded else { return nil }
         if client.isEmpty, makesCertificate {
             let (certificate, key) = try SelfSigned.files(
-                in: dataFolder, years: certificateYears,
+                in: member.dataFolder, years: certificateYears,
                 names: (listenClientURLs + advertiseClientURLs).map(\.host))
             return try Self.configuration(
                 TLSFiles(certificate: certificate, key: key), tls, "--auto-tls", "--auto-tls", "--trusted-ca-file")

@@ -20,7 +20,8 @@ enum ServerProcess {
         Allocator.useOneHeap()
         let output = try LogOutput.open(options.log.outputs)
         ApusObservability.bootstrap(
-            service: "apus", instance: options.name, logLevel: LogOutput.level(options.log.level), output: output)
+            service: "apus", instance: options.member.name, logLevel: LogOutput.level(options.log.level),
+            output: output)
         let logger = Logger(label: "apus.server")
         FileLimit.raise()
         for remark in options.remarks { logger.warning("\(remark)") }
