@@ -2,40 +2,34 @@ extension ServerFlag {
     /// `apus dialects` has them too.
     static let dialects: [ServerFlag] = [
         ServerFlag(
-            name: "dialects", kind: .text, standard: "", section: .dialects,
+            name: "dialects",
             help: """
                 [HOST:]PORT for the clients of Consul, Eureka, Nacos, Apollo and Spring Cloud Config; the host defaults to \
                 127.0.0.1. See docs/guides/control-plane/dialects.md.
                 """),
         ServerFlag(
-            name: "registry-token-file", kind: .text, standard: "", section: .dialects,
+            name: "registry-token-file",
             help:
                 "Tokens for the clients of the registry, one per line. Without it, anyone who reaches the port can change it."
         ),
         ServerFlag(
-            name: "nacos-grpc", kind: .truth, standard: "false", section: .dialects,
+            name: "nacos-grpc", kind: .truth, standard: "false",
             help: "Also serve Nacos's gRPC, on the port of the compatibility APIs plus 1000."),
+        ServerFlag(name: "dns", help: "[HOST:]PORT for DNS, over UDP and TCP."),
         ServerFlag(
-            name: "dns", kind: .text, standard: "", section: .dialects, help: "[HOST:]PORT for DNS, over UDP and TCP."),
-        ServerFlag(
-            name: "dns-domains", kind: .names, standard: "apus,consul", section: .dialects,
+            name: "dns-domains", kind: .names, standard: "apus,consul",
             help: "Domains of the services in DNS, as in order.service.apus."),
+        ServerFlag(name: "datacenter", standard: "dc1", help: "Name of the cluster for Consul's clients."),
         ServerFlag(
-            name: "datacenter", kind: .text, standard: "dc1", section: .dialects,
-            help: "Name of the cluster for Consul's clients."),
-        ServerFlag(
-            name: "self-preservation", kind: .duration, standard: "5m", section: .dialects,
+            name: "self-preservation", kind: .duration, standard: "5m",
             help: "How long to keep instances when many miss their heartbeats together; 0 turns it off."),
+        ServerFlag(name: "console", help: "[HOST:]PORT for the web console."),
         ServerFlag(
-            name: "console", kind: .text, standard: "", section: .dialects, help: "[HOST:]PORT for the web console."),
-        ServerFlag(
-            name: "console-names", kind: .names, standard: "", section: .dialects,
+            name: "console-names", kind: .names,
             help: "Host names of the console, besides IP addresses and localhost."),
+        ServerFlag(name: "config-key-file", help: "Keys of secret settings, made by `apus ctl config keygen`."),
         ServerFlag(
-            name: "config-key-file", kind: .text, standard: "", section: .dialects,
-            help: "Keys of secret settings, made by `apus ctl config keygen`."),
-        ServerFlag(
-            name: "config-bus", kind: .text, standard: "", section: .dialects,
+            name: "config-bus",
             help: "URL of a RabbitMQ on which to announce changed settings: amqp://USER:PASSWORD@HOST."),
     ]
 }

@@ -3,13 +3,12 @@ extension ServerFlag {
     private static let noV2 = "the v2 API is not supported"
     private static let always = "always on"
     private static let noDiscovery = "discovery is not supported"
+    private static let noSpans: String = "trace context is propagated, but spans are not exported"
 
     private static func ignored(
         _ name: String, _ kind: Kind, _ standard: String, _ why: String, aliases: [String] = []
     ) -> ServerFlag {
-        ServerFlag(
-            name: name, kind: kind, standard: standard, section: .ignored, help: why, effect: .none(why),
-            aliases: aliases)
+        ServerFlag(name: name, kind: kind, standard: standard, help: why, effect: .none(why), aliases: aliases)
     }
 
     /// Flags of etcd before 2.0, which later releases ignore; except `config`, which is likely meant as `config-file`.
@@ -87,24 +86,19 @@ extension ServerFlag {
             "experimental-warning-unary-request-duration", .duration, "300ms", "see the metrics for durations",
             aliases: ["warning-unary-request-duration"]),
         ignored(
-            "experimental-enable-distributed-tracing", .truth, "false",
-            "trace context is propagated, but spans are not exported",
+            "experimental-enable-distributed-tracing", .truth, "false", noSpans,
             aliases: ["enable-distributed-tracing"]),
         ignored(
-            "experimental-distributed-tracing-address", .text, "localhost:4317",
-            "trace context is propagated, but spans are not exported",
+            "experimental-distributed-tracing-address", .text, "localhost:4317", noSpans,
             aliases: ["distributed-tracing-address"]),
         ignored(
-            "experimental-distributed-tracing-service-name", .text, "etcd",
-            "trace context is propagated, but spans are not exported",
+            "experimental-distributed-tracing-service-name", .text, "etcd", noSpans,
             aliases: ["distributed-tracing-service-name"]),
         ignored(
-            "experimental-distributed-tracing-instance-id", .text, "",
-            "trace context is propagated, but spans are not exported",
+            "experimental-distributed-tracing-instance-id", .text, "", noSpans,
             aliases: ["distributed-tracing-instance-id"]),
         ignored(
-            "experimental-distributed-tracing-sampling-rate", count, "0",
-            "trace context is propagated, but spans are not exported",
+            "experimental-distributed-tracing-sampling-rate", count, "0", noSpans,
             aliases: ["distributed-tracing-sampling-rate"]),
         ignored(
             "experimental-peer-skip-client-san-verification", .truth, "false",

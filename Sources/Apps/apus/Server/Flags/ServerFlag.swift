@@ -27,36 +27,33 @@ struct ServerFlag: Sendable {
         case refused(String)
     }
 
-    enum Section: String, CaseIterable, Sendable {
-        case member = "Member"
-        case clustering = "Cluster"
-        case security = "TLS"
-        case auth = "Users and roles"
-        case monitoring = "Metrics and logs"
-        case dialects = "Compatibility APIs, console and config bus (not in etcd)"
-        case tuning = "Tuning"
-        case ignored = "Accepted for compatibility with etcd, without effect"
-    }
-
     let name: String
-    let kind: Kind
+    var kind = Kind.text
     /// The default, as etcd's help shows it.
-    let standard: String
-    let section: Section
+    var standard: String = ""
     let help: String
     var effect = Effect.used
     /// Its names in other releases of etcd.
     var aliases: [String] = []
 
     /// ETCD_LISTEN_CLIENT_URLS for listen-client-urls.
-    var variable: String { Self.variable(name) }
-
     static func variable(_ name: String) -> String {
         "ETCD_" + name.uppercased().replacing("-", with: "_")
     }
 
+    /// The flags that the help explains, under its headings.
+    static let sections: [(heading: String, flags: [ServerFlag])] = [
+        ("Member", member),
+        ("Cluster", clustering),
+        ("TLS", security),
+        ("Users and roles", auth),
+        ("Metrics and logs", monitoring),
+        ("Compatibility APIs, console and config bus (not in etcd)", dialects),
+        ("Tuning", tuning),
+    ]
+
     /// All of them, in the order of the help.
-    static let all = member + clustering + security + operation + dialects + tuning + ignored + former
+    static let all: [ServerFlag] = sections.flatMap { $0.flags } + ignored + former
 
     /// By name and alias.
     static let byName: [String: ServerFlag] = {

@@ -48,16 +48,15 @@ enum ServerHelp {
 
     private static func flags() -> String {
         var text = ""
-        for section in ServerFlag.Section.allCases {
-            text += "\n\(section.rawValue):\n"
-            for flag in ServerFlag.all where flag.section == section {
-                if section == .ignored {
-                    text += "  --\(flag.name): \(flag.help)\n"
-                } else {
-                    text += "  --\(flag.name)\(standard(flag))\n" + wrapped(explained(flag))
-                }
+        for (heading, flags) in ServerFlag.sections {
+            text += "\n\(heading):\n"
+            for flag in flags {
+                text += "  --\(flag.name)\(standard(flag))\n"
+                for line in explained(flag).wrapped(to: 112) { text += "      \(line)\n" }
             }
         }
+        text += "\nAccepted for compatibility with etcd, without effect:\n"
+        for flag in ServerFlag.ignored + ServerFlag.former { text += "  --\(flag.name): \(flag.help)\n" }
         return text
     }
 
@@ -69,19 +68,5 @@ enum ServerHelp {
         case .none(let why): "\(flag.help) No effect: \(why)."
         case .refused(let why): "\(flag.help) Not supported: \(why)."
         }
-    }
-
-    private static func wrapped(_ text: String) -> String {
-        var lines: [String] = []
-        var line = ""
-        for word in text.split(separator: " ") {
-            if !line.isEmpty, line.count + word.count + 1 > 112 {
-                lines.append(line)
-                line = ""
-            }
-            line += (line.isEmpty ? "" : " ") + word
-        }
-        lines.append(line)
-        return lines.map { "      \($0)\n" }.joined()
     }
 }
