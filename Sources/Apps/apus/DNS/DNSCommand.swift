@@ -94,7 +94,7 @@ struct DNSCommand: AsyncParsableCommand {
             var view = SiteView(sites: [], hasMajority: false)
             // A mistyped name is reported before the wait.
             _ = try content.explain(asked, client: address, view: view)
-            if let network = try DNSArguments.network(of: content, logger: PolicyOptions.silent) {
+            if let network = try DNSArguments.network(of: content, logger: .quiet) {
                 async let _ = network.run()
                 let end = ContinuousClock.now + Self.patience
                 repeat {

@@ -99,7 +99,7 @@ struct GatewayCommand: AsyncParsableCommand {
             let (read, _) = try await options.read(files)
             var warnings = read.warnings + read.missingSecrets
             if read.missingSecrets.isEmpty {
-                warnings += try Gateway.check(read.policy, settings: read.settings, logger: PolicyOptions.silent)
+                warnings += try Gateway.check(read.policy, settings: read.settings, logger: .quiet)
             }
             for warning in warnings { print("warning: \(warning)") }
             if strict, !warnings.isEmpty { throw ExitCode.failure }

@@ -13,7 +13,6 @@ import ServiceLifecycle
 /// Where `apus gateway` finds its policy and its services.
 struct PolicyOptions: ParsableArguments {
     static let filesHelp: ArgumentHelp = "Policy files, and directories of them (gateway.yaml)."
-    static let silent = Logger(label: "apus.gateway") { _ in SwiftLogNoOpLogHandler() }
     /// For a check or an explanation. A running gateway waits for the store.
     private static let patience = Duration.seconds(5)
 
@@ -28,7 +27,7 @@ struct PolicyOptions: ParsableArguments {
     var connection: GlobalOptions
 
     func read(_ files: [String]) async throws -> (GatewayConfiguration, ServiceDirectory?) {
-        try await withSource(files, logger: Self.silent) { source, directory in
+        try await withSource(files, logger: .quiet) { source, directory in
             let texts = try await withThrowingTaskGroup { group in
                 group.addTask {
                     try await directory?.waitUntilReady()
@@ -46,7 +45,7 @@ struct PolicyOptions: ParsableArguments {
                 return try await group.next() ?? []
             }
             // A check asks for no certificate, since that would use up a join token.
-            let tls: MutualTLS? = mesh.joinsMesh ? MutualTLS(logger: Self.silent) : nil
+            let tls: MutualTLS? = mesh.joinsMesh ? MutualTLS(logger: .quiet) : nil
             return (
                 try GatewayConfiguration(
                     texts, hasRegistry: directory != nil, mutualTLS: tls, security: source.security), directory

@@ -8,9 +8,7 @@ import Foundation
 /// What `apus site` prints.
 enum SiteText {
     static func json(_ value: some Encodable) throws -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        return String(decoding: try encoder.encode(value), as: UTF8.self)
+        String(decoding: try JSONEncoder.forPeople.encode(value), as: UTF8.self)
     }
 
     static func status(_ survey: SiteSurvey) -> String {
