@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 import Foundation
 
 /// A copy of a shop's databases in a temporary folder, so that reading them cannot change them.

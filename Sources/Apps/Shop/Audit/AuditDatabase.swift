@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 /// A snapshot of one database, which may have the schema of an earlier release.
 struct AuditDatabase: Sendable {

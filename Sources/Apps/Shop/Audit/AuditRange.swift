@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 /// A range of keys of one or more text columns, for keyset pagination over several tables and databases.
 ///

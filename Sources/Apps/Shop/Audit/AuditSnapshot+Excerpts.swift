@@ -1,6 +1,5 @@
 import ApusApp
 import ApusPlacement
-import ApusSQL
 
 extension AuditSnapshot {
     static let orderIndexes: [AuditRange.Index] =

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 import Foundation
 
 /// All databases of a shop at one moment.

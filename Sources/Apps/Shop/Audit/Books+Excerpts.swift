@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 /// Reads each service's records of some orders, for the `LiveAuditor`.
 extension Books {

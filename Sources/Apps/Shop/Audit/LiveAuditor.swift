@@ -1,9 +1,7 @@
 import ApusApp
 import ApusObservability
 import ApusPrimitives
-import ApusSQL
 import ApusSecurity
-import Logging
 import Metrics
 
 /// Audits the data while the shop runs: the stock on a snapshot of the inventory, and each order that has ended against its

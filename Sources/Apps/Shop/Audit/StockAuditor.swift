@@ -1,6 +1,5 @@
 import ApusApp
 import ApusPrimitives
-import ApusSQL
 
 /// Checks that the counters of each product agree with its reservations, while the shop runs.
 ///

@@ -1,9 +1,5 @@
 import ApusApp
-import ApusHosting
-import ApusRPC
-import ApusResilience
 import ApusSecurity
-import Hummingbird
 import ServiceLifecycle
 
 enum AuthHost {

@@ -1,9 +1,6 @@
 import ApusApp
 import ApusCache
 import ApusCoordination
-import ApusRPC
-import ApusResilience
-import ApusSQL
 import ApusSecurity
 
 /// Checks passwords with the user service, and begins sessions.

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusResilience
 import ApusSecurity
 
 /// What the config center can change in the auth service.

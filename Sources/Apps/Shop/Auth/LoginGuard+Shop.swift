@@ -1,6 +1,4 @@
 import ApusApp
-import ApusRPC
-import ApusResilience
 
 extension LoginGuard {
     /// Returns the result of `check`, which is nil for a wrong password.

@@ -1,9 +1,7 @@
 import ApusApp
 import ApusConsole
-import ApusRPC
 import ApusSecurity
 import HTTPTypes
-import Hummingbird
 import NIOCore
 
 /// The page on which a user logs in and lets a client act for them. It has no script, and cannot be framed.

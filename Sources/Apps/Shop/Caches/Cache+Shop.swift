@@ -1,6 +1,5 @@
+import ApusApp
 import ApusCache
-import ApusRPC
-import ApusResilience
 
 extension Cache {
     /// - Throws: what the origin throws; `Problem` 503 when it is at its limit, or does not answer.

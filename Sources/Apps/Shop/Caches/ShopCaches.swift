@@ -2,8 +2,6 @@ import ApusApp
 import ApusCache
 import ApusCoordination
 import ApusRedis
-import ApusResilience
-import Logging
 import ServiceLifecycle
 
 /// The caches of a process. Only what is displayed or checked comes from them: orders read the databases.

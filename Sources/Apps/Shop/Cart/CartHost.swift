@@ -2,10 +2,8 @@ import ApusApp
 import ApusCache
 import ApusConsistency
 import ApusHTTP
-import ApusHosting
 import ApusMesh
 import ApusPlacement
-import ApusRPC
 import ApusSites
 import ServiceLifecycle
 

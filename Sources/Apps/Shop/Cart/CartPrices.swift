@@ -1,7 +1,6 @@
+import ApusApp
 import ApusChannels
 import ApusObservability
-import ApusRPC
-import ApusResilience
 import ApusSecurity
 
 /// Gets names and prices from the inventory. Concurrent requests for the same products share one call.

@@ -3,12 +3,8 @@ import ApusCRDT
 import ApusConsistency
 import ApusHTTP
 import ApusPrimitives
-import ApusRPC
-import ApusResilience
-import ApusSQL
 import ApusSecurity
 import ApusSites
-import Logging
 import NIOCore
 import NIOPosix
 import ServiceLifecycle

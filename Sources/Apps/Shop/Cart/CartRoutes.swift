@@ -1,8 +1,5 @@
 import ApusApp
-import ApusHosting
-import ApusRPC
 import HTTPTypes
-import Hummingbird
 
 struct CartRoutes: Sendable {
     let service: CartService

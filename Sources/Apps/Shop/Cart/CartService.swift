@@ -1,8 +1,5 @@
 import ApusApp
 import ApusCache
-import ApusRPC
-import ApusResilience
-import ApusSQL
 import ApusSecurity
 
 /// The users' carts, with the inventory's current names and prices.

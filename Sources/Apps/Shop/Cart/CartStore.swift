@@ -1,6 +1,5 @@
 import ApusApp
 import ApusConsistency
-import ApusSQL
 
 final class CartStore: Sendable {
     /// Nil unless the carts are CRDTs.

@@ -4,7 +4,6 @@ import ApusDeployment
 import ApusEtcd
 import ApusHealer
 import ApusMesh
-import ApusResilience
 import Foundation
 import ServiceLifecycle
 

@@ -4,12 +4,10 @@ import ApusCoordination
 import ApusDeployment
 import ApusEtcd
 import ApusHealer
-import ApusHosting
 import ApusMesh
 import ApusObservability
 import ApusText
 import Foundation
-import Logging
 import ServiceLifecycle
 
 /// A cluster, from its settings to its end by a signal.

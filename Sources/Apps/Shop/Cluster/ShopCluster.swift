@@ -3,7 +3,6 @@ import ApusDeployment
 import ApusEtcd
 import ApusMesh
 import Foundation
-import Logging
 
 /// One process of a cluster: what it is and how it is started.
 struct ClusterMember: Sendable, Equatable {

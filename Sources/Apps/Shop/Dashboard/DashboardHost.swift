@@ -1,7 +1,5 @@
 import ApusApp
 import ApusConsole
-import ApusHosting
-import Hummingbird
 
 enum DashboardHost {
     /// The path of the operator's pages. The gateway leads only to the storefront and `/sale`.

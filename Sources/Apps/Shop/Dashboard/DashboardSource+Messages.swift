@@ -1,7 +1,4 @@
 import ApusApp
-import ApusMessaging
-import ApusRPC
-import ApusResilience
 
 extension DashboardSource {
     /// How long the order service and each broker may take to count.

@@ -2,8 +2,6 @@ import ApusApp
 import ApusChannels
 import ApusCoordination
 import ApusPrimitives
-import ApusRPC
-import ApusResilience
 import ApusSecurity
 import AsyncHTTPClient
 import Foundation

@@ -1,8 +1,4 @@
 import ApusApp
-import ApusHosting
-import ApusRPC
-import ApusTransactions
-import Hummingbird
 
 /// Overdue orders over HTTP, for an operator on this machine: the gateway does not lead here.
 struct OverdueRoutes: Sendable {

@@ -1,6 +1,5 @@
 import ApusApp
 import ApusPlacement
-import ApusRPC
 
 /// The operator's calls to the order service, over all its partitions.
 extension PeerClient {

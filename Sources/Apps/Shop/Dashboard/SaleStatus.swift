@@ -1,6 +1,4 @@
 import ApusApp
-import ApusRPC
-import ApusResilience
 
 /// A sale at one moment: the answer of `GET /internal/sale`. What a service did not tell is absent.
 struct SaleStatus: Codable, Sendable {

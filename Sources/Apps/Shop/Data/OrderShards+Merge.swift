@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 extension OrderShards {
     /// Gives `orders` the columns that it has in every partition. A process that still runs on the shards then takes no order.

@@ -1,8 +1,5 @@
 import ApusApp
-import ApusResilience
-import ApusSQL
 import ApusSharding
-import Logging
 
 /// The databases of the order service when it has several. All that belongs to a buyer's orders is on one of them: rows, sagas
 /// and events are still written in one transaction.

@@ -1,6 +1,5 @@
 import ApusApp
 import ApusCoordination
-import ApusHosting
 import ApusMesh
 import ApusPostgres
 import ArgumentParser

@@ -1,5 +1,4 @@
 import ApusApp
-import Logging
 
 /// The migrated databases and the key that the instances of a service in one process share.
 struct ServiceData: Sendable {

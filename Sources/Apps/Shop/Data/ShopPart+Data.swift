@@ -1,8 +1,5 @@
 import ApusApp
-import ApusMessaging
 import ApusPostgres
-import ApusSQL
-import ApusTransactions
 
 extension ShopPart {
     /// The parts that have a database.

@@ -1,7 +1,5 @@
 import ApusApp
-import ApusMessaging
 import ApusObservability
-import ApusSQL
 import Foundation
 
 /// What has happened to an order, as JSON in the topic `orders`. Others read it: only add fields.

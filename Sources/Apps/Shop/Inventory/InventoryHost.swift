@@ -1,9 +1,6 @@
 import ApusApp
 import ApusCache
-import ApusHosting
 import ApusPlacement
-import ApusRPC
-import ApusResilience
 import ApusSites
 import ServiceLifecycle
 

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusRPC
 import ApusSecurity
 
 /// What other services call of the inventory. `commit` and `release` take an order's ID; in a TCC they are its confirm

@@ -1,7 +1,4 @@
 import ApusApp
-import ApusHosting
-import ApusRPC
-import Hummingbird
 
 struct InventoryRoutes: Sendable {
     let service: InventoryService

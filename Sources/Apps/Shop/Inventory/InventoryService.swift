@@ -1,6 +1,4 @@
 import ApusApp
-import ApusRPC
-import ApusSQL
 import ApusSecurity
 import ApusSites
 

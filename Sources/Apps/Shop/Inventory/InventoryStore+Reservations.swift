@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 import ApusSecurity
 
 /// How a step on a reservation ended. Whatever is not `done` has moved no stock.

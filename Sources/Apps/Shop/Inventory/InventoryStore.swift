@@ -1,6 +1,5 @@
 import ApusApp
 import ApusPlacement
-import ApusSQL
 
 /// The rows of the inventory: stock, and what of it is set aside for whom.
 final class InventoryStore: Sendable {

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 /// Stock that is set aside for one order.
 struct Reservation: Hashable, Sendable {

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 /// Stock and reservations inside one transaction. They are read once and changed in memory, and `save` writes all changes.
 struct ReservationBook {

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 /// One request to change the reservation of an order.
 struct ReservationStep: Sendable {

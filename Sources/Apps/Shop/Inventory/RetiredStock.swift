@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 /// The sold units of the reservations that retention has removed from one database.
 ///

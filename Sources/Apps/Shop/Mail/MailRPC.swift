@@ -1,5 +1,4 @@
 import ApusApp
-import ApusRPC
 
 /// The methods that the user service calls on the mail service.
 enum MailRPC {

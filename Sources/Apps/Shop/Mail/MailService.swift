@@ -1,7 +1,6 @@
 import ApusApp
 import ApusCache
 import ApusMail
-import ApusMessaging
 import ApusRuntime
 import Foundation
 

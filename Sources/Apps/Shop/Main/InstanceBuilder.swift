@@ -1,10 +1,8 @@
 import ApusApp
 import ApusCoordination
-import ApusHosting
 import ApusMesh
 import ApusSecurity
 import ApusSites
-import Logging
 import ServiceLifecycle
 
 /// Builds the instances of a process, and those of each partition that it takes over.

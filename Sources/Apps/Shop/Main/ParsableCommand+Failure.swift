@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 import ApusText
 import ArgumentParser
 

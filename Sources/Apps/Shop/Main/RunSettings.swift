@@ -8,7 +8,6 @@ import ApusPostgres
 import ApusPrimitives
 import ArgumentParser
 import Foundation
-import Logging
 
 /// The settings of `shop run`, from flags, else from the environment, else defaults; validated before anything starts.
 struct RunSettings: Sendable, Equatable {

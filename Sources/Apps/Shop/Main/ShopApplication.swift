@@ -2,14 +2,11 @@ import ApusApp
 import ApusConsole
 import ApusCoordination
 import ApusGateway
-import ApusHosting
 import ApusMesh
 import ApusObservability
-import ApusRPC
 import ApusSecurity
 import ApusSites
 import Foundation
-import Logging
 import NIOCore
 import NIOPosix
 import ServiceLifecycle

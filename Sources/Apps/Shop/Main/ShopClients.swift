@@ -1,7 +1,6 @@
 import ApusApp
 import ApusCoordination
 import ApusMesh
-import ApusRPC
 
 /// The clients of a process, or those of one partition, whose calls stay within it.
 struct ShopClients: Sendable {

@@ -1,14 +1,9 @@
 import ApusApp
 import ApusConsole
 import ApusCoordination
-import ApusHosting
 import ApusMesh
-import ApusRPC
-import ApusResilience
 import ApusSecurity
 import ApusSites
-import Hummingbird
-import Logging
 import ServiceLifecycle
 
 /// The context of an instance, with the resources that only the shop has.

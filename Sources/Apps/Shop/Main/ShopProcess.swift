@@ -2,10 +2,8 @@ import ApusApp
 import ApusCoordination
 import ApusGateway
 import ApusHealer
-import ApusHosting
 import ApusObservability
 import Foundation
-import Logging
 import NIOCore
 import ServiceLifecycle
 

@@ -1,5 +1,4 @@
-import ApusRPC
-import ApusSQL
+import ApusApp
 import ApusText
 
 /// What keeps one buyer from taking a sale for themselves. A limit of 0 is none.

@@ -1,8 +1,6 @@
 import ApusApp
 import ApusChannels
 import ApusPrimitives
-import ApusResilience
-import ApusTransactions
 
 /// What an instance knows of the orders that have not ended: their queue, and who waits for the end of which.
 ///

@@ -1,10 +1,6 @@
 import ApusApp
-import ApusMessaging
-import ApusRPC
-import ApusSQL
 import ApusSecurity
 import ApusSharding
-import ApusTransactions
 
 /// The order service of an instance: an `OrderService` for each shard, and what concerns them all.
 struct OrderDesk: Sendable {

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 import Foundation
 
 /// An order that exists only if the cart service gives it the cart.

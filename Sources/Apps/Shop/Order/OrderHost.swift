@@ -1,13 +1,7 @@
 import ApusApp
 import ApusCoordination
-import ApusHosting
-import ApusMessaging
-import ApusResilience
-import ApusSQL
 import ApusSecurity
 import ApusSharding
-import ApusTransactions
-import Hummingbird
 import ServiceLifecycle
 
 enum OrderHost {

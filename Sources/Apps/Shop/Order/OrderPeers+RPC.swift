@@ -1,7 +1,4 @@
 import ApusApp
-import ApusRPC
-import ApusTransactions
-import Logging
 
 extension OrderPeers {
     /// The services of the shop. Each knows a repeated step by its order's ID.

@@ -1,9 +1,6 @@
 import ApusApp
-import ApusHosting
-import ApusRPC
 import ApusSites
 import HTTPTypes
-import Hummingbird
 
 /// The order service over HTTP.
 final class OrderRoutes: Sendable {

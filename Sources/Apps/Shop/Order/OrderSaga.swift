@@ -1,7 +1,5 @@
-import ApusRPC
-import ApusResilience
+import ApusApp
 import ApusSecurity
-import ApusTransactions
 
 /// The saga of an order: create → reserve → charge → confirm, and back again when a step is refused.
 ///

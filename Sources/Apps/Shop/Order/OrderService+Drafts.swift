@@ -1,8 +1,5 @@
 import ApusApp
-import ApusRPC
-import ApusSQL
 import ApusSecurity
-import ApusTransactions
 
 extension OrderService {
     /// The age from which a draft counts as left behind by its request, and the interval of the search for such drafts.

@@ -1,7 +1,5 @@
 import ApusApp
-import ApusRPC
 import ApusSecurity
-import ApusTransactions
 
 /// The way out for an order whose undoing or confirmation does not end.
 extension OrderService {

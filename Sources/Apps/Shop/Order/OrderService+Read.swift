@@ -1,10 +1,7 @@
 import ApusApp
 import ApusChannels
 import ApusPrimitives
-import ApusRPC
-import ApusResilience
 import ApusSecurity
-import ApusTransactions
 
 extension OrderService {
     static let unknownOrder: Problem = .notFound("There is no such order.")

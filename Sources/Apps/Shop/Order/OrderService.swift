@@ -1,9 +1,5 @@
 import ApusApp
-import ApusRPC
-import ApusResilience
-import ApusSQL
 import ApusSecurity
-import ApusTransactions
 
 /// What can be done with the orders of one database, apart from HTTP.
 final class OrderService: Sendable {

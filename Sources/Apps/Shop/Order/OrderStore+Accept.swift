@@ -1,7 +1,5 @@
 import ApusApp
 import ApusObservability
-import ApusRPC
-import ApusSQL
 
 /// The statements that accept new orders. Each function takes at most one order of each user.
 extension OrderStore {

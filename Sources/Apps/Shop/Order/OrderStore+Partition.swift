@@ -1,5 +1,4 @@
 import ApusApp
-import ApusRPC
 import ApusSecurity
 
 extension OrderStore {

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 extension OrderStore {
     /// - Returns: nil when there is no such order, or it is another user's.

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 import ApusSecurity
 
 /// The statements of the queue, the buyers' limits and the auditor.

@@ -1,7 +1,5 @@
 import ApusApp
-import ApusMessaging
 import ApusObservability
-import ApusSQL
 
 /// The order service's tables. Every statement about orders is here and in its extensions.
 ///

@@ -1,7 +1,6 @@
 import ApusApp
 import ApusObservability
 import ApusSecurity
-import ApusTransactions
 import Foundation
 
 /// `POST /orders`, and what it answers: the order as it was accepted. A repetition gets the same, byte for byte.

@@ -1,7 +1,4 @@
 import ApusApp
-import ApusHosting
-import ApusRPC
-import Hummingbird
 
 /// Runs each request about a buyer in that buyer's partition.
 ///

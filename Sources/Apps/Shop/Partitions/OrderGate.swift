@@ -1,5 +1,4 @@
 import ApusApp
-import ApusRPC
 
 /// Admits requests that name only an order. They come from outside the partition, so their callers hold no pass.
 struct OrderGate: Sendable {

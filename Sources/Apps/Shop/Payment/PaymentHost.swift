@@ -1,6 +1,4 @@
 import ApusApp
-import ApusHosting
-import ApusResilience
 import Crypto
 import ServiceLifecycle
 

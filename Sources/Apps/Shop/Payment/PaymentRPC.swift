@@ -1,5 +1,4 @@
 import ApusApp
-import ApusRPC
 
 /// What the order service calls of the payment service.
 enum PaymentRPC {

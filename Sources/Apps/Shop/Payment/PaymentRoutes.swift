@@ -1,7 +1,4 @@
 import ApusApp
-import ApusHosting
-import ApusRPC
-import Hummingbird
 
 /// What `PaymentRPC` has, for callers by HTTP; the gateway leads nowhere in here.
 struct PaymentRoutes: Sendable {

@@ -1,10 +1,6 @@
 import ApusApp
 import ApusPrimitives
-import ApusRPC
-import ApusResilience
-import ApusSQL
 import ApusSecurity
-import Logging
 
 /// Takes and gives back the money of orders at the test bank; each at most once for an order.
 final class PaymentService: Sendable {

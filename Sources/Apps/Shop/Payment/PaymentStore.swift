@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 import ApusSecurity
 
 /// The rows of the payment service: cards for a short while, charges, and the bank's ledger.

@@ -1,7 +1,5 @@
 import ApusApp
 import ApusCoordination
-import ApusRPC
-import ApusResilience
 import ApusSecurity
 
 /// Calls the other services of the shop: by frames, or as functions within the process.

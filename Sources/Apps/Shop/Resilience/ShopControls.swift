@@ -2,8 +2,6 @@ import ApusApp
 import ApusConsole
 import ApusCoordination
 import ApusObservability
-import ApusResilience
-import Logging
 import ServiceLifecycle
 
 /// What an operator can change in a shop that runs: settings, policies and, if it was started so, faults.

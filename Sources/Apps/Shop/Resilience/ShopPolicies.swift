@@ -1,5 +1,4 @@
-import ApusRPC
-import ApusResilience
+import ApusApp
 
 /// The names of the shop's policies, and the configuration of those that differ from `ResiliencePolicy.Configuration.standard`.
 enum ShopPolicies {

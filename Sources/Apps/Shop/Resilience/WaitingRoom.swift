@@ -1,6 +1,4 @@
-import ApusHosting
-import ApusRPC
-import ApusResilience
+import ApusApp
 
 /// Lets a rush of buyers wait for their turn, in the order of their arrival, where load shedding would refuse them.
 ///

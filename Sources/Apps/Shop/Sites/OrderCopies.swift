@@ -2,7 +2,6 @@ import ApusApp
 import ApusCRDT
 import ApusConsistency
 import ApusPrimitives
-import ApusSQL
 import ApusSites
 import Foundation
 

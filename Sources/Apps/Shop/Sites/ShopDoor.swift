@@ -1,10 +1,7 @@
 import ApusApp
 import ApusConsistency
 import ApusCoordination
-import ApusRPC
-import ApusResilience
 import ApusSites
-import Logging
 
 extension SiteDoor {
     /// The door beside a gateway, which passes the calls of other sites on to the services of this one.

@@ -1,9 +1,8 @@
+import ApusApp
 import ApusCRDT
 import ApusConsistency
 import ApusPrimitives
-import ApusRPC
 import ApusSites
-import Logging
 
 /// Lets a cart travel with its order, so that the home site orders what the customer saw.
 enum SiteCarts {

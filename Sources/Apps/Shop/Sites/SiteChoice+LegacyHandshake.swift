@@ -2,9 +2,7 @@ import ApusApp
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
-import ApusResilience
 import ApusSites
-import Logging
 
 extension SiteChoice {
     private static let storeTimeout = Duration.seconds(5)

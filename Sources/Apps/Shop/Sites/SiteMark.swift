@@ -1,7 +1,6 @@
 import ApusApp
 import ApusConsistency
 import ApusPlacement
-import ApusSQL
 
 /// The one row that says which site a database belongs to. Under another name, or none, it would sell the stock of others.
 struct SiteMark: Decodable, Sendable, Equatable {

@@ -1,9 +1,7 @@
-import ApusHosting
-import ApusRPC
+import ApusApp
 import ApusSiteHealth
 import ApusSites
 import HTTPTypes
-import Hummingbird
 
 /// Keeps customers from a site that cannot serve them, and tells them which site answers and whether it is cut off.
 struct SiteMiddleware: RouterMiddleware {

@@ -1,8 +1,5 @@
 import ApusApp
 import ApusPrimitives
-import ApusRPC
-import ApusResilience
-import ApusSQL
 import ApusSites
 
 extension SiteOrders {

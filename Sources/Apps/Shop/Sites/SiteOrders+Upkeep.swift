@@ -1,10 +1,7 @@
 import ApusApp
 import ApusChannels
-import ApusRPC
-import ApusSQL
 import ApusSecurity
 import ApusSites
-import Logging
 import ServiceLifecycle
 
 /// Publishes this site's orders, and mends what a cut or a restore has left.

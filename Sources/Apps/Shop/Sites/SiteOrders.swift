@@ -1,11 +1,7 @@
 import ApusApp
 import ApusChannels
 import ApusPrimitives
-import ApusRPC
-import ApusResilience
-import ApusSQL
 import ApusSites
-import Logging
 
 /// The order service of a site: it passes an order on to its customer's home, and reads the orders of other sites from copies.
 struct SiteOrders: Sendable {

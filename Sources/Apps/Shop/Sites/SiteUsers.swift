@@ -2,11 +2,8 @@ import ApusApp
 import ApusCRDT
 import ApusConsistency
 import ApusPrimitives
-import ApusRPC
-import ApusSQL
 import ApusSites
 import Foundation
-import Logging
 import ServiceLifecycle
 
 /// Gives every site every account, and knows where each was made: its home.

@@ -1,6 +1,5 @@
 import ApusApp
 import ApusPlacement
-import ApusSQL
 
 /// The ledger of the sites in the inventory's database. With `isLender`, that is the database of the home partition, and the site's
 /// share covers all its partitions.

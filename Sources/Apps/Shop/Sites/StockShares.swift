@@ -4,9 +4,6 @@ import ApusChannels
 import ApusConsistency
 import ApusPlacement
 import ApusPrimitives
-import ApusRPC
-import ApusResilience
-import ApusSQL
 import ApusSiteHealth
 import ApusSites
 import ServiceLifecycle

@@ -1,6 +1,5 @@
 import ApusApp
 import ApusCoordination
-import ApusHosting
 import ServiceLifecycle
 
 enum UserHost {

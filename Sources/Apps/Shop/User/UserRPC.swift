@@ -1,5 +1,4 @@
 import ApusApp
-import ApusRPC
 
 enum UserRPC {
     /// Checks a password, and returns its user and version.

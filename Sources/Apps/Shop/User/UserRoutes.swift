@@ -1,7 +1,4 @@
 import ApusApp
-import ApusHosting
-import ApusRPC
-import Hummingbird
 
 struct UserRoutes: Sendable {
     let service: UserService

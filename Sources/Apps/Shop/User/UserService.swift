@@ -1,7 +1,4 @@
 import ApusApp
-import ApusRPC
-import ApusResilience
-import ApusSQL
 import ApusSecurity
 import ApusText
 

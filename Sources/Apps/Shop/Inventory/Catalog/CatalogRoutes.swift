@@ -1,6 +1,5 @@
 import ApusApp
 import HTTPTypes
-import Hummingbird
 
 struct CatalogRoutes: Sendable {
     let editor: CatalogEditor

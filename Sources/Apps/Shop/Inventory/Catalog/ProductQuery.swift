@@ -1,7 +1,6 @@
 import ApusApp
 import ApusText
 import Foundation
-import Hummingbird
 import HummingbirdCore
 
 /// Selects a page of products, in the order in which they were added.

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 extension InventoryStore {
     /// Reservations follow their orders. Available units move only by lending.

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusRPC
 import ApusSecurity
 
 /// Removes the working records of orders that ended longer ago than `--retention`.

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 /// The statements of retention. Times are milliseconds since 1970.
 extension OrderStore {

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusRPC
 
 /// The outcome of a step that does nothing if the order's record may have been removed.
 protocol GatedOutcome {

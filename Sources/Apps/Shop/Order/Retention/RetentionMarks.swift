@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 /// The watermark of retention in the database of the cart or the inventory: no record with a greater order ID was removed.
 ///

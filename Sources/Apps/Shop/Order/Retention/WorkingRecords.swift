@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSQL
 
 /// Lists and removes the checkouts or the reservations of one database, for `OrderRetention`.
 struct WorkingRecords: Sendable {
