@@ -103,11 +103,11 @@ struct AuditReport: Sendable {
         for (partition, balances) in soldBalances.sorted(by: { $0.key < $1.key }) {
             for (id, units) in balances where units != 0 {
                 let text = "sold differs by \(units) from the sum of committed reservations in partition \(partition)"
-                found.append(Discrepancy(subject: "product \(id)", text: text))
+                found.add("product \(id)", text)
             }
         }
         for id in Set(ordered.keys).subtracting(storedProducts.map(\.id)) {
-            found.append(Discrepancy(subject: "product \(id)", text: "was sold, but is unknown to the inventory"))
+            found.add("product \(id)", "was sold, but is unknown to the inventory")
         }
         return found
     }

@@ -6,19 +6,17 @@ extension Books {
         var seen: Set<String> = []
         for order in orders {
             let subject = "order \(order.id)"
-            if !seen.insert(order.id).inserted { found.append(.init(subject: subject, text: "exists twice")) }
-            if order.status == "pending" { found.append(.init(subject: subject, text: "is still pending")) }
-            if order.quantities.isEmpty { found.append(.init(subject: subject, text: "has no lines")) }
+            if !seen.insert(order.id).inserted { found.add(subject, "exists twice") }
+            if order.status == "pending" { found.add(subject, "is still pending") }
+            if order.quantities.isEmpty { found.add(subject, "has no lines") }
             if order.lineTotal != order.total {
-                found.append(
-                    .init(
-                        subject: subject,
-                        text: "its total is \(Self.amount(order.total, in: order.currency)), "
-                            + "but its lines add up to \(Self.amount(order.lineTotal, in: order.currency))")
-                )
+                found.add(
+                    subject,
+                    "its total is \(Self.amount(order.total, in: order.currency)), "
+                        + "but its lines add up to \(Self.amount(order.lineTotal, in: order.currency))")
             }
             if !users.contains(order.userID) {
-                found.append(.init(subject: subject, text: "belongs to user \(order.userID), who does not exist"))
+                found.add(subject, "belongs to user \(order.userID), who does not exist")
             }
         }
         return found
@@ -38,8 +36,7 @@ extension Books {
                 first[key] = order.id
                 continue
             }
-            found.append(
-                .init(subject: "order \(order.id)", text: "has the same Idempotency-Key '\(text)' as order \(earlier)"))
+            found.add("order \(order.id)", "has the same Idempotency-Key '\(text)' as order \(earlier)")
         }
         return found
     }
@@ -51,20 +48,20 @@ extension Books {
             known.insert(saga.id)
             let subject = "saga \(saga.id)"
             guard let order = orders[saga.id] else {
-                found.append(.init(subject: subject, text: "has no order"))
+                found.add(subject, "has no order")
                 continue
             }
             switch (saga.phase, order.status) {
             case ("succeeded", "confirmed"), ("compensated", "cancelled"): break
             case ("succeeded", "cancelled") where isRefunded(order): break
             case ("succeeded", _), ("compensated", _):
-                found.append(.init(subject: subject, text: "\(saga.phase), but its order is \(order.status)"))
-            default: found.append(.init(subject: subject, text: "is unfinished (\(saga.phase))"))
+                found.add(subject, "\(saga.phase), but its order is \(order.status)")
+            default: found.add(subject, "is unfinished (\(saga.phase))")
             }
         }
         // The sagas of orders that ended long ago have been removed.
         for order in self.orders where order.status == "pending" && !known.contains(order.id) {
-            found.append(.init(subject: "order \(order.id)", text: "is pending, but has no saga"))
+            found.add("order \(order.id)", "is pending, but has no saga")
         }
         return found
     }
@@ -75,21 +72,21 @@ extension Books {
         for reservation in reservations {
             var subject: String { "reservation \(reservation.orderID)" }
             guard let order = orders[reservation.orderID] else {
-                found.append(.init(subject: subject, text: "has no order"))
+                found.add(subject, "has no order")
                 continue
             }
             switch (reservation.state, order.status) {
             case ("held", "pending"): break
             case ("held", _):
-                found.append(.init(subject: subject, text: "holds stock for an order that is \(order.status)"))
+                found.add(subject, "holds stock for an order that is \(order.status)")
             case ("committed", let status) where status == "confirmed" || isRefundedWithoutRestock(order):
                 committed.insert(order.id)
                 if reservation.quantities != order.quantities {
-                    found.append(.init(subject: subject, text: "has other lines than its order"))
+                    found.add(subject, "has other lines than its order")
                 }
             case ("committed", "pending"): break
             case ("committed", _):
-                found.append(.init(subject: subject, text: "has sold stock, but its order is \(order.status)"))
+                found.add(subject, "has sold stock, but its order is \(order.status)")
             default: break
             }
         }
@@ -98,7 +95,7 @@ extension Books {
         let removed = removedByRetention(from: .inventory, existing: reservations.map(\.orderID))
         for order in unsold where !removed.contains(order.id) {
             let state: String = order.status == "confirmed" ? "is confirmed" : "was refunded without a restock"
-            found.append(.init(subject: "order \(order.id)", text: "\(state), but no stock was sold for it"))
+            found.add("order \(order.id)", "\(state), but no stock was sold for it")
         }
         return found
     }

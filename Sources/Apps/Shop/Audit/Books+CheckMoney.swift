@@ -6,20 +6,15 @@ extension Books {
         for entry in ledger {
             kept[entry.orderID, default: 0].add(entry.amount)
             guard let order = orders[entry.orderID] else {
-                found.append(
-                    .init(
-                        subject: "charge \(entry.orderID)",
-                        text: "moved \(Self.amount(entry.amount, in: entry.currency)) for an order that does not exist"
-                    ))
+                found.add(
+                    "charge \(entry.orderID)",
+                    "moved \(Self.amount(entry.amount, in: entry.currency)) for an order that does not exist")
                 continue
             }
             if order.currency != entry.currency {
-                found.append(
-                    .init(
-                        subject: "order \(order.id)",
-                        text:
-                            "is in \(order.currency), but \(Self.amount(entry.amount, in: entry.currency)) was moved for it"
-                    ))
+                found.add(
+                    "order \(order.id)",
+                    "is in \(order.currency), but \(Self.amount(entry.amount, in: entry.currency)) was moved for it")
             }
         }
         let paid = Set(paidOrders.map(\.id))
@@ -29,11 +24,10 @@ extension Books {
             // A pending order may have paid already; that it is pending is a finding of its own.
             if order.status == "pending", money == order.total { continue }
             if money != due {
-                found.append(
-                    .init(
-                        subject: "order \(order.id)",
-                        text: "is \(order.status): its balance should be \(Self.amount(due, in: order.currency)) "
-                            + "and is \(Self.amount(money, in: order.currency))"))
+                found.add(
+                    "order \(order.id)",
+                    "is \(order.status): its balance should be \(Self.amount(due, in: order.currency)) "
+                        + "and is \(Self.amount(money, in: order.currency))")
             }
         }
         return found
@@ -45,14 +39,14 @@ extension Books {
         for charge in charges {
             let subject = "charge \(charge.orderID)"
             guard let order = orders[charge.orderID] else {
-                found.append(.init(subject: subject, text: "has no order"))
+                found.add(subject, "has no order")
                 continue
             }
             let isPaid = charge.state == "approved"
             if order.status != "pending", isPaid != paid.contains(order.id) {
-                found.append(.init(subject: subject, text: "is \(charge.state), but its order is \(order.status)"))
+                found.add(subject, "is \(charge.state), but its order is \(order.status)")
             } else if charge.state == "pending", order.status != "pending" {
-                found.append(.init(subject: subject, text: "is waiting for the bank, but its order is \(order.status)"))
+                found.add(subject, "is waiting for the bank, but its order is \(order.status)")
             }
         }
         return found
@@ -65,28 +59,28 @@ extension Books {
         for checkout in checkouts {
             let subject = "checkout \(checkout.orderID)"
             guard let order = orders[checkout.orderID] else {
-                found.append(.init(subject: subject, text: "took a cart for an order that does not exist"))
+                found.add(subject, "took a cart for an order that does not exist")
                 continue
             }
             if order.userID != checkout.userID {
-                found.append(.init(subject: subject, text: "took the cart of a user who is not the order's"))
+                found.add(subject, "took the cart of a user who is not the order's")
             }
             switch (checkout.state, order.status) {
             case ("taken", "cancelled") where !isRefunded(order):
-                found.append(.init(subject: subject, text: "was not undone, but its order is cancelled"))
+                found.add(subject, "was not undone, but its order is cancelled")
             case ("restored", "confirmed"):
-                found.append(.init(subject: subject, text: "was undone, but its order is confirmed"))
+                found.add(subject, "was undone, but its order is confirmed")
             case ("taken", _):
                 taken.insert(order.id)
                 if checkout.quantities != order.quantities {
-                    found.append(.init(subject: subject, text: "has other lines than its order"))
+                    found.add(subject, "has other lines than its order")
                 }
             default: break
             }
         }
         taken.formUnion(removedByRetention(from: .cart, existing: checkouts.map(\.orderID)))
         for order in self.orders where order.status == "confirmed" && !taken.contains(order.id) {
-            found.append(.init(subject: "order \(order.id)", text: "is confirmed, but no cart was taken for it"))
+            found.add("order \(order.id)", "is confirmed, but no cart was taken for it")
         }
         return found
     }

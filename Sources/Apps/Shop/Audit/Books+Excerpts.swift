@@ -30,8 +30,7 @@ extension Books {
                         id: id, userID: row.decode(at: 1), status: row.decode(at: 2), total: row.decode(at: 3),
                         currency: row.decode(at: 4), idempotencyKey: nil, lineTotal: 0, quantities: [:]))
                 if let twin: String = try row.decode(at: 7) {
-                    excerpt.damages.append(
-                        .init(subject: "order \(id)", text: "has the same Idempotency-Key as order \(twin)"))
+                    excerpt.damages.add("order \(id)", "has the same Idempotency-Key as order \(twin)")
                 }
                 if let phase: String = try row.decode(at: 8) { excerpt.sagas.append(Saga(id: id, phase: phase)) }
                 excerpt.refunds[id] = try RefundState(row, at: 9)

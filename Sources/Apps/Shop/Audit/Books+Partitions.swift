@@ -26,8 +26,7 @@ extension Books {
                     return true
                 }
                 guard !map.isCopy(buyer, in: number) else { return false }
-                misplaced.append(
-                    .init(subject: "\(kind) \(id)", text: "is in partition \(number), but its buyer is in \(home)"))
+                misplaced.add("\(kind) \(id)", "is in partition \(number), but its buyer is in \(home)")
                 return true
             }
             let own = books.orders.filter { counts("order", $0.id, of: $0.userID) }

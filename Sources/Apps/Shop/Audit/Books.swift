@@ -112,3 +112,7 @@ struct Discrepancy: Codable, Sendable, Hashable, CustomStringConvertible {
 
     var description: String { "\(subject): \(text)" }
 }
+
+extension [Discrepancy] {
+    mutating func add(_ subject: String, _ text: String) { append(Discrepancy(subject: subject, text: text)) }
+}

@@ -116,7 +116,7 @@ struct SitesAudit: Sendable {
         var found: [Discrepancy] = []
         for (product, pieces) in ordered.sorted(by: <) where pieces > ledgers[product]?.supply ?? 0 {
             let text = "is oversold: \(pieces) were ordered of \(ledgers[product]?.supply ?? 0)"
-            found.append(.init(subject: "product \(product)", text: text))
+            found.add("product \(product)", text)
         }
         for (books, site) in all {
             for product in books.products {
@@ -131,16 +131,12 @@ struct SitesAudit: Sendable {
                     held = max(own.share(of: site.name), product.initial.adding(min(lost, due)))
                 }
                 if held != own.share(of: site.name) {
-                    found.append(
-                        .init(subject: subject, text: "its share is \(own.share(of: site.name)), but it counts \(held)")
-                    )
+                    found.add(subject, "its share is \(own.share(of: site.name)), but it counts \(held)")
                 } else if let share = ledgers[product.id]?.share(of: site.name), held > share {
-                    found.append(
-                        .init(subject: subject, text: "counts \(held), but the sites have given it only \(share)"))
+                    found.add(subject, "counts \(held), but the sites have given it only \(share)")
                 }
                 if lost < due {
-                    found.append(
-                        .init(subject: subject, text: "lost orders bought \(due), but only \(lost) are written off"))
+                    found.add(subject, "lost orders bought \(due), but only \(lost) are written off")
                 }
             }
         }
@@ -157,20 +153,15 @@ struct SitesAudit: Sendable {
                 for (id, copy) in site.copies.sorted(by: { $0.key < $1.key })
                 where copy.home == home.name && !home.lost.contains(id) {
                     guard let order = own[id] else {
-                        found.append(
-                            .init(
-                                subject: "order \(id)",
-                                text: "is known at \(site.name), but not at its home \(home.name)"))
+                        found.add("order \(id)", "is known at \(site.name), but not at its home \(home.name)")
                         continue
                     }
                     let status = copy.order.status.rawValue
                     let lags = copy.stage == .pending || (copy.stage == .confirmed && books.isRefunded(order))
                     let leads = copy.stage > .confirmed && books.refunds[id]?.isOpen == true
                     if status != order.status, !lags, !leads {
-                        found.append(
-                            .init(
-                                subject: "order \(id)",
-                                text: "is \(status) at \(site.name), and \(order.status) at its home \(home.name)"))
+                        found.add(
+                            "order \(id)", "is \(status) at \(site.name), and \(order.status) at its home \(home.name)")
                     }
                 }
             }

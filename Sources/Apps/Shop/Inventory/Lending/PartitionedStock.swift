@@ -30,14 +30,14 @@ struct PartitionedStock: Sendable {
             let balance: Int64 = counters(of: id, pool).available
             guard balance < 0 else { continue }
             let text = "\(balance.magnitude) units are reserved or sold beyond the supply; set the stock to accept that"
-            found.append(Discrepancy(subject: "product \(id)", text: text))
+            found.add("product \(id)", text)
         }
         for (number, pools) in borrowers {
             for (id, borrower) in pools {
                 let transit = Self.transit(between: home[id] ?? StockPool(at: StockPool.home), and: borrower)
                 for (units, verb) in [(transit.lent, "lent to"), (transit.returned, "returned by")] where units < 0 {
                     let text = "\(units.magnitude) units have arrived that were never \(verb) partition \(number)"
-                    found.append(Discrepancy(subject: "product \(id)", text: text))
+                    found.add("product \(id)", text)
                 }
             }
         }
