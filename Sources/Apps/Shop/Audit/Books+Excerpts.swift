@@ -45,21 +45,11 @@ extension Books {
     static func reservations(of ids: [String], in database: any SQLDatabase) async throws -> [Reservation] {
         let rows = try await rows(of: ids, in: database) {
             """
-            SELECT reservations.order_id, state, product_id, quantity FROM reservations LEFT JOIN reservation_lines USING (order_id)
-            WHERE reservations.order_id = \($0)
+            SELECT reservations.order_id, state, NULL AS user_id, product_id, quantity
+            FROM reservations LEFT JOIN reservation_lines USING (order_id) WHERE reservations.order_id = \($0)
             """
         }
-        var found: [Reservation] = []
-        for row in rows {
-            let id: String = try row.decode(at: 0)
-            if found.last?.orderID != id {
-                found.append(Reservation(orderID: id, state: try row.decode(at: 1), quantities: [:]))
-            }
-            if let product: String = try row.decode(at: 2) {
-                found[found.count - 1].quantities[product] = try row.decode(at: 3, as: Int64.self)
-            }
-        }
-        return found
+        return try WorkingRecords.records(in: rows)
     }
 
     static func ledger(of ids: [String], in database: any SQLDatabase) async throws -> [LedgerEntry] {

@@ -31,7 +31,8 @@ extension Books {
             checkouts = try connection.query("SELECT order_id, user_id, state FROM checkouts WHERE \(condition)").map {
                 let id: String = try $0.decode(at: 0)
                 return try Checkout(
-                    orderID: id, userID: $0.decode(at: 1), state: $0.decode(at: 2), quantities: lines[id] ?? [:])
+                    orderID: id, state: $0.decode(at: 2), userID: $0.decode(at: 1, as: String.self),
+                    quantities: lines[id] ?? [:])
             }
         }
     }
@@ -105,12 +106,7 @@ extension Books {
     static func products(_ clauses: SQLQuery = "ORDER BY position, id", in connection: any SQLConnection) throws
         -> [Product]
     {
-        try connection.query("SELECT id, initial, available, reserved, sold FROM products \(clauses)").map {
-            try Product(
-                id: $0.decode(at: 0), initial: $0.decode(at: 1), available: $0.decode(at: 2),
-                reserved: $0.decode(at: 3),
-                sold: $0.decode(at: 4))
-        }
+        try connection.query("SELECT id, initial, available, reserved, sold FROM products \(clauses)", as: Product.self)
     }
 
     /// Returns the quantities of each order in a table of `order_id`, `product_id` and `quantity`.

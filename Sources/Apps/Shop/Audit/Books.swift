@@ -2,7 +2,7 @@ import ApusPlacement
 
 /// An excerpt of the services' rows: the stock, or all records of some orders. `AuditReport` adds the excerpts up.
 struct Books: Sendable {
-    struct Product: Sendable, Equatable {
+    struct Product: Decodable, Sendable, Equatable {
         let id: String
         let initial: Int64
         let available: Int64
@@ -13,12 +13,10 @@ struct Books: Sendable {
     /// Products and quantities; a product is at most once in it.
     typealias Quantities = [String: Int64]
 
-    struct Reservation: Codable, Sendable, Equatable {
-        let orderID: String
-        /// `held`, `committed`, `expired` or `released`.
-        let state: String
-        var quantities: Quantities
-    }
+    /// Its state is `held`, `committed`, `expired` or `released`.
+    typealias Reservation = WorkingRecords.Record
+    /// Its state is `taken` or `restored`.
+    typealias Checkout = WorkingRecords.Record
 
     struct Charge: Sendable, Equatable {
         let orderID: String
@@ -31,14 +29,6 @@ struct Books: Sendable {
         /// Negative for a refund.
         let amount: Int64
         let currency: String
-    }
-
-    struct Checkout: Sendable, Equatable {
-        let orderID: String
-        let userID: String
-        /// `taken` or `restored`.
-        let state: String
-        let quantities: Quantities
     }
 
     struct Order: Sendable, Equatable {

@@ -17,8 +17,8 @@ struct BooksTests {
                 .init(orderID: "B", amount: -150, currency: "EUR"),
             ],
             checkouts: [
-                .init(orderID: "A", userID: "ada", state: "taken", quantities: ["mug": 2]),
-                .init(orderID: "B", userID: "ada", state: "restored", quantities: ["mug": 1]),
+                .init(orderID: "A", state: "taken", userID: "ada", quantities: ["mug": 2]),
+                .init(orderID: "B", state: "restored", userID: "ada", quantities: ["mug": 1]),
             ],
             orders: [order("A", "confirmed", pieces: 2), order("B", "cancelled", pieces: 1)],
             sagas: [.init(id: "A", phase: "succeeded"), .init(id: "B", phase: "compensated")], users: ["ada"])
@@ -142,7 +142,7 @@ struct BooksTests {
     @Test func theSameKeyOfTwoUsersIsTwoKeys() {
         let found = findings {
             $0.orders[1] = order("B", "cancelled", pieces: 1, user: "bob", key: "key-A")
-            $0.checkouts[1] = .init(orderID: "B", userID: "bob", state: "restored", quantities: ["mug": 1])
+            $0.checkouts[1] = .init(orderID: "B", state: "restored", userID: "bob", quantities: ["mug": 1])
             $0.users.insert("bob")
         }
         #expect(found == [])
@@ -150,14 +150,14 @@ struct BooksTests {
 
     @Test func aCartThatWasNotGivenBack() {
         let found = findings {
-            $0.checkouts[1] = .init(orderID: "B", userID: "ada", state: "taken", quantities: ["mug": 1])
+            $0.checkouts[1] = .init(orderID: "B", state: "taken", userID: "ada", quantities: ["mug": 1])
         }
         #expect(found == ["checkout B: was not undone, but its order is cancelled"])
     }
 
     @Test func anOrderOfOtherThingsThanItsCart() {
         let found = findings {
-            $0.checkouts[0] = .init(orderID: "A", userID: "ada", state: "taken", quantities: ["mug": 3])
+            $0.checkouts[0] = .init(orderID: "A", state: "taken", userID: "ada", quantities: ["mug": 3])
         }
         #expect(found == ["checkout A: has other lines than its order"])
     }

@@ -6,7 +6,7 @@ struct WorkingRecords: Sendable {
         let orderID: String
         let state: String
         /// Nil for a reservation.
-        let userID: String?
+        var userID: String?
         var quantities: [String: Int64] = [:]
     }
 
@@ -44,22 +44,28 @@ struct WorkingRecords: Sendable {
                 ORDER BY head.order_id LIMIT \(Self.maxLines)
                 """)
         }
-        var page: Page = Page()
-        for row in rows {
-            let id: String = try row.decode(at: 0)
-            if page.records.last?.orderID != id {
-                page.records.append(
-                    try Record(orderID: id, state: row.decode(at: 1), userID: row.decode(at: 2, as: String?.self)))
-            }
-            guard let product = try row.decode(at: 3, as: String?.self) else { continue }
-            page.records[page.records.count - 1].quantities[product] = try row.decode(at: 4, as: Int64.self)
-        }
+        var page: Page = Page(records: try Self.records(in: rows))
         if rows.count == Self.maxLines {
             // The last record may lack some of its lines.
             page.records.removeLast()
             page.next = page.records.last?.orderID
         }
         return page
+    }
+
+    /// Groups adjacent rows of `order_id`, `state`, `user_id`, `product_id` and `quantity` by their order.
+    static func records(in rows: [SQLRow]) throws -> [Record] {
+        var records: [Record] = []
+        for row in rows {
+            let id: String = try row.decode(at: 0)
+            if records.last?.orderID != id {
+                records.append(
+                    try Record(orderID: id, state: row.decode(at: 1), userID: row.decode(at: 2, as: String?.self)))
+            }
+            guard let product = try row.decode(at: 3, as: String?.self) else { continue }
+            records[records.count - 1].quantities[product] = try row.decode(at: 4, as: Int64.self)
+        }
+        return records
     }
 
     /// Removes the records that are still in the listed state, and returns their number. It removes none during a resharding.
