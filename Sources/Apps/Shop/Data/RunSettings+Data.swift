@@ -56,11 +56,7 @@ extension RunSettings {
         guard texts.isEmpty || database != nil else { throw ValidationError("\(name): a replica needs --database") }
         replicas = try texts.map { try Self.address($0, from: name) }
         if let (text, name) = Self.pick(flags.orderShards, "--order-shards", environment, "SHOP_ORDER_SHARDS") {
-            guard let count = Int(text), OrderShards.counts.contains(count) else {
-                throw ValidationError(
-                    "\(name): '\(text)' is not a number of shards; use 1 to \(OrderShards.counts.upperBound)")
-            }
-            orderShards = count
+            orderShards = try Self.number(text, from: name, in: OrderShards.counts, as: "a number of shards")
         }
         upgradesData = try Self.isOn(
             flags.upgradeData, "--upgrade-data", environment, "SHOP_UPGRADE_DATA", meaning: "upgrade the data")

@@ -13,8 +13,11 @@ struct InstancePlan: Sendable, Equatable {
 
     /// Reads `3`, or `order=2,inventory=3`.
     init(_ text: String, from name: String, among parts: Set<ShopPart>) throws {
-        if let number = Int(text.trimmingCharacters(in: .whitespaces)) {
-            all = try Self.checked(number, text, name)
+        func parse(_ count: String) throws -> Int {
+            try RunSettings.number(count, from: name, in: 1...Self.maximum, as: "a number of instances")
+        }
+        if Int(text) != nil {
+            all = try parse(text)
             return
         }
         for pair in text.split(separator: ",", omittingEmptySubsequences: false) {
@@ -24,9 +27,7 @@ struct InstancePlan: Sendable, Equatable {
                 throw ValidationError(
                     "\(name): '\(pair)' is neither a number nor service=number; try order=2,inventory=3")
             }
-            guard let part = ShopPart(rawValue: sides[0]) else {
-                throw ValidationError("\(name): unknown service '\(sides[0])'; use \(ShopPart.names)")
-            }
+            let part: ShopPart = try RunSettings.part(sides[0], from: name)
             guard part != .gateway else {
                 throw ValidationError("\(name): the gateway runs only once, because it owns the port; leave it out")
             }
@@ -34,18 +35,11 @@ struct InstancePlan: Sendable, Equatable {
                 throw ValidationError("\(name): '\(part.rawValue)' is excluded by --only")
             }
             guard some[part] == nil else { throw ValidationError("\(name): '\(part.rawValue)' is given twice") }
-            some[part] = try Self.checked(Int(sides[1]), sides[1], name)
+            some[part] = try parse(sides[1])
         }
     }
 
     func count(of part: ShopPart) -> Int {
         part == .gateway ? 1 : some[part] ?? all
-    }
-
-    private static func checked(_ number: Int?, _ text: String, _ name: String) throws -> Int {
-        guard let number, (1...maximum).contains(number) else {
-            throw ValidationError("\(name): '\(text)' is not a number of instances; use 1 to \(maximum)")
-        }
-        return number
     }
 }

@@ -50,10 +50,7 @@ extension RunSettings {
             internalHost = text
         }
         if let (text, name) = Self.pick(flags.internalPort, "--internal-port", environment, "SHOP_INTERNAL_PORT") {
-            let highest = 65535 - furtherPorts
-            guard let number = Int(text), (0...highest).contains(number) else {
-                throw ValidationError("\(name): '\(text)' is not a port; use 0 (any free one) to \(highest)")
-            }
+            let number: Int = try Self.number(text, from: name, in: 0...(65535 - furtherPorts), as: "a port")
             // The instances of partitions always take free ports.
             let fixed: [ShopPart] = ShopPart.services.filter { !isPartitioned || !ShopPart.partitioned.contains($0) }
             guard number == 0 || fixed.flatMap(names).count <= 1 else {

@@ -107,10 +107,7 @@ struct RunSettings: Sendable, Equatable {
             host = text
         }
         if let (text, name) = Self.pick(flags.port, "--port", environment, "SHOP_PORT") {
-            guard let number = Int(text), (0...65535).contains(number) else {
-                throw ValidationError("\(name): '\(text)' is not a port; use 0 (any free one) to 65535")
-            }
-            port = number
+            port = try Self.number(text, from: name, in: 0...65535, as: "a port")
         }
         publicURL = try Self.pick(flags.publicURL, "--public-url", environment, "SHOP_PUBLIC_URL").map {
             try PublicURL.origin($0, from: $1, example: "https://shop.example")
@@ -136,7 +133,8 @@ struct RunSettings: Sendable, Equatable {
                 "--site: sites share their carts by themselves; leave out --cart-listen and --cart-peers")
         }
         if let (text, name) = Self.pick(flags.only, "--only", environment, "SHOP_ONLY") {
-            parts = try Self.parts(text, from: name)
+            let words: [Substring] = text.split(separator: ",", omittingEmptySubsequences: false)
+            parts = try Set(words.map { try Self.part($0.trimmingCharacters(in: .whitespaces), from: name) })
         }
         if let (text, name) = Self.pick(flags.instances, "--instances", environment, "SHOP_INSTANCES") {
             instances = try InstancePlan(text, from: name, among: parts)
@@ -149,14 +147,10 @@ struct RunSettings: Sendable, Equatable {
             throw ValidationError("\(error)")
         }
         if let (text, name) = Self.pick(flags.number, "--number", environment, "SHOP_NUMBER") {
-            guard let number = Int(text), (1...999).contains(number) else {
-                throw ValidationError("\(name): '\(text)' is not an instance number; use 1 to 999")
+            firstNumber = try Self.number(text, from: name, in: 1...999, as: "an instance number")
+            guard firstNumber == 1 || controlPlane != nil else {
+                throw ValidationError("\(name): multiple processes need a shared control plane; set --endpoints")
             }
-            guard number == 1 || controlPlane != nil else {
-                throw ValidationError(
-                    "\(name): multiple processes need a shared control plane; set --endpoints")
-            }
-            firstNumber = number
         }
         if let (text, name) = Self.pick(flags.logLevel, "--log-level", environment, "SHOP_LOG_LEVEL") {
             guard let level = Logger.Level(rawValue: text.lowercased()) else {
@@ -201,16 +195,19 @@ struct RunSettings: Sendable, Equatable {
         return (exactly ? text : plain(text), variable)
     }
 
-    private static func parts(_ text: String, from name: String) throws -> Set<ShopPart> {
-        let words = text.split(separator: ",", omittingEmptySubsequences: false)
-        var parts: Set<ShopPart> = []
-        for word in words {
-            let trimmed = word.trimmingCharacters(in: .whitespaces)
-            guard let part = ShopPart(rawValue: trimmed) else {
-                throw ValidationError("\(name): unknown service '\(trimmed)'; use \(ShopPart.names)")
-            }
-            parts.insert(part)
+    /// Parses a number in `range`. Only the range of a port begins with 0.
+    static func number(_ text: String, from name: String, in range: ClosedRange<Int>, as kind: String) throws -> Int {
+        guard let number = Int(text), range.contains(number) else {
+            let lowest: String = range.lowerBound == 0 ? "0 (any free one)" : "\(range.lowerBound)"
+            throw ValidationError("\(name): '\(text)' is not \(kind); use \(lowest) to \(range.upperBound)")
         }
-        return parts
+        return number
+    }
+
+    static func part(_ text: String, from name: String) throws -> ShopPart {
+        guard let part = ShopPart(rawValue: text) else {
+            throw ValidationError("\(name): unknown service '\(text)'; use \(ShopPart.names)")
+        }
+        return part
     }
 }
