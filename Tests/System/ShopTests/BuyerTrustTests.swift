@@ -10,7 +10,7 @@ struct BuyerTrustTests {
 
     @Test(arguments: ["rows", "crdt"])
     func `an order is for the cart that it names, and stays off the public page`(carts: String) async throws {
-        try await ServiceBench.run(Self.parts, carts: CartReplication(.init(kind: carts), [:])) { bench in
+        try await ServiceBench.run(Self.parts, carts: CartReplication(.init(carts: carts), [:])) { bench in
             let token = try await bench.newUser().tokens.accessToken
             func add() async throws -> String {
                 let added = try await bench.call(

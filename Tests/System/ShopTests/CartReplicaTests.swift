@@ -154,8 +154,9 @@ struct CartReplicaTests {
     }
 
     @Test func `a cluster passes the settings on, and each instance has a port`() throws {
-        let flags = CartOptions.Given(kind: "crdt", listen: "[::1]:7400", peers: "a:1+a:2, b:1")
-        let settings = try RunSettings(flags: .init(instances: "2", carts: flags), environment: [:])
+        let flags = RunSettings.Given(
+            instances: "2", carts: "crdt", cartListen: "[::1]:7400", cartPeers: "a:1+a:2, b:1")
+        let settings = try RunSettings(flags: flags, environment: [:])
         let cluster = ShopCluster(
             settings, programs: .init(shop: "shop", apus: "apus"), nodePorts: nil, gatewayPorts: [], environment: [:])
         #expect(try CartReplication(.init(), cluster.member(.only(.cart), 1).command.environment) == settings.carts)

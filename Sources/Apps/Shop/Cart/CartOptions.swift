@@ -7,13 +7,6 @@ import Foundation
 
 /// The flags that make the carts CRDTs, and name the other places that have them.
 struct CartOptions: ParsableArguments {
-    /// The text of each as it came.
-    struct Given: Sendable {
-        var kind: String?
-        var listen: String?
-        var peers: String?
-    }
-
     @Option(
         help: ArgumentHelp(
             "How carts are stored: rows, or crdt, which merges them with other replicas.",
@@ -35,8 +28,6 @@ struct CartOptions: ParsableArguments {
             discussion: "Join the instances of one replica with +. Environment: SHOP_CART_PEERS. Default: none.",
             valueName: "host:port,…"))
     var cartPeers: String?
-
-    var given: Given { Given(kind: carts, listen: cartListen, peers: cartPeers) }
 }
 
 /// The settings of carts that are CRDTs.
@@ -67,10 +58,10 @@ struct CartReplication: Sendable, Equatable {
     /// Nil for carts that are rows.
     ///
     /// - Throws: `ValidationError`.
-    init?(_ flags: CartOptions.Given, _ environment: [String: String]) throws {
-        let kind = RunSettings.pick(flags.kind, "--carts", environment, "SHOP_CARTS")
-        let listen = RunSettings.pick(flags.listen, "--cart-listen", environment, "SHOP_CART_LISTEN")
-        let peers = RunSettings.pick(flags.peers, "--cart-peers", environment, "SHOP_CART_PEERS")
+    init?(_ flags: RunSettings.Given, _ environment: [String: String]) throws {
+        let kind = RunSettings.pick(flags.carts, "--carts", environment, "SHOP_CARTS")
+        let listen = RunSettings.pick(flags.cartListen, "--cart-listen", environment, "SHOP_CART_LISTEN")
+        let peers = RunSettings.pick(flags.cartPeers, "--cart-peers", environment, "SHOP_CART_PEERS")
         if let (text, name) = kind, !["rows", "crdt"].contains(text.lowercased()) {
             throw ValidationError("\(name): '\(text)' is no way to keep carts; use rows or crdt")
         }

@@ -67,8 +67,11 @@ struct CommonOptions: ParsableArguments {
         flags.smtp = mail.smtp
         flags.mailFrom = mail.mailFrom
         flags.cache = caches.cache
-        flags.carts = carts.given
-        flags.site = sites.given
+        flags.carts = carts.carts
+        flags.cartListen = carts.cartListen
+        flags.cartPeers = carts.cartPeers
+        flags.site = sites.site
+        flags.sites = sites.sites
         flags.controlPlane = controlPlane.given
         return flags
     }

@@ -83,8 +83,11 @@ struct RunSettings: Sendable, Equatable {
         var smtp: String?
         var mailFrom: String?
         var cache: String?
-        var carts = CartOptions.Given()
-        var site = SiteOptions.Given()
+        var carts: String?
+        var cartListen: String?
+        var cartPeers: String?
+        var site: String?
+        var sites: String?
         var internalHost: String?
         var internalPort: String?
         var name: String?
@@ -126,8 +129,8 @@ struct RunSettings: Sendable, Equatable {
         try readCache(flags.cache, environment)
         retention = try Self.pick(flags.retention, "--retention", environment, "SHOP_RETENTION").map(
             RetentionOptions.duration)
-        carts = try CartReplication(flags.carts, environment)
-        site = try SiteChoice(flags.site, environment)
+        carts = try CartReplication(flags, environment)
+        site = try SiteChoice(flags, environment)
         if site != nil, let carts, carts.listen != nil || !carts.peers.isEmpty {
             throw ValidationError(
                 "--site: sites share their carts by themselves; leave out --cart-listen and --cart-peers")

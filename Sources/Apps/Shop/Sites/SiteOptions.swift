@@ -4,12 +4,6 @@ import Foundation
 
 /// The flags that make the shop one of several sites.
 struct SiteOptions: ParsableArguments {
-    /// The text of each as it came.
-    struct Given: Sendable {
-        var name: String?
-        var file: String?
-    }
-
     @Option(
         help: ArgumentHelp(
             "Run as this site of --sites.", discussion: "The data remembers it. Environment: SHOP_SITE.",
@@ -21,8 +15,6 @@ struct SiteOptions: ParsableArguments {
             "The file that lists all sites; the first one begins with all the stock.",
             discussion: "Environment: SHOP_SITES.", valueName: "file"))
     var sites: String?
-
-    var given: Given { Given(name: site, file: sites) }
 }
 
 /// Which of the sites a shop is.
@@ -39,9 +31,9 @@ struct SiteChoice: Sendable, Equatable {
     /// Nil for a shop on its own.
     ///
     /// - Throws: `ValidationError`.
-    init?(_ flags: SiteOptions.Given, _ environment: [String: String]) throws {
-        let name = RunSettings.pick(flags.name, "--site", environment, "SHOP_SITE")
-        let file = RunSettings.pick(flags.file, "--sites", environment, "SHOP_SITES", exactly: true)
+    init?(_ flags: RunSettings.Given, _ environment: [String: String]) throws {
+        let name = RunSettings.pick(flags.site, "--site", environment, "SHOP_SITE")
+        let file = RunSettings.pick(flags.sites, "--sites", environment, "SHOP_SITES", exactly: true)
         guard let name, let file else {
             guard let given = name ?? file else { return nil }
             throw ValidationError("\(given.name): needs \(name == nil ? "--site" : "--sites")")

@@ -13,7 +13,8 @@ struct CheckoutAPITests {
 
     @Test(arguments: ["rows", "crdt"])
     func `a key adds to the cart once, and PUT sets the quantity`(carts: String) async throws {
-        try await ServiceBench.run([.user, .auth, .inventory, .cart], carts: CartReplication(.init(kind: carts), [:])) {
+        try await ServiceBench.run([.user, .auth, .inventory, .cart], carts: CartReplication(.init(carts: carts), [:]))
+        {
             bench in
             let token: String = try await bench.newUser().tokens.accessToken
             async let first: ServiceBench.Answer = bench.post(.cart, "/cart", Self.mug, token: token)
