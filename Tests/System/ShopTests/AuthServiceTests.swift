@@ -19,7 +19,7 @@ import Testing
     let time = ManualTime()
     let store = EmbeddedStore()
 
-    static let login = AuthService.LoginRequest(email: "ada@example.org", password: "correct horse")
+    static let login = UserAPI.VerifyRequest(email: "ada@example.org", password: "correct horse")
 
     func service(database: SQLiteDatabase? = nil, tunables: SettingValues = .defaults) async throws -> AuthService {
         let database = try await database.asyncOr { try await Fixtures.database(AuthStore.migrations) }
@@ -220,7 +220,7 @@ import Testing
 
     @Test func `guessing is slowed down, and a right password is still let in after the pause`() async throws {
         let service = try await service()
-        let wrong = AuthService.LoginRequest(email: "ada@example.org", password: "wrong horse")
+        let wrong = UserAPI.VerifyRequest(email: "ada@example.org", password: "wrong horse")
         for _ in 0..<5 { #expect(try await Self.problem { _ = try await service.login(wrong) }.status == 401) }
         let blocked = try await Self.problem { _ = try await service.login(Self.login) }
         #expect(blocked.status == 429)

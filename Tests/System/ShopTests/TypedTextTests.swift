@@ -75,10 +75,10 @@ import Testing
         let key = try PasswordHasher.derive(password, salt: salt, cost: cost)
         let stored =
             "$scrypt$ln=\(cost.log2N),r=\(cost.r),p=\(cost.p)$\(Base64URL.encode(salt))$\(Base64URL.encode(key))"
-        let user = User(id: "old", name: "Old", email: "old@example.org", createdAt: 0)
         let hash = try #require(PasswordHash(encoded: stored))
         #expect(hash.encoded == stored)
-        #expect(try await service.store.insert(user, passwordHash: hash))
+        let user = Account(id: "old", name: "Old", email: "old@example.org", encodedHash: hash.encoded, createdAt: 0)
+        #expect(try await service.store.insert(user))
         for _ in 0..<2 {
             #expect(try await service.verify(.init(email: user.email, password: password)) == user.id)
         }

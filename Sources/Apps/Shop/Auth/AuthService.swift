@@ -5,11 +5,6 @@ import ApusSecurity
 
 /// Checks passwords with the user service, and begins sessions.
 struct AuthService: Sendable {
-    struct LoginRequest: Codable, Sendable {
-        let email: String
-        let password: String
-    }
-
     let sessions: SessionIssuer
     private let tunables: SettingValues
     private let verifyPassword: @Sendable (UserAPI.VerifyRequest) async throws -> CredentialVersion
@@ -47,7 +42,7 @@ struct AuthService: Sendable {
     }
 
     /// - Throws: `Problem`: 401 `invalid-credentials`, 429 `too-many-failed-logins`, 503.
-    func authenticate(_ request: LoginRequest) async throws -> CredentialVersion {
+    func authenticate(_ request: UserAPI.VerifyRequest) async throws -> CredentialVersion {
         guard let email = EmailAddress(request.email) else { throw Problem.invalidCredentials }
         let number: Int64 = try await passwordVersion(email.text)
         let version: CredentialVersion? = try await logins.attempt(
@@ -64,7 +59,7 @@ struct AuthService: Sendable {
     }
 
     /// - Throws: as `authenticate`.
-    func login(_ request: LoginRequest) async throws -> SessionTokens {
+    func login(_ request: UserAPI.VerifyRequest) async throws -> SessionTokens {
         try await sessions.begin(with: authenticate(request))
     }
 }

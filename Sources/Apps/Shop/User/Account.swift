@@ -28,13 +28,14 @@ struct Account: Hashable, Sendable {
 
     let id: String
     var name: String
+    /// Trimmed and lowercase; unique.
     var email: String
     var encodedHash: String
+    /// Milliseconds since 1970.
     let createdAt: Int64
-    var state: State
+    var state: State = State()
 
     var passwordHash: PasswordHash? { PasswordHash(encoded: encodedHash) }
-    var user: User { User(id: id, name: name, email: email, createdAt: createdAt, isMerchant: state.isMerchant) }
 
     var credentials: CredentialVersion {
         CredentialVersion(userID: id, number: state.passwordVersion, keptSessionID: state.keptSessionID)

@@ -24,12 +24,12 @@ enum UserAPI {
             case merchant
         }
 
-        init(_ user: User) {
+        init(_ user: Account) {
             id = user.id
             name = user.name
             email = user.email
             createdAt = WallClock.text(milliseconds: user.createdAt)
-            merchant = user.isMerchant ? true : nil
+            merchant = user.state.isMerchant ? true : nil
         }
     }
 

@@ -30,7 +30,7 @@ enum UserRPC {
             service.on(passwordVersion) { try await users.store.account(email: $0)?.state.passwordVersion ?? 0 }
             service.on(findByEmail) { typed in
                 guard let email = EmailAddress(typed) else { return Found(user: nil) }
-                return Found(user: try await users.store.account(email: email.text).map { .init($0.user) })
+                return Found(user: try await users.store.account(email: email.text).map(UserAPI.UserResponse.init))
             }
             service.on(verify) { try await users.verify($0) }
             service.on(find) { Found(user: try await users.store.user(id: $0).map(UserAPI.UserResponse.init)) }

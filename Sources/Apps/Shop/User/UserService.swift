@@ -30,7 +30,7 @@ struct UserService: Sendable {
     }
 
     /// - Throws: `Problem`: 422 naming the fields, 409 `email-taken`, 503.
-    func create(_ request: UserAPI.CreateRequest) async throws -> User {
+    func create(_ request: UserAPI.CreateRequest) async throws -> Account {
         var errors = FieldErrors()
         let name = request.name.plain.trimmed
         errors.check(
@@ -45,9 +45,10 @@ struct UserService: Sendable {
         // Before the costly hash; the database decides.
         guard try await store.account(email: email.text) == nil else { throw Self.emailTaken }
         let hash = try await hashing { try await hasher.hash(request.password) }
-        let user = User(
-            id: Identifiers.next(at: clock), name: name, email: email.text, createdAt: clock.milliseconds)
-        guard try await store.insert(user, passwordHash: hash) else { throw Self.emailTaken }
+        let user = Account(
+            id: Identifiers.next(at: clock), name: name, email: email.text, encodedHash: hash.encoded,
+            createdAt: clock.milliseconds)
+        guard try await store.insert(user) else { throw Self.emailTaken }
         return user
     }
 

@@ -23,23 +23,22 @@ struct UserStore: Sendable {
     ]
 
     /// False when another user has the address.
-    func insert(_ user: User, passwordHash: PasswordHash) async throws -> Bool {
-        let hash = passwordHash.encoded
-        return try await database.transaction { connection in
+    func insert(_ user: Account) async throws -> Bool {
+        try await database.transaction { connection in
             try connection.execute(
                 """
                 INSERT INTO users (id, name, email, password_hash, created_at)
-                VALUES (\(user.id), \(user.name), \(user.email), \(hash), \(user.createdAt))
+                VALUES (\(user.id), \(user.name), \(user.email), \(user.encodedHash), \(user.createdAt))
                 ON CONFLICT (email) DO NOTHING
                 """) == 1
         }
     }
 
-    func user(id: String) async throws -> User? { try await users(ids: [id]).first }
+    func user(id: String) async throws -> Account? { try await users(ids: [id]).first }
 
     /// Returns those of the users that exist and are not deleted.
-    func users(ids: [String]) async throws -> [User] {
-        try await accounts(ids: ids).filter { !$0.state.isDeleted }.map(\.user)
+    func users(ids: [String]) async throws -> [Account] {
+        try await accounts(ids: ids).filter { !$0.state.isDeleted }
     }
 
     /// Replaces a hash, unless it has been replaced by another one meanwhile.

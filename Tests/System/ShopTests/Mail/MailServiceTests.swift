@@ -28,7 +28,9 @@ struct MailServiceTests {
             [lookups] ids in
             lookups.withLock { $0 += ids }
             return ids.compactMap { id in
-                addresses[id].map { UserAPI.UserResponse(User(id: id, name: name, email: $0, createdAt: 0)) }
+                addresses[id].map {
+                    UserAPI.UserResponse(Account(id: id, name: name, email: $0, encodedHash: "", createdAt: 0))
+                }
             }
         } findDeleted: {
             $0.filter { $0 == "gone" }

@@ -37,7 +37,7 @@ final class StoreClient: Sendable {
     func cart() async throws -> CartAPI.CartResponse { try await get(.cart, "/cart") }
 
     func logIn(email: String, password: String) async throws {
-        let login: AuthService.LoginRequest = .init(email: email, password: password)
+        let login: UserAPI.VerifyRequest = .init(email: email, password: password)
         let tokens: SessionTokens = try await send("POST", .auth, "/auth/login", login).decode()
         session = StoreSession(refreshToken: tokens.refreshToken, accessToken: tokens.accessToken)
     }
