@@ -2,16 +2,7 @@ import ApusApp
 import ApusSecurity
 
 enum InventoryAPI {
-    struct ProductList: Codable, Hashable, Sendable {
-        let products: [Product]
-        /// Nil on the last page.
-        var nextCursor: String?
-
-        enum CodingKeys: String, CodingKey {
-            case products
-            case nextCursor = "next_cursor"
-        }
-    }
+    typealias ProductList = ProductPage<Product>
 
     /// Where the pieces of a product are, and how many orders wait for them.
     struct Stock: Codable, Hashable, Sendable {

@@ -1,3 +1,5 @@
+import ApusApp
+
 /// The responses of the order service as its clients decode them. `OrderView` writes them.
 enum OrderAPI {
     struct OrderResponse: Codable, Sendable {
@@ -9,7 +11,7 @@ enum OrderAPI {
         let lines: [OrderLine]
         let createdAt: String
         var steps: [OrderStep]?
-        let queue: Queue?
+        let queue: QueueEstimate.Place?
         let site: String?
         let address: Address?
         let refund: Refund?
@@ -20,16 +22,6 @@ enum OrderAPI {
             case id, status, reason, total, currency, lines, steps, queue, site, address, refund, buyer
             case createdAt = "created_at"
             case traceID = "trace_id"
-        }
-    }
-
-    struct Queue: Codable, Sendable {
-        let position: Int
-        let estimatedWaitMilliseconds: Int
-
-        enum CodingKeys: String, CodingKey {
-            case position
-            case estimatedWaitMilliseconds = "estimated_wait_ms"
         }
     }
 

@@ -41,7 +41,8 @@ struct Format3Shop {
         #expect(deleted.status == 401, "\(deleted.text)")
         #expect(try await bo.at(shop).getWhenReady("/admin/orders").status == 403)
 
-        let products = try await ada.at(shop).getWhenReady("/admin/products").decode(ProductPage.self).products
+        let products = try await ada.at(shop).getWhenReady("/admin/products").decode(ProductPage<CatalogProduct>.self)
+            .products
         let texts: [String] = products.map { "\($0.id), \($0.name), \($0.description), \($0.price.minorUnits)" }
         #expect(products.count == 15)
         #expect(texts.contains("blue-mug, Blue mug, Glazed by hand, 1250"))

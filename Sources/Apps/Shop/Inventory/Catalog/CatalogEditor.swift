@@ -24,7 +24,7 @@ struct CatalogEditor: Sendable {
     /// Returns a page that includes withdrawn products.
     ///
     /// - Throws: `Problem` 400 naming the parameter.
-    func page(_ query: ProductQuery) async throws -> ProductPage {
+    func page(_ query: ProductQuery) async throws -> ProductPage<CatalogProduct> {
         await pendingStock?.recall?.refresh()
         return try await database.read { connection in
             let list = query.page(of: try query.rows(includingWithdrawn: true, connection))

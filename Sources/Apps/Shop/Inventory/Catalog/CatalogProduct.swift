@@ -22,11 +22,11 @@ struct CatalogProduct: Codable, Hashable, Sendable {
     }
 }
 
-/// One page of the merchant's list of products.
-struct ProductPage: Codable, Hashable, Sendable {
-    let products: [CatalogProduct]
+/// One page of the buyers' or the merchant's list of products.
+struct ProductPage<Item: Codable & Hashable & Sendable>: Codable, Hashable, Sendable {
+    let products: [Item]
     /// Nil on the last page.
-    let nextCursor: String?
+    var nextCursor: String?
 
     enum CodingKeys: String, CodingKey {
         case products

@@ -61,7 +61,7 @@ struct OrderPages: Sendable {
             guard let queue = order.queue else {
                 return ("We are processing your order. This page updates itself.", .accent)
             }
-            let seconds: Int = queue.estimatedWaitMilliseconds / 1_000 + 1
+            let seconds: Int = queue.waitMilliseconds / 1_000 + 1
             return ("Your order is number \(queue.position) in the queue. The estimated wait is \(seconds) s.", .accent)
         }
     }

@@ -13,7 +13,7 @@ enum MerchantProductList {
 
     private static func page(_ request: StoreRequest) async throws -> StorePage {
         let query: String = request["q"]
-        let list: ProductPage = try await request.api.get(
+        let list: ProductPage<CatalogProduct> = try await request.api.get(
             .inventory,
             QueryFields.url("/admin/products", ["limit": String(pageSize), "q": query, "cursor": request["cursor"]]))
         let table: HTML = .table(
