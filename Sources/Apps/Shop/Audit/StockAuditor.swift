@@ -6,7 +6,7 @@ import ApusPrimitives
 /// A round reads one page of products, one page of reservations and those of the open orders. If a product's `sold` differs from
 /// the scan's sum, as after a refund, the scan starts again. Only if it still differs are all pages read from one snapshot,
 /// and only that result is reported.
-final class StockAuditor: Sendable {
+struct StockAuditor: Sendable {
     /// The number of rounds between two scans, for each round that a scan takes.
     private static let restRounds: Int = 20
 
@@ -22,16 +22,10 @@ final class StockAuditor: Sendable {
         var failing: [String] = []
     }
 
-    private let database: any SQLDatabase
-    private let linesPerRound: Int
-    private let productsPerRound: Int
+    let database: any SQLDatabase
+    var linesPerRound: Int = 4096
+    var productsPerRound: Int = 250
     private let state: Locked<State> = Locked(State())
-
-    init(database: any SQLDatabase, linesPerRound: Int = 4096, productsPerRound: Int = 250) {
-        self.database = database
-        self.linesPerRound = linesPerRound
-        self.productsPerRound = productsPerRound
-    }
 
     /// Runs one round.
     ///

@@ -75,8 +75,8 @@ final class OrderRoutes: Sendable {
             } else {
                 try await service.orders(of: user, limit: limit, after: cursor)
             }
-        return Response.json(
-            encoded: OrderList(orders: page.orders.map { OrderView($0, steps: nil) }, nextCursor: page.next).json)
+        let views: [OrderView] = page.orders.map { OrderView(record: OrderRecord(order: $0)) }
+        return Response.json(encoded: OrderList(orders: views, nextCursor: page.next).json)
     }
 
     private func show(_ request: Request, _ context: ServiceContext) async throws -> Response {

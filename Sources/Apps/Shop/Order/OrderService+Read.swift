@@ -62,7 +62,7 @@ extension OrderService {
         }
         var order = known.order
         order.status = .confirmed
-        return OrderView(order, steps: steps.map(OrderStep.init))
+        return OrderView(record: OrderRecord(order: order), steps: steps.map(OrderStep.init))
     }
 
     /// The age in milliseconds up to which an order that this instance accepted is taken to be still running here.
@@ -82,12 +82,13 @@ extension OrderService {
                 defer { pass?.end() }
                 guard var record = try await store.record(id, of: user) else { throw Self.unknownOrder }
                 guard record.order.status == .pending else {
-                    return OrderView(record, steps: try await steps(of: record.order))
+                    return OrderView(record: record, steps: try await steps(of: record.order))
                 }
                 guard time.now() < limit, open.allowsWaits else {
                     let steps = try await steps(of: record.order)
                     let isQueued = steps.first?.phase == SagaStepPhase.pending.rawValue
-                    return OrderView(record, steps: steps, queue: isQueued ? try await open.queue().place(of: id) : nil)
+                    return OrderView(
+                        record: record, steps: steps, queue: isQueued ? try await open.queue().place(of: id) : nil)
                 }
                 pass?.end()
                 let saga = try? await Deadline(expires: min(time.now() + backoff.next(), limit)).run {
@@ -104,7 +105,7 @@ extension OrderService {
                         defer { pass?.end() }
                         record = try await store.record(id, of: user) ?? record
                     }
-                    return OrderView(record, steps: steps)
+                    return OrderView(record: record, steps: steps)
                 }
             }
         }

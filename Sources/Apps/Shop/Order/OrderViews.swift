@@ -25,7 +25,7 @@ struct OrderReceipt: Sendable {
     var json: [UInt8] {
         var accepted = order
         accepted.status = .pending
-        return OrderView(accepted, steps: nil, queue: queue).json
+        return OrderView(record: OrderRecord(order: accepted), queue: queue).json
     }
 }
 
@@ -34,20 +34,10 @@ struct OrderReceipt: Sendable {
 /// Its JSON is written by hand, because `Codable` costs several times as much. Members are sorted by name.
 struct OrderView: Sendable {
     let record: OrderRecord
-    let steps: [OrderStep]?
-    let queue: QueueEstimate.Place?
+    var steps: [OrderStep]?
+    var queue: QueueEstimate.Place?
     /// Its home, if the shop has sites.
     var site: String?
-
-    init(_ order: Order, steps: [OrderStep]?, queue: QueueEstimate.Place? = nil) {
-        self.init(OrderRecord(order: order), steps: steps, queue: queue)
-    }
-
-    init(_ record: OrderRecord, steps: [OrderStep]?, queue: QueueEstimate.Place? = nil) {
-        self.record = record
-        self.steps = steps
-        self.queue = queue
-    }
 
     var json: [UInt8] {
         var text = JSONText()

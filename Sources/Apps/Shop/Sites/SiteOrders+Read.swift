@@ -26,25 +26,19 @@ extension SiteOrders {
         while let copy = try await copy(id, of: user) {
             guard copy.stage == .pending, time.now() < limit else {
                 let refund: Refund? = copy.stage == .duplicate ? Refund(status: .done) : nil
-                return OrderView(OrderRecord(order: copy.order, refund: refund), steps: []).at(copy.home)
+                return OrderView(record: OrderRecord(order: copy.order, refund: refund), steps: [], site: copy.home)
             }
             // A copy stays a copy, so the partition's rows are not read again.
             PartitionPass.current?.end()
             try await time.sleep(for: RowSweep.interval)
         }
         // Not from memory: a confirmed order may since have been refunded as a duplicate.
-        return try await service.storedOrder(id, of: user, waiting: max(.zero, limit - time.now())).at(site.name)
+        var view: OrderView = try await service.storedOrder(id, of: user, waiting: max(.zero, limit - time.now()))
+        view.site = site.name
+        return view
     }
 
     private func copy(_ id: String, of user: String) async throws -> OrderCopy? {
         try await copies.foreign(of: user, where: "id = \(id)").first
-    }
-}
-
-extension OrderView {
-    fileprivate func at(_ site: String) -> OrderView {
-        var view = self
-        view.site = site
-        return view
     }
 }

@@ -27,8 +27,7 @@ struct OrderJSONTests {
         let step = OrderStep(
             name: "n", phase: "p", attempts: 1, undoAttempts: 2, startedAt: "s", endedAt: "e", retryAt: "r")
         let place = QueueEstimate.Place(position: 4, waitMilliseconds: 5)
-        var view = OrderView(Self.order, steps: [step], queue: place)
-        view.site = "east"
+        let view = OrderView(record: OrderRecord(order: Self.order), steps: [step], queue: place, site: "east")
         let head = try
             #"{"created_at":"1970-01-01T00:00:00.000Z","currency":"EUR","id":"A","lines":[\#(Self.text(Self.line))],"#
         let whole =

@@ -13,7 +13,7 @@ struct OrderAdminRoutes: Sendable {
             filter.limit = try request.queryNumber("limit", in: OrderFilter.limits) ?? OrderSettings.defaultPage
             let page: OrderBatch = try await admin.page(filter)
             return Response.json(
-                encoded: OrderList(orders: page.records.map { OrderView($0, steps: nil) }, nextCursor: page.next).json)
+                encoded: OrderList(orders: page.records.map { OrderView(record: $0) }, nextCursor: page.next).json)
         }
         router.get("/admin/orders.csv") { request, _ in
             _ = try await merchants.authorize(request)
@@ -34,7 +34,7 @@ struct OrderAdminRoutes: Sendable {
     }
 
     private func show(_ id: String, status: HTTPResponse.Status) async throws -> Response {
-        Response.json(encoded: OrderView(try await admin.order(id), steps: nil).json, status: status)
+        Response.json(encoded: OrderView(record: try await admin.order(id)).json, status: status)
     }
 
     private static func filter(of request: Request) throws -> OrderFilter {
