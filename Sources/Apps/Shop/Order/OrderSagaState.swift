@@ -6,34 +6,22 @@ import Foundation
 ///
 /// It holds a token for the card, never its number. It is a class, because every step passes it on several times.
 final class OrderSagaState: Codable, Sendable {
-    typealias Line = Cart.Line
-
     let orderID: String
     let userID: String
     let cartVersion: Int64
-    let lines: [Line]
+    let lines: [Cart.Line]
     let total: Int64
     let currency: String
     let cardToken: String
 
-    init(
-        orderID: String, userID: String, cartVersion: Int64, lines: [Line], total: Int64, currency: String,
-        cardToken: String
-    ) {
-        self.orderID = orderID
-        self.userID = userID
+    init(_ order: Order, cartVersion: Int64, cardToken: String) {
+        orderID = order.id
+        userID = order.userID
         self.cartVersion = cartVersion
-        self.lines = lines
-        self.total = total
-        self.currency = currency
+        lines = order.lines.map { Cart.Line(productID: $0.productID, quantity: $0.quantity) }
+        total = order.total
+        currency = order.currency
         self.cardToken = cardToken
-    }
-
-    convenience init(_ order: Order, cartVersion: Int64, cardToken: String) {
-        self.init(
-            orderID: order.id, userID: order.userID, cartVersion: cartVersion,
-            lines: order.lines.map { Line(productID: $0.productID, quantity: $0.quantity) }, total: order.total,
-            currency: order.currency, cardToken: cardToken)
     }
 
     var reservation: InventoryAPI.ReserveRequest {

@@ -49,8 +49,7 @@ struct OrderDraftTests {
             id: Identifiers.next(at: then.clock), userID: user, status: .pending, reason: nil, total: cart.total,
             currency: Money.currency, lines: cart.lines, createdAt: then.milliseconds)
         let state = OrderSagaState(
-            orderID: order.id, userID: user, cartVersion: cart.version,
-            lines: [.init(productID: "enamel-mug", quantity: 1)], total: order.total, currency: order.currency,
+            order, cartVersion: cart.version,
             cardToken: try card.decode(as: PaymentAPI.CardResponse.self).cardToken)
         return (OrderDraft(order: order, state: state, key: nil, fingerprint: []), tokens.accessToken)
     }

@@ -16,10 +16,10 @@ struct OrderJSONTests {
     }
 
     @Test func `the state of a saga is stored as its encoder would store it`() throws {
-        let state = OrderSagaState(
-            orderID: "A", userID: "ada", cartVersion: 2,
-            lines: [.init(productID: "mug", quantity: 3), .init(productID: "cup", quantity: 1)], total: 6,
-            currency: "EUR", cardToken: "token")
+        let order = Order(
+            id: "A", userID: "ada", status: .pending, reason: nil, total: 12, currency: "EUR",
+            lines: [Self.line, Self.line], createdAt: 0)
+        let state = OrderSagaState(order, cartVersion: 2, cardToken: "token")
         #expect(try String(decoding: state.json, as: UTF8.self) == Self.text(state))
     }
 

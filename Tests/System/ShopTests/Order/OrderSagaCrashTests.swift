@@ -57,8 +57,7 @@ struct OrderSagaCrashTests {
             let order = Order(
                 id: "A", userID: "ada", status: .pending, reason: nil, total: 3, currency: "EUR", lines: [line],
                 createdAt: 0)
-            let state = OrderSagaState(
-                orderID: "A", userID: "ada", cartVersion: 1, lines: [], total: 3, currency: "EUR", cardToken: "token")
+            let state = OrderSagaState(order, cartVersion: 1, cardToken: "token")
             let start = coordinator.batchedStart(saga, key: { $0.order.userID }, OrderStore.accept)
             _ = try await start(id: "A", state: state, OrderStore.NewOrder(order: order))
         }

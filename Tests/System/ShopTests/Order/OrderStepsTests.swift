@@ -28,9 +28,7 @@ struct OrderStepsTests {
             createdAt: 0)
         _ = try await database.transaction { try OrderStore.insert(order, attempt: nil, in: $0) }
         let peers = FakePeers(seed: seed, faultsInTen: faultsInTen)
-        let state = OrderSagaState(
-            orderID: "A", userID: "ada", cartVersion: 1, lines: [.init(productID: "mug", quantity: 2)], total: 300,
-            currency: "EUR", cardToken: "token")
+        let state = OrderSagaState(order, cartVersion: 1, cardToken: "token")
         return Run(
             peers: peers, store: store, steps: OrderSteps(peers: peers.peers, store: store, clock: Self.clock),
             state: state)

@@ -88,8 +88,10 @@ extension LiveTests {
         }
 
         @Test func `the buyer is found in saga states of both formats`() {
-            let state: OrderSagaState = OrderSagaState(
-                orderID: "A", userID: "ada", cartVersion: 1, lines: [], total: 0, currency: "EUR", cardToken: "t")
+            let order = Order(
+                id: "A", userID: "ada", status: .pending, reason: nil, total: 0, currency: "EUR", lines: [],
+                createdAt: 0)
+            let state: OrderSagaState = OrderSagaState(order, cartVersion: 1, cardToken: "t")
             let earlier: String =
                 #"{"userID":"ada","cardToken":"t","cartVersion":1,"currency":"EUR","lines":[],"total":0,"orderID":"A"}"#
             #expect([state.json, Array(earlier.utf8), []].map(OrderSagaState.userID(in:)) == ["ada", "ada", nil])
