@@ -1,5 +1,5 @@
+import ApusApp
 import ApusHTTP
-import ApusRPC
 import Foundation
 
 typealias BenchAnswer = HTTP1ClientHandler.Response
@@ -30,11 +30,11 @@ extension BenchAnswer {
         return String(decoding: value, as: UTF8.self)
     }
 
-    /// - Throws: `BenchFailure` unless it is a success with such a body.
+    /// - Throws: `AppError` unless it is a success with such a body.
     func decode<Value: Decodable>(_ type: Value.Type, of what: String) throws -> Value {
         guard status / 100 == 2, let value = try? JSONCoding.decode(type, from: body) else { throw unexpected(what) }
         return value
     }
 
-    func unexpected(_ what: String) -> BenchFailure { BenchFailure(description: "\(what): \(status) \(text)") }
+    func unexpected(_ what: String) -> AppError { AppError("\(what): \(status) \(text)") }
 }

@@ -1,7 +1,7 @@
+import ApusApp
 import ApusChannels
 import ApusHTTP
 import ApusPrimitives
-import ApusResilience
 import ApusSecurity
 
 /// One customer of the bench. Every latency counts from when the visit was due, not from when the buyer got to it.
@@ -74,7 +74,7 @@ struct BenchBuyer: Sendable {
         var backoff = Backoff(from: .milliseconds(10), to: .seconds(1))
         while answer["status"] == "pending" {
             guard time.now() - accepted < Self.wait.order else {
-                throw BenchFailure(description: "the order \(id) does not end")
+                throw AppError("the order \(id) does not end")
             }
             // Far back in the queue, a request that waits would only hold a connection.
             let left = answer["estimated_wait_ms"].flatMap(Int.init) ?? 0

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusChannels
 import ApusHTTP
 import ApusPrimitives
@@ -70,7 +71,7 @@ final class BenchClient: Sendable {
     /// Repeats what gets no answer, or a 5xx, when the shop says; only for requests that may be carried out twice.
     ///
     /// - Parameter onRetry: gets the answer, if there was one.
-    /// - Throws: `BenchFailure` after `patience`.
+    /// - Throws: `AppError` after `patience`.
     func untilAnswered(
         _ what: @autoclosure () -> String, onRetry: (BenchAnswer?) -> Void = { _ in },
         _ send: () async throws -> BenchAnswer
@@ -85,7 +86,7 @@ final class BenchClient: Sendable {
             } catch {
                 reason = "\(error)"
             }
-            guard TimeSource.continuous.now() < end else { throw BenchFailure(description: "\(what()): \(reason)") }
+            guard TimeSource.continuous.now() < end else { throw AppError("\(what()): \(reason)") }
             onRetry(refusal)
             let asked = refusal?["retry_after_seconds"].flatMap(Double.init) ?? 0.1
             // Those who were refused together must not come back together.

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusChannels
 import ApusHTTP
 import ApusPrimitives
@@ -30,7 +31,7 @@ struct BenchRun: Sendable {
                 _ = try await client.send("GET", "/products/\(product)").decode(
                     Product.self, of: "the product \(product)")
             } catch {
-                throw error as? BenchFailure ?? BenchFailure(description: "cannot reach the shop: \(error)")
+                throw error as? AppError ?? AppError("cannot reach the shop: \(error)")
             }
             try await keeper?.restock(
                 product, available: plan.scenario == .flashSale ? plan.pieces : InventoryService.maxStock)

@@ -32,8 +32,7 @@ struct BenchShop {
             guard isRunning, ContinuousClock.now < end else {
                 process.signal(SIGKILL)
                 try? FileManager.default.removeItem(at: folder)
-                throw BenchFailure(
-                    description: "its shop did not start: \(text.split(separator: "\n").last ?? "no output")")
+                throw AppError("its shop did not start: \(text.split(separator: "\n").last ?? "no output")")
             }
             try await Task.sleep(for: .milliseconds(20))
         }

@@ -80,8 +80,3 @@ struct LoadCommand: AsyncParsableCommand {
         }
     }
 }
-
-/// The bench cannot go on.
-struct BenchFailure: Error, CustomStringConvertible {
-    let description: String
-}
