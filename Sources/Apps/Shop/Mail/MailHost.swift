@@ -24,9 +24,7 @@ enum MailHost {
             try await client.call(UserRPC.deleted, ids, of: .user)
         }
         let erasures: MailErasures = MailErasures(store: platform.store, instance: instance)
-        let eraser: PeriodicWork = PeriodicWork(
-            name: "erasing the mails of deleted accounts", pause: { .seconds(1) }, logger: logger
-        ) {
+        let eraser: any Service = platform.repeating("erasing the mails of deleted accounts", every: .seconds(1)) {
             try await erasures.apply(to: service)
         }
         let crashes = CrashLog(file: spools.directory.path(percentEncoded: false) + "-crashes")
@@ -55,7 +53,7 @@ enum MailHost {
                 spools, instance: instance, server: server, sender: sender, logger: logger)
             services += [relay, expiry(of: relay.receipts, after: MailRelay.receiptLifetime, logger: logger)]
             services.append(
-                PeriodicWork(name: "measuring the delay of mails", pause: { .seconds(15) }, logger: logger) {
+                platform.repeating("measuring the delay of mails", every: .seconds(15)) {
                     try await relay.reportDelay()
                 })
         }

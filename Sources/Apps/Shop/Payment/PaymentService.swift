@@ -100,7 +100,7 @@ final class PaymentService: Sendable {
     /// What the bank says to a card; for the slow one it takes its time, before any money moves.
     private func verdict(on card: PaymentStore.StoredCard) async throws -> PaymentStore.Verdict {
         guard let number = try vault.open(card.sealedNumber, for: card.tokenDigest) else { return .decline }
-        switch TestCard(number) {
+        switch TestCard(rawValue: number.digits) {
         case .approves: return .approve
         case .declines, nil: return .decline
         case .isSlow:

@@ -10,8 +10,4 @@ enum TestCard: String, CaseIterable, Sendable {
     case failsAfterCharging = "4000000000000119"
     /// The bank takes the money and never manages to say so.
     case alwaysFailsAfterCharging = "4000000000000341"
-
-    init?(_ number: CardNumber) {
-        self.init(rawValue: number.digits)
-    }
 }

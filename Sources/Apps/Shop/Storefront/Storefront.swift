@@ -11,7 +11,10 @@ enum Storefront {
         OrderPages(traces: traces).add(to: routes)
         LoginPages.add(to: routes)
         AccountPages.add(to: routes)
-        MerchantPages.add(to: routes)
+        MerchantProductList.add(to: routes)
+        MerchantProductPages.add(to: routes)
+        MerchantOrderList(client: platform.client).add(to: routes)
+        MerchantOrderPage(client: platform.client).add(to: routes)
         routes.get("/store", for: .anyone) { _ in .redirect("/") }
         for path in ["/store/**", "/merchant/**"] {
             routes.get(path, for: .anyone) { _ in throw Problem.notFound("The shop has no page at this address.") }

@@ -26,7 +26,10 @@ struct UserRoutes: Sendable {
         router.post("/users/password-resets/confirm") { request, context in
             try await respond(to: service.reset(request.decodeStrictly(context: context)))
         }
-        router.post("/internal/credentials/verify") { request, context in try await verify(request, context) }
+        router.post("/internal/credentials/verify") { request, context -> Response in
+            let userID = try await service.verify(try await request.decodeStrictly(context: context))
+            return try Response.json(UserAPI.VerifyResponse(userID: userID))
+        }
     }
 
     private func create(_ request: Request, _ context: ServiceContext) async throws -> Response {
@@ -62,10 +65,5 @@ struct UserRoutes: Sendable {
     private func respond(to change: CredentialVersion) async -> Response {
         try? await Deadline.within(.seconds(2)) { try await endSessions(change) }
         return .noContent
-    }
-
-    private func verify(_ request: Request, _ context: ServiceContext) async throws -> Response {
-        let userID = try await service.verify(try await request.decodeStrictly(context: context))
-        return try Response.json(UserAPI.VerifyResponse(userID: userID))
     }
 }

@@ -28,9 +28,7 @@ struct ProductImportReport: Codable, Sendable {
         self.encoding = encoding
         format = layout.format.rawValue
         columns = layout.columns.reduce(into: [:]) { $0[$1.key.rawValue] = layout.header[$1.value] }
-        ignored = layout.headings.indices
-            .filter { column in !layout.columns.values.contains(column) && layout.rows.contains { !$0[column].isEmpty }
-            }
+        ignored = layout.headings.indices.filter { !layout.columns.values.contains($0) && layout.hasValues($0) }
             .map { layout.header[$0].isEmpty ? "column \($0 + 1)" : layout.header[$0] }
         notes = file.notes.map { text, lines in
             let first = lines.prefix(Self.maxNoteLines).map { "\($0)" }.joined(separator: ", ")

@@ -2,13 +2,6 @@ import ApusConsole
 
 /// The merchant's part of the storefront.
 enum MerchantPages {
-    static func add(to routes: StoreRoutes) {
-        MerchantProductList.add(to: routes)
-        MerchantProductPages.add(to: routes)
-        MerchantOrderList(client: routes.client).add(to: routes)
-        MerchantOrderPage(client: routes.client).add(to: routes)
-    }
-
     /// Returns the links to the two lists, with a mark on the one at `current`.
     static func tabs(_ current: String) -> HTML {
         let lists: KeyValuePairs<String, String> = [
