@@ -1,6 +1,5 @@
+import ApusApp
 import ApusPrimitives
-import ApusRPC
-import ApusSQL
 import Testing
 
 @testable import shop

@@ -1,14 +1,8 @@
+import ApusApp
+
 /// What somebody means to buy: products and quantities; names and prices are the inventory's.
 struct Cart: Codable, Hashable, Sendable {
-    struct Line: Codable, Hashable, Sendable {
-        let productID: String
-        let quantity: Int64
-
-        enum CodingKeys: String, CodingKey {
-            case productID = "product_id"
-            case quantity
-        }
-    }
+    typealias Line = StockClaim.Line
 
     /// The most different products in one cart.
     static let maxLines = 100

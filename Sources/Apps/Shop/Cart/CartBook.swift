@@ -1,4 +1,4 @@
-import ApusSQL
+import ApusApp
 
 /// The carts of several users inside one transaction. They are read once and changed in memory, and `save` writes all changes.
 ///

@@ -1,4 +1,4 @@
-import ApusSQL
+import ApusApp
 
 extension CartStore {
     struct Checkout: Sendable {

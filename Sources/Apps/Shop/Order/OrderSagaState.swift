@@ -24,10 +24,7 @@ final class OrderSagaState: Codable, Sendable {
         self.cardToken = cardToken
     }
 
-    var reservation: InventoryAPI.ReserveRequest {
-        InventoryAPI.ReserveRequest(
-            orderID: orderID, lines: lines.map { Reservation.Line(productID: $0.productID, quantity: $0.quantity) })
-    }
+    var reservation: InventoryAPI.ReserveRequest { InventoryAPI.ReserveRequest(orderID: orderID, lines: lines) }
 
     private static let userMember: [UInt8] = Array(#""userID":""#.utf8)
 

@@ -1,4 +1,4 @@
-import ApusSQL
+import ApusApp
 
 @testable import shop
 
