@@ -10,19 +10,10 @@ struct ChargeBook {
         let token: Int64
     }
 
-    private struct Entry {
-        let id: String
-        let orderID: String
-        let kind: String
-        let amount: Money
-        let currency: String
-        let now: Int64
-    }
-
     private let connection: any SQLConnection
     private var inserted: [(record: Record, now: Int64)] = []
     private var updated: [(record: Record, now: Int64)] = []
-    private var entries: [Entry] = []
+    private var entries: [SQLQuery] = []
     private var usedCards: [String] = []
 
     init(_ connection: any SQLConnection) {
@@ -76,7 +67,12 @@ struct ChargeBook {
     /// Adds a charge, or with a negative amount a refund, to the ledger, unless the order already has one.
     mutating func enter(_ amount: Money, _ currency: String, of orderID: String, ledgerID: String, now: Int64) {
         let kind = amount < .zero ? "refund" : "charge"
-        entries.append(Entry(id: ledgerID, orderID: orderID, kind: kind, amount: amount, currency: currency, now: now))
+        entries.append(
+            """
+            INSERT INTO ledger (id, order_id, kind, amount, currency, created_at)
+            VALUES (\(ledgerID), \(orderID), \(kind), \(amount), \(currency), \(now))
+            ON CONFLICT (order_id, kind) DO NOTHING
+            """)
     }
 
     mutating func forgetCard(_ tokenDigest: String) {
@@ -99,13 +95,7 @@ struct ChargeBook {
                 fencing_token = \(record.token), updated_at = \(now) WHERE order_id = \(record.charge.orderID)
             """
         }
-        try connection.execute(each: entries) {
-            """
-            INSERT INTO ledger (id, order_id, kind, amount, currency, created_at)
-            VALUES (\($0.id), \($0.orderID), \($0.kind), \($0.amount), \($0.currency), \($0.now))
-            ON CONFLICT (order_id, kind) DO NOTHING
-            """
-        }
+        try connection.execute(each: entries)
         try connection.execute(each: usedCards) { "DELETE FROM cards WHERE token_digest = \($0)" }
     }
 
