@@ -1,6 +1,5 @@
 import ApusApp
 import ApusGateway
-import ArgumentParser
 import NIOCore
 
 extension PublicURL {
@@ -10,13 +9,5 @@ extension PublicURL {
         } else {
             self.init(host: settings.host, port: settings.port) { try await gateway?.boundAddress.port }
         }
-    }
-
-    static var help: ArgumentHelp {
-        ArgumentHelp(
-            "The URL under which clients reach the shop; its OAuth issuer.",
-            discussion:
-                "The same for all its processes. Environment: SHOP_PUBLIC_URL. Default: that of --host and --port.",
-            valueName: "url")
     }
 }

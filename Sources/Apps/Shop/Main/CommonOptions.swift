@@ -12,7 +12,12 @@ struct CommonOptions: ParsableArguments {
             """,
         valueName: "origin,…")
 
-    @Option(help: PublicURL.help)
+    @Option(
+        help: ArgumentHelp(
+            "The URL under which clients reach the shop; its OAuth issuer.",
+            discussion:
+                "The same for all its processes. Environment: SHOP_PUBLIC_URL. Default: that of --host and --port.",
+            valueName: "url"))
     var publicURL: String?
 
     @Option(
