@@ -20,9 +20,7 @@ extension Books {
                 return Reservation(orderID: id, state: try $0.decode(at: 1), quantities: lines[id] ?? [:])
             }
         case .payment:
-            charges = try connection.query("SELECT order_id, state FROM charges WHERE \(condition)").map {
-                try Charge(orderID: $0.decode(at: 0), state: $0.decode(at: 1))
-            }
+            charges = try connection.query("SELECT order_id, state FROM charges WHERE \(condition)", as: Charge.self)
             ledger = try connection.query(
                 "SELECT order_id, amount, currency FROM ledger WHERE \(condition) ORDER BY order_id, kind"
             ).map(LedgerEntry.init)

@@ -18,7 +18,7 @@ struct Books: Sendable {
     /// Its state is `taken` or `restored`.
     typealias Checkout = WorkingRecords.Record
 
-    struct Charge: Sendable, Equatable {
+    struct Charge: Decodable, Sendable, Equatable {
         let orderID: String
         /// `pending`, `approved`, `declined`, `refunded` or `cancelled`.
         let state: String

@@ -8,7 +8,7 @@ import ApusSharding
 /// stay on the first, which is the database that it had.
 struct OrderShards: Sendable {
     /// The one row of `order_shards` in the first database.
-    struct Plan: Sendable {
+    struct Plan: Decodable, Sendable {
         let count: Int
         /// The greatest ID of a buyer at the time when the shop turned to shards.
         let lastBuyer: String
@@ -47,9 +47,8 @@ struct OrderShards: Sendable {
     }
 
     static func plan(_ connection: any SQLConnection) throws -> Plan? {
-        try connection.queryOne("SELECT shards, last_buyer, is_complete FROM order_shards WHERE shards > 1").map {
-            try Plan(count: $0.decode(at: 0), lastBuyer: $0.decode(at: 1), isComplete: $0.decode(at: 2))
-        }
+        try connection.queryOne(
+            "SELECT shards AS count, last_buyer, is_complete FROM order_shards WHERE shards > 1", as: Plan.self)
     }
 
     /// Writes the plan for `count` shards to the first database, or checks the plan that it has.

@@ -78,8 +78,7 @@ extension OrderStore {
     /// Starts a saga for each open refund that has arrived from another partition.
     func resumeMovedRefunds(with coordinator: SagaCoordinator) async throws {
         guard let partition else { return }
-        let rows: [SQLRow] = try await database.query("SELECT order_id FROM refunds WHERE ended_at IS NULL")
-        for id in try rows.map({ try $0.decode(at: 0, as: String.self) }) {
+        for id in try await database.query("SELECT order_id FROM refunds WHERE ended_at IS NULL", as: String.self) {
             guard try await coordinator.status(of: RefundSaga.id(of: id)) == nil, let order = try await order(id),
                 let pass = try? await partition.enter(order.userID)
             else { continue }

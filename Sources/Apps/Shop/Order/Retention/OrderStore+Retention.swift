@@ -12,8 +12,7 @@ extension OrderStore {
                 SELECT 1 FROM apus_sagas WHERE id = \(id) AND ended_at_ms IS NULL
                 """)
             guard open.isEmpty else { return .pending }
-            return try connection.queryValue("SELECT status FROM orders WHERE id = \(id)", as: String.self)
-                .flatMap(Order.Status.init(rawValue:))
+            return try connection.queryValue("SELECT status FROM orders WHERE id = \(id)", as: Order.Status.self)
         }
     }
 
