@@ -18,7 +18,6 @@ struct DashboardSource: Sendable {
     static let maxInstances = 64
     static let orderCount = 20
 
-    let directory: ServiceDirectory
     let client: PeerClient
     let brokers: any EventBrokers
     let clock: WallClock
@@ -26,7 +25,6 @@ struct DashboardSource: Sendable {
     private let lastOrders: Locked<RecentOrders?> = Locked(nil)
 
     init(_ platform: ShopPlatform) {
-        directory = platform.runtime.directory
         client = platform.client
         brokers = platform.runtime.events
         clock = platform.clock
@@ -83,8 +81,8 @@ struct DashboardSource: Sendable {
 
     private func services() async -> [DashboardSnapshot.Service] {
         // The logs speak no HTTP; they are shown with the queues.
-        let services = directory.services.filter { $0 != EventLog.service }.map { name in
-            (name: name, instances: Array(directory.instances(of: name).prefix(Self.maxInstances)))
+        let services = client.directory.services.filter { $0 != EventLog.service }.map { name in
+            (name: name, instances: Array(client.directory.instances(of: name).prefix(Self.maxInstances)))
         }
         let health = await health(of: services.flatMap(\.instances))
         return services.map { name, instances in

@@ -7,8 +7,7 @@ enum UserHost {
         let config = platform.config()
         let verifier = platform.verifier()
         var service = UserService(
-            database: platform.data.database, tunables: SettingValues(config),
-            clock: platform.clock)
+            database: platform.data.database, hasher: UserTunable.hasher(SettingValues(config)), clock: platform.clock)
         let auth = ConfigCenter(
             store: platform.store, namespace: ShopPart.auth.rawValue, defaults: ShopPart.auth.settings,
             logger: platform.logger)

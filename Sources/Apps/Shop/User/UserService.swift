@@ -19,10 +19,6 @@ struct UserService: Sendable {
     var authTunables = SettingValues.defaults
     private let logins = LoginGuard()
 
-    init(database: any SQLDatabase, tunables: SettingValues = .defaults, clock: WallClock = .system) {
-        self.init(database: database, hasher: PasswordHasher { UserTunable.passwordCost(tunables) }, clock: clock)
-    }
-
     init(database: any SQLDatabase, hasher: PasswordHasher, clock: WallClock) {
         store = UserStore(database: database)
         self.hasher = hasher

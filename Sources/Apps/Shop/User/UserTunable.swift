@@ -10,7 +10,7 @@ enum UserTunable {
 
     static let all: [any AnySetting] = [scryptLog2N, scryptP]
 
-    static func passwordCost(_ tunables: SettingValues) -> PasswordHash.Cost {
-        PasswordHash.Cost(log2N: Int(tunables[scryptLog2N]), r: 8, p: Int(tunables[scryptP]))
+    static func hasher(_ tunables: SettingValues) -> PasswordHasher {
+        PasswordHasher { PasswordHash.Cost(log2N: Int(tunables[scryptLog2N]), r: 8, p: Int(tunables[scryptP])) }
     }
 }
