@@ -56,9 +56,7 @@ final class OrderRoutes: Sendable {
                     try await desk.service(of: user).place(user: user, card: card, to: address, key: key, if: condition)
                 }
             }
-        var response = Response.json(
-            encoded: OrderReceipt(order: placement.order, queue: placement.place).json,
-            status: placement.isNew ? .created : .ok)
+        var response = Response.json(encoded: placement.json, status: placement.isNew ? .created : .ok)
         response.headers[.location] = "/orders/\(placement.order.id)"
         return response
     }

@@ -3,7 +3,7 @@ import ApusObservability
 import ApusSecurity
 import Foundation
 
-/// `POST /orders`, and what it answers: the order as it was accepted. A repetition gets the same, byte for byte.
+/// The body of `POST /orders`.
 struct OrderRequest: Codable, Sendable {
     /// Optional if the total is 0.
     let cardNumber: String?
@@ -18,14 +18,12 @@ struct OrderRequest: Codable, Sendable {
     }
 }
 
-struct OrderReceipt: Sendable {
-    let order: Order
-    let queue: QueueEstimate.Place?
-
+extension OrderService.Placement {
+    /// The response to `POST /orders`: the order as it was accepted. A repetition gets the same, byte for byte.
     var json: [UInt8] {
         var accepted = order
         accepted.status = .pending
-        return OrderView(record: OrderRecord(order: accepted), queue: queue).json
+        return OrderView(record: OrderRecord(order: accepted), queue: place).json
     }
 }
 

@@ -34,9 +34,8 @@ struct OrderJSONTests {
             try head
             + #""queue":\#(Self.text(place)),"reason":"no","site":"east","status":"cancelled","steps":[\#(Self.text(step))],"total":6}"#
         #expect(String(decoding: view.json, as: UTF8.self) == whole)
-        #expect(
-            String(decoding: OrderReceipt(order: Self.order, queue: nil).json, as: UTF8.self) == head
-                + #""status":"pending","total":6}"#)
+        let placement = OrderService.Placement(order: Self.order, isNew: false, place: nil)
+        #expect(String(decoding: placement.json, as: UTF8.self) == head + #""status":"pending","total":6}"#)
         #expect(
             String(decoding: OrderList(orders: [view, view], nextCursor: nil).json, as: UTF8.self)
                 == #"{"next_cursor":null,"orders":[\#(whole),\#(whole)]}"#)
