@@ -158,7 +158,7 @@ struct CartReplicaTests {
             instances: "2", carts: "crdt", cartListen: "[::1]:7400", cartPeers: "a:1+a:2, b:1")
         let settings = try RunSettings(flags: flags, environment: [:])
         let cluster = ShopCluster(
-            settings, programs: .init(shop: "shop", apus: "apus"), nodePorts: nil, gatewayPorts: [], environment: [:])
+            settings, programs: (shop: "shop", apus: "apus"), nodePorts: nil, gatewayPorts: [], environment: [:])
         #expect(try CartReplication(.init(), cluster.member(.only(.cart), 1).command.environment) == settings.carts)
         #expect(settings.carts?.peers.map(\.addresses.count) == [2, 1])
         #expect(settings.cartAddress(of: ComponentInstance("cart", suffix: "2"))?.description == "[::1]:7401")

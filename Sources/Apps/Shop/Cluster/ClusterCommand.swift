@@ -73,9 +73,8 @@ struct ClusterCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        var settings = try settings()
-        settings.allowsChaos = chaos
-        try await reportingFailure { try await ClusterProcess.run(settings) }
+        let settings: ClusterSettings = try settings()
+        try await reportingFailure { try await ClusterProcess.run(settings, allowsChaos: chaos) }
     }
 
     private func settings() throws -> ClusterSettings {

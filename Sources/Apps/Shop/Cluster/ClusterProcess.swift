@@ -16,7 +16,7 @@ enum ClusterProcess {
     static let shutdownLimit = Duration.seconds(45)
 
     /// - Throws: `AppError` or `DeploymentError`, with a line for the operator.
-    static func run(_ settings: ClusterSettings) async throws {
+    static func run(_ settings: ClusterSettings, allowsChaos: Bool) async throws {
         ApusObservability.bootstrap(service: "shop-cluster", logLevel: .error)
         let logger = Logger(label: "shop.cluster")
         let common = settings.common
@@ -39,7 +39,7 @@ enum ClusterProcess {
         let directory = ServiceDirectory(store: store, logger: logger)
         let supervisor = try LocalSupervisor(
             plan.servicePlans(directory: directory, hasEventLog: common.hasEventLog), folder: common.data.path,
-            allowsChaos: settings.allowsChaos, onEvent: { write("\($0)") })
+            allowsChaos: allowsChaos, onEvent: { write("\($0)") })
         var additions: ConsoleAdditions = ConsoleAdditions()
         var identity: [any Service] = []
         if consolePort != nil, let mesh = try common.openMesh(store: store, logger: logger),
@@ -102,7 +102,7 @@ enum ClusterProcess {
         }
         let environment = ProcessInfo.processInfo.environment
         return ShopCluster(
-            common, programs: .init(shop: shop, apus: apus), nodePorts: nodePorts, gatewayPorts: ports,
+            common, programs: (shop: shop, apus: apus), nodePorts: nodePorts, gatewayPorts: ports,
             environment: consolePort.map {
                 LocalConsole.environment(environment, port: $0, hasHealer: common.healing != nil, token: token)
             } ?? environment)

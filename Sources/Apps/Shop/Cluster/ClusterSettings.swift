@@ -7,7 +7,6 @@ struct ClusterSettings: Sendable, Equatable {
     var common: RunSettings
     /// The program of the nodes; nil for the one beside this program.
     var apus: String?
-    var allowsChaos = false
 
     /// - Throws: `ValidationError`, as `RunSettings`.
     init(flags: RunSettings.Given, apus: String? = nil, environment: [String: String]) throws {

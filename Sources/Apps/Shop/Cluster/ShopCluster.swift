@@ -47,18 +47,14 @@ struct ShopCluster: Sendable, Equatable {
 
     var members: [ClusterMember] { nodes + services + gateways }
 
-    struct Programs: Sendable {
-        let shop: String
-        let apus: String
-    }
-
     /// - Parameters:
+    ///   - programs: the paths of the executables.
     ///   - nodePorts: nil when there is a control plane already.
     ///   - gatewayPorts: one for each gateway.
     ///   - environment: what the processes inherit; settings of the shop and of etcd are left out of it.
     init(
-        _ settings: RunSettings, programs: Programs, nodePorts: LocalControlPlane.Ports?, gatewayPorts: [Int],
-        environment: [String: String]
+        _ settings: RunSettings, programs: (shop: String, apus: String), nodePorts: LocalControlPlane.Ports?,
+        gatewayPorts: [Int], environment: [String: String]
     ) {
         var inherited = environment.filter { name, _ in
             !["SHOP_", "ETCD_", "APUSCTL_", "ETCDCTL_"].contains { name.hasPrefix($0) }

@@ -16,7 +16,7 @@ struct ClusterPlansTests {
         let directory = ServiceDirectory(store: store, logger: logger)
         let cluster = try ShopCluster(
             ClusterSettings(flags: .init(data: "/data"), environment: [:]).common,
-            programs: .init(shop: "/bin/shop", apus: "/bin/apus"), nodePorts: .init(clients: [1], peers: [2]),
+            programs: (shop: "/bin/shop", apus: "/bin/apus"), nodePorts: .init(clients: [1], peers: [2]),
             gatewayPorts: [3, 4], environment: [:])
         let cart = try #require(
             cluster.servicePlans(directory: directory, hasEventLog: false).first { $0.name == "cart" })

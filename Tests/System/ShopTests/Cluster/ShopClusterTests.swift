@@ -7,7 +7,7 @@ import Testing
 @testable import shop
 
 struct ShopClusterTests {
-    private let programs = ShopCluster.Programs(shop: "/bin/shop", apus: "/bin/apus")
+    private let programs = (shop: "/bin/shop", apus: "/bin/apus")
     private let ports = LocalControlPlane.Ports(clients: [1, 2, 3], peers: [4, 5, 6])
 
     private func settings(
