@@ -18,17 +18,15 @@ extension OrderStore {
     /// The user's orders, newest first, older than the order `before`.
     func orders(of user: String, before: String?, limit: Int) async throws -> [Order] {
         let older: SQLQuery = before.map { "AND id < \($0)" } ?? ""
-        return try await database.read { connection in
-            let rows: [SQLRow] = try connection.query(
-                "SELECT * FROM orders WHERE user_id = \(user) \(older) ORDER BY id DESC LIMIT \(limit)")
-            return try Self.orders(rows, in: connection)
-        }
+        return try await newest(where: "user_id = \(user) \(older)", limit: limit)
     }
 
     /// Everybody's orders, newest first.
-    func recent(limit: Int) async throws -> [Order] {
+    func recent(limit: Int) async throws -> [Order] { try await newest(where: "1 = 1", limit: limit) }
+
+    private func newest(where condition: SQLQuery, limit: Int) async throws -> [Order] {
         try await database.read { connection in
-            let rows = try connection.query("SELECT * FROM orders ORDER BY id DESC LIMIT \(limit)")
+            let rows = try connection.query("SELECT * FROM orders WHERE \(condition) ORDER BY id DESC LIMIT \(limit)")
             return try Self.orders(rows, in: connection)
         }
     }
