@@ -14,24 +14,15 @@ extension Books {
         case .user, .auth, .mail, .dashboard, .gateway: break
         case .order: try readOrders(in: range, of: database, connection)
         case .inventory:
-            let lines = try Self.lines(of: "reservation_lines", where: condition, connection)
-            reservations = try connection.query("SELECT order_id, state FROM reservations WHERE \(condition)").map {
-                let id: String = try $0.decode(at: 0)
-                return Reservation(orderID: id, state: try $0.decode(at: 1), quantities: lines[id] ?? [:])
-            }
+            reservations = try Self.records("reservations", lines: "reservation_lines", where: condition, connection)
         case .payment:
             charges = try connection.query("SELECT order_id, state FROM charges WHERE \(condition)", as: Charge.self)
             ledger = try connection.query(
                 "SELECT order_id, amount, currency FROM ledger WHERE \(condition) ORDER BY order_id, kind"
             ).map(LedgerEntry.init)
         case .cart:
-            let lines = try Self.lines(of: "checkout_lines", where: condition, connection)
-            checkouts = try connection.query("SELECT order_id, user_id, state FROM checkouts WHERE \(condition)").map {
-                let id: String = try $0.decode(at: 0)
-                return try Checkout(
-                    orderID: id, state: $0.decode(at: 2), userID: $0.decode(at: 1, as: String.self),
-                    quantities: lines[id] ?? [:])
-            }
+            checkouts = try Self.records(
+                "checkouts", lines: "checkout_lines", userColumn: "user_id", where: condition, connection)
         }
     }
 
@@ -107,15 +98,21 @@ extension Books {
         try connection.query("SELECT id, initial, available, reserved, sold FROM products \(clauses)", as: Product.self)
     }
 
-    /// Returns the quantities of each order in a table of `order_id`, `product_id` and `quantity`.
-    private static func lines(of table: String, where condition: SQLQuery, _ connection: any SQLConnection) throws
-        -> [String: Quantities]
-    {
+    /// Returns reservations or checkouts with their lines.
+    private static func records(
+        _ table: SQLQuery, lines linesTable: SQLQuery, userColumn: SQLQuery = "NULL", where condition: SQLQuery,
+        _ connection: any SQLConnection
+    ) throws -> [WorkingRecords.Record] {
         var lines: [String: Quantities] = [:]
-        for row in try connection.query("SELECT order_id, product_id, quantity FROM \(raw: table) WHERE \(condition)") {
+        for row in try connection.query("SELECT order_id, product_id, quantity FROM \(linesTable) WHERE \(condition)") {
             lines[try row.decode(at: 0), default: [:]][try row.decode(at: 1), default: 0].add(try row.decode(at: 2))
         }
-        return lines
+        return try connection.query("SELECT order_id, state, \(userColumn) FROM \(table) WHERE \(condition)").map {
+            let id: String = try $0.decode(at: 0)
+            return try WorkingRecords.Record(
+                orderID: id, state: $0.decode(at: 1), userID: $0.decode(at: 2, as: String?.self),
+                quantities: lines[id] ?? [:])
+        }
     }
 }
 
