@@ -13,15 +13,14 @@ struct CtlOutput: Sendable {
 
     /// - Parameters:
     ///   - json: what JSON is, where it is not the message's own.
-    ///   - simple, fields, table: nil where etcdctl has no such form.
+    ///   - fields, table: nil where etcdctl has no such form.
     func show(
-        _ message: (any Message)?, json: (() throws -> String)? = nil, simple: ((inout CtlText) -> Void)?,
+        _ message: (any Message)?, json: (() throws -> String)? = nil, simple: (inout CtlText) -> Void,
         fields: ((inout CtlText) -> Void)? = nil, table: (() -> CtlTable)? = nil
     ) throws {
         var text = CtlText(isHex: isHex)
         switch format {
         case .simple:
-            guard let simple else { throw unsupported }
             simple(&text)
         case .fields:
             guard let fields else { throw unsupported }
