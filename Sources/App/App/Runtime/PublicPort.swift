@@ -21,6 +21,10 @@ package enum PublicPort {
         try checkDistinctRoutes(of: components)
         var settings: HostSettings = settings
         settings.openAPIDocument = app.openAPIDocument(of: components)
+        // A route with an entry has the address of its client, by which the streams of anonymous callers are counted.
+        for stream in components.flatMap(\.parts.streams) {
+            settings.routeLimits[RequestRules.key("GET", stream.path)] = (nil, nil)
+        }
         for limit in components.flatMap(\.parts.limits) {
             settings.routeLimits[limit.route] = (limit.rule.maxBodyBytes, limit.timeout)
         }
