@@ -270,8 +270,8 @@ house.platform(
         "Runtime", "Placement",
     ],
     using: [
-        .configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioHTTPTypes,
-        .nioPosix, .nioSSL,
+        .configuration, .deque, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,
+        .nioHTTPTypes, .nioPosix, .nioSSL,
     ])
 
 house.enter("Sources/Data")

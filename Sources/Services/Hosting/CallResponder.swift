@@ -19,16 +19,18 @@ final class CallResponder: MethodMiddleware {
     private let settings: LiveSettings
     private let ownTimeout: Duration?
     private let policy: ResiliencePolicy
+    private let admission: Admission?
     private let metrics: RequestMetrics
     private let logger: Logger
     /// Made with the first answer, so that a wire which nobody uses has no series.
     private let answered = Locked<Timer?>(nil)
 
     init(
-        _ method: RPCSignature, wire: String, settings: LiveSettings, policy: ResiliencePolicy, metrics: RequestMetrics,
-        logger: Logger
+        _ method: RPCSignature, wire: String, settings: LiveSettings, policy: ResiliencePolicy, admission: Admission?,
+        metrics: RequestMetrics, logger: Logger
     ) {
         self.method = method
+        self.admission = admission
         ownTimeout = settings.current.routeLimits[RequestRules.key(method.restMethod, method.restPath)]?.timeout
         (self.wire, self.settings, self.policy, self.metrics, self.logger) = (wire, settings, policy, metrics, logger)
     }
@@ -127,9 +129,15 @@ final class CallResponder: MethodMiddleware {
         return try await policy.run { _ in
             metrics.inFlight.increment()
             defer { metrics.inFlight.decrement() }
-            guard needsDeadline else { return try await call() }
+            guard needsDeadline else { return try await queued(call, isHurried: isHurried) }
             return try await run(call, until: Deadline(after: timeout, from: start), isHurried: isHurried)
         }
+    }
+
+    @inline(__always)
+    private func queued(_ call: @Sendable () async throws -> ByteBuffer, isHurried: Bool) async throws -> ByteBuffer {
+        guard let admission, wire != Self.inProcess || settings.limitsLocalCalls else { return try await call() }
+        return try await admission.run(client: { 1 }, connection: nil, isHurried: isHurried, on: .continuous, call)
     }
 
     @inline(never)
@@ -137,7 +145,7 @@ final class CallResponder: MethodMiddleware {
         async throws -> ByteBuffer
     {
         do {
-            return try await deadline.run(call)
+            return try await deadline.run { try await queued(call, isHurried: isHurried) }
         } catch let late as ResilienceError where isHurried && late.code == .deadlineExceeded {
             throw Problem(thrown: late) ?? .timeout("The deadline passed.")
         }

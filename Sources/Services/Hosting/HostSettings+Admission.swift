@@ -5,9 +5,10 @@ extension HostSettings {
     /// How requests are let in: what the host's policy begins with.
     ///
     /// Services answer quick and slow requests side by side, so latencies may double before the limit falls, and it falls to
-    /// `minConcurrentRequests` at most.
+    /// `minConcurrentRequests` at most. With `maxWaitingRequests`, the host applies those limits after its policy.
     public var admission: ResiliencePolicy.Configuration {
         let settings = withinBounds
+        guard settings.maxWaitingRequests == 0 else { return ResiliencePolicy.Configuration(rateLimit: rateLimit) }
         return ResiliencePolicy.Configuration(
             rateLimit: rateLimit,
             loadShedding: ConcurrencyLimit.Configuration(
@@ -22,12 +23,17 @@ extension HostSettings {
         settings.move("minConcurrentRequests", \.minConcurrentRequests, into: HostKey.concurrency)
         // Who only lowers the most means that the least is lower too.
         settings.minConcurrentRequests = min(settings.minConcurrentRequests, settings.maxConcurrentRequests)
+        settings.move("maxWaitingRequests", \.maxWaitingRequests, into: Self.waitingRequests)
         settings.move("maxConnections", \.maxConnections, into: Self.connections)
         settings.move("maxBodyBytes", \.maxBodyBytes, into: HostKey.bodyBytes)
         settings.move("leaseTTLSeconds", \.leaseTTLSeconds, into: Self.leaseSeconds)
         return settings
     }
 
+    /// The default of `maxConcurrentRequests` in an `App`. From this limit on, calls within the process do not count towards it,
+    /// because they belong to work that has begun.
+    package static let applicationConcurrency: Int = 1_024
+    static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000
     static let leaseSeconds: ClosedRange<Int64> = 1...86_400
 

@@ -33,8 +33,8 @@ extension HostSettings {
     ///
     /// Keys: `host`, `port`, `rpcPort`, `advertisedHost`, `zone`, `allowedHosts`, `allowedOrigins`, `trustedProxies`,
     /// `maxBodyBytes`, `maxHeaderBytes`, `maxTargetBytes`,
-    /// `maxConcurrentRequests`, `minConcurrentRequests`, `maxRequestsPerSecond`, `maxRequestBurst`, `maxConnections`,
-    /// `requestTimeoutSeconds`, `readTimeoutSeconds`, `idleTimeoutSeconds`, `deregistrationDelaySeconds`,
+    /// `maxConcurrentRequests`, `minConcurrentRequests`, `maxWaitingRequests`, `maxRequestsPerSecond`, `maxRequestBurst`,
+    /// `maxConnections`, `requestTimeoutSeconds`, `readTimeoutSeconds`, `idleTimeoutSeconds`, `deregistrationDelaySeconds`,
     /// `drainTimeoutSeconds`, `leaseTTLSeconds`, `logLevel`, `configNamespace`, `configEnvironment`, `configTags`,
     /// `configSnapshotFolder`, `tlsCertFile`, `tlsKeyFile`, `tlsClientCaFile`. An empty value is none, and neither is
     /// what Kubernetes sets (`APUS_PORT=tcp://…` for a service called `apus`). A value that cannot be is named in
@@ -60,6 +60,7 @@ extension HostSettings {
         reader.read("maxTargetBytes", in: HostKey.targetBytes, into: &maxTargetBytes)
         reader.read("maxConcurrentRequests", in: HostKey.concurrency, into: &maxConcurrentRequests)
         reader.read("minConcurrentRequests", in: HostKey.concurrency, into: &minConcurrentRequests)
+        reader.read("maxWaitingRequests", in: Self.waitingRequests, into: &maxWaitingRequests)
         // Without a number a second there is no limit, and the burst means nothing.
         let perSecond: Int? = reader.number("maxRequestsPerSecond", in: HostKey.rate)
         let burst: Int? = reader.number("maxRequestBurst", in: HostKey.rate)

@@ -62,6 +62,11 @@ public struct HostSettings: Sendable {
     /// The lower bound of the adaptive limit, 1 to `maxConcurrentRequests`; set both to the same value for a fixed
     /// limit.
     public var minConcurrentRequests = 64
+    /// How many requests may wait for the concurrency limit, 0 to 1,000,000, for as long as their deadlines allow.
+    ///
+    /// With 0, none waits. Otherwise reads, writes, uploads and each method of `rpcPort` have a limit and a queue of their own,
+    /// clients take turns, and the limit grows while requests take less than 250 ms.
+    public var maxWaitingRequests: Int = 0
     /// Further requests get 429 with Retry-After; nil for no such limit.
     public var rateLimit: RateLimiter.Configuration?
     /// The most open connections; further ones wait in the listen backlog.

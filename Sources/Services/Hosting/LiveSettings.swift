@@ -30,6 +30,8 @@ final class LiveSettings: Sendable {
 
     var requestTimeout: Duration { settings.read { $0.requestTimeout } }
 
+    var limitsLocalCalls: Bool { settings.read { $0.maxConcurrentRequests < HostSettings.applicationConcurrency } }
+
     var logger: Logger { Logger(label: output.read { $0.label }) { _ in Handler(live: self, shared: metadata) } }
 
     /// The process may choose its log backend after the host was created.

@@ -13,9 +13,11 @@ extension Problem {
         for (name, value) in headers {
             if let name = HTTPField.Name(name) { fields[name] = value }
         }
+        // The bytes are the same, and an overloaded host sends many.
+        let json: [UInt8] = (try? JSONCoding.encodeQuickly(self)) ?? encoded()
         return Response(
             status: HTTPResponse.Status(code: status), headers: fields,
-            body: ResponseBody(byteBuffer: ByteBuffer(bytes: encoded())))
+            body: ResponseBody(byteBuffer: ByteBuffer(bytes: json)))
     }
 
     /// What the caller is told of an error that a handler threw; nil for one that is nobody's business but the log's.

@@ -9,7 +9,7 @@ import NIOCore
 package struct RequestRules: RouterMiddleware, RPCMiddleware {
     /// The client of the current request or call.
     @TaskLocal package static var clientAddress: IPAddress?
-    private static let forwardedFor: HTTPField.Name = HTTPField.Name("x-forwarded-for")!
+    static let forwardedFor: HTTPField.Name = HTTPField.Name("x-forwarded-for")!
 
     let settings: HostSettings
     /// The other end of the one connection that it serves; nil for HTTP and gRPC, whose requests have it.

@@ -16,7 +16,9 @@ extension ServiceHost {
         let logger: Logger = logger
         return rpc.map { service in
             service.authenticating(by: settings.authenticate).withinEach(method: { method in
-                CallResponder(method, wire: wire, settings: live, policy: policy, metrics: metrics, logger: logger)
+                CallResponder(
+                    method, wire: wire, settings: live, policy: policy, admission: admission(of: .call(method.name)),
+                    metrics: metrics, logger: logger)
             })
         }
     }

@@ -31,6 +31,7 @@ public struct ServiceHost: Service {
     /// changes them at run time. Health and metrics bypass it.
     public let policy: ResiliencePolicy
 
+    let admissions: Locked<[Admission.Kind: Admission]> = Locked([:])
     let claim: HostClaim
     let live: LiveSettings
     let store: any CoordinationStore

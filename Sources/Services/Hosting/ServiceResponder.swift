@@ -27,6 +27,8 @@ final class ServiceResponder: Sendable {
     let metrics: RequestMetrics
     /// Lets requests in.
     let policy: ResiliencePolicy
+    /// Empty without `HostSettings.maxWaitingRequests`.
+    private let admissions: [Admission.Kind: Admission]
     let mesh: HostMesh?
     let time: TimeSource
     let crossSite: CrossSiteGuard
@@ -38,7 +40,9 @@ final class ServiceResponder: Sendable {
     private static let unmatched = "NotFound"
     /// Answered whatever the load: an overloaded service is still alive.
     private static let unlimitedPaths = ["/livez", "/readyz", "/metrics"]
-    /// Anybody could have the limit fall otherwise, with deadlines that nothing can meet.
+    /// A request with a longer body counts as an upload.
+    private static let maxSmallBodyBytes: Int = 16 << 10
+    /// A shorter deadline that passes does not lower the limit, or any client could lower it with deadlines that nothing can meet.
     static let fairTime = Duration.milliseconds(500)
 
     init(_ host: ServiceHost, metrics: RequestMetrics, time: TimeSource = .continuous) {
@@ -48,6 +52,7 @@ final class ServiceResponder: Sendable {
         spelling = host.spelling
         settings = host.live
         policy = host.policy
+        admissions = [.read, .write, .upload].reduce(into: [:]) { $0[$1] = host.admission(of: $1) }
         mesh = host.settings.mesh
         crossSite = CrossSiteGuard(
             hosts: host.settings.allowedHosts + [host.settings.host, host.settings.advertisedHost].compactMap(\.self),
@@ -196,14 +201,48 @@ final class ServiceResponder: Sendable {
             // Registered before the deadline is checked, so that the alarm cannot go off unnoticed between the two.
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
-            return try await deadline.runInCurrentTask(on: time) {
-                try await routed(request, context)
-            }
+            return try await deadline.runInCurrentTask(on: time) { try await queued(request, context, terms) }
         }
         return try await deadline.run(on: time) {
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
+            return try await queued(request, context, terms)
+        }
+    }
+
+    @inline(__always)
+    private func queued(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
+        guard !admissions.isEmpty, !Self.unlimitedPaths.contains(request.uri.path) else {
             return try await routed(request, context)
+        }
+        return try await inTurn(request, context, terms)
+    }
+
+    @inline(never)
+    private func inTurn(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
+        var request: Request = request
+        let length: Int? = request.headers[.contentLength].flatMap { Int($0) }
+        var kind: Admission.Kind = [.get, .head, .options].contains(request.method) ? .read : .write
+        if let length, length > 0 {
+            // A small body is read first, so that a slow sender holds no permit. A route with its own timeout may stream it.
+            let isSmall: Bool =
+                length <= min(Self.maxSmallBodyBytes, context.maxUploadSize) && !terms.control.waitsForBody
+            if isSmall { _ = try await request.collectBody(upTo: length) } else { kind = .upload }
+        } else if length == nil,
+            request.headers.contains(.transferEncoding) || kind == .write && request.headers.contains(.contentType)
+        {
+            kind = .upload
+        }
+        guard let admission = admissions[kind] else { return try await routed(request, context) }
+        // Neither field is verified. A client that varies them gets no more than the order of arrival would give it.
+        func client() -> Int {
+            let fields: HTTPFields = request.headers
+            return (fields[.authorization] ?? fields[RequestRules.forwardedFor] ?? context.remoteAddress?.ipAddress)
+                .hashValue
+        }
+        return try await admission.run(client: client, connection: terms.control, isHurried: terms.isHurried, on: time)
+        {
+            try await routed(request, context)
         }
     }
 

@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusCoordination
+import ApusPrimitives
 import ApusResilience
 import Logging
 import ServiceLifecycle
@@ -40,6 +41,9 @@ struct SettingsFollower: Service {
         if policy(valid) != policy(before) { host.policy.update(policy(valid)) }
         let settings = settings(valid)
         host.live.update(settings, logLevel: valid[.logLevel] == nil ? nil : settings.logLevel)
+        for admission in host.admissions.withLock({ Array($0.values) }) {
+            admission.update(settings, at: TimeSource.continuous.now())
+        }
         host.connections.tell(RequestGate.Limits(settings))
         let changed = HostKey.allCases.filter { valid[$0] != before[$0] }.map(\.key)
         host.logger.info("settings changed", metadata: ["keys": "\(changed.joined(separator: ", "))"])

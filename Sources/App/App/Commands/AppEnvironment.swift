@@ -47,6 +47,11 @@ struct AppEnvironment: Sendable {
                 throw AppError.invalid(complaint.replacing(", using the default", with: ""))
             }
             if self["APUS_PORT"] == nil, self["PORT"] == nil { settings.port = 8080 }
+            if self["APUS_MAX_WAITING_REQUESTS"] == nil { settings.maxWaitingRequests = 4_096 }
+            if self["APUS_MAX_CONNECTIONS"] == nil { settings.maxConnections = 10_000 }
+            if self["APUS_MAX_CONCURRENT_REQUESTS"] == nil {
+                settings.maxConcurrentRequests = HostSettings.applicationConcurrency
+            }
             return settings
         }
     }

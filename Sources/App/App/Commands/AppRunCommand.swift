@@ -10,6 +10,7 @@ struct AppRunCommand<A: App>: AsyncParsableCommand {
     @Argument(help: "The components of this process; the default is all.") var components: [String] = []
 
     func run() async throws {
+        Allocator.mapWholeHeaps()
         let chosen = try A.components(named: components)
         let names = chosen.map { $0.name }
         let environment = try await AppEnvironment(of: A.name).resolvingInternalHost()

@@ -16,6 +16,12 @@ extension ConcurrencyLimit {
         if let median { latency = median }
         if let probe {
             endProbe(probe, median, at: now)
+        } else if isBusy, let median, window.dropShare == 0, median < targetLatency * 2, estimate * 2 > highest,
+            median < targetLatency || (baseline ?? median) * configuration.tolerance < targetLatency
+        {
+            // By Little's law, this many requests end within the target at the current throughput.
+            let target: Double = estimate * min(targetLatency.seconds / max(median.seconds, 1e-9), 3)
+            set(estimate + configuration.smoothing * (target + estimate.squareRoot() - estimate))
         } else if isBusy {
             // Where there may be a queue already, nothing follows from the first latency, but from what was dropped.
             if baseline != nil || window.dropShare > 0 { move(towards: median) }
@@ -33,7 +39,7 @@ extension ConcurrencyLimit {
         let drops = window.dropShare
         var gradient = 1.0
         if let median, let baseline {
-            let ratio = configuration.tolerance * baseline.seconds / max(median.seconds, 1e-9)
+            let ratio = maxLatency(over: baseline) / max(median.seconds, 1e-9)
             gradient = min(max(ratio, Self.steepest), 1)
         }
         if gradient < 1 || drops > 0 { isRising = false }
@@ -71,6 +77,8 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
+        // Behind a queue the limit is always in use, and doubling would outrun a latency that depends on it.
+        if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
         // If the latency fell, there was a queue, and half of it may be left. If it rose, the queue was still growing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
         if mayQueue, probe.limit > configuration.minimumLimit {
@@ -80,9 +88,14 @@ extension ConcurrencyLimit {
             return
         }
         self.probe = nil
-        let ratio = configuration.tolerance * median.seconds / max(loaded.seconds, 1e-9)
+        let ratio = maxLatency(over: median) / max(loaded.seconds, 1e-9)
         if ratio < 1 { set(estimate * ratio + (estimate * ratio).squareRoot()) }
         settle(median, at: now)
+    }
+
+    /// Returns the seconds from which a latency lowers the limit.
+    private func maxLatency(over baseline: Duration) -> Double {
+        max(configuration.tolerance * baseline.seconds, targetLatency.seconds)
     }
 
     private func exceeds(_ latency: Duration, _ reference: Duration) -> Bool {

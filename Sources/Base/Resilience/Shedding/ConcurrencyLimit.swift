@@ -68,6 +68,8 @@ public struct ConcurrencyLimit: Sendable {
     public internal(set) var baseline: Duration?
     /// The median latency of the last window; nil before there was one.
     public internal(set) var latency: Duration?
+    /// A latency up to this never lowers the limit. Work that is batched gets cheaper as its latency grows.
+    package var targetLatency: Duration = .zero
 
     var estimate: Double
     var window: Window

@@ -15,6 +15,8 @@ final class ConnectionControl: Sendable {
         var directTask: Task<Void, Never>?
         var response: Response?
         var waitsForBody: Bool = false
+        var hasInputEnded: Bool = false
+        var retry: (client: Int, time: MonotonicTime)?
     }
 
     private let state = Locked(State())
@@ -26,6 +28,15 @@ final class ConnectionControl: Sendable {
 
     /// Whether the client will not read an answer any more.
     var isGone: Bool { state.withLock { $0.isGone } }
+
+    /// Whether the client has gone, or has ended its direction, which most clients do only when they go.
+    var hasEnded: Bool { state.withLock { $0.isGone || $0.hasInputEnded } }
+
+    /// The client whose request `Admission` has rejected last, and the end of its `Retry-After`.
+    var retry: (client: Int, time: MonotonicTime)? {
+        get { state.withLock { $0.retry } }
+        set { state.withLock { $0.retry = newValue } }
+    }
 
     /// Whether the body of the current request may take as long as its handler runs, instead of the read timeout.
     var waitsForBody: Bool {
@@ -59,6 +70,8 @@ final class ConnectionControl: Sendable {
     func deadlinePassed(_ deadline: MonotonicTime) {
         state.withLock { if $0.deadline == deadline { $0.task?.cancel() } }
     }
+
+    func inputEnded() { state.withLock { $0.hasInputEnded = true } }
 
     func clientWentAway() {
         state.withLock { state in

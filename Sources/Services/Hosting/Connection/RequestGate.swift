@@ -239,6 +239,7 @@ final class RequestGate: ChannelDuplexHandler {
 
     private func inputClosed(_ context: ChannelHandlerContext) {
         inputEnded = true
+        control.inputEnded()
         if lingeringSince != nil { return context.close(mode: .all, promise: nil) }
         guard let exchange else { return finish(context) }
         if reading == .paused {

@@ -1,0 +1,141 @@
+import ApusPrimitives
+import ApusResilience
+import DequeModule
+
+/// A concurrency limit, and the requests that wait for it. It is a value without I/O, which `Admission` drives.
+///
+/// Clients take turns, and the requests of each run in the order of their arrival.
+struct AdmissionQueue<Request: AnyObject> {
+    /// The terms on which a request is rejected.
+    struct Rejection {
+        let retryAfter: Duration
+        /// Whether rejections outpace even the longest `retryAfter`, as they do if clients ignore it.
+        let isFlood: Bool
+    }
+
+    /// The counts of the current measurement, which runs only while requests wait.
+    private struct Window {
+        let start: MonotonicTime
+        var ended: Int = 0
+        var abandoned: Int = 0
+    }
+
+    static var maxRetryAfter: Duration { .seconds(5) }
+    private static var windowLength: Duration { .milliseconds(500) }
+    /// Rejected clients are asked to return at this share of the throughput, which bounds the cost of rejecting them again.
+    private static var retryShare: Double { 0.25 }
+
+    var limit: ConcurrencyLimit
+    var maxWaiting: Int
+    private(set) var waiting: Int = 0
+    private var clients: [Int: Deque<Request>] = [:]
+    /// The keys of `clients`, in the order in which they are served.
+    private var turns: Deque<Int> = []
+    private var window: Window?
+    /// Requests per second; nil until it has been measured.
+    private var throughput: Double?
+    /// If clients give up before their deadlines, the oldest request is the one least likely to be read, so the newest runs first.
+    private var servesNewest: Bool = false
+    private var nextRetry: MonotonicTime = .zero
+
+    init(limit: ConcurrencyLimit, maxWaiting: Int) {
+        self.limit = limit
+        self.maxWaiting = maxWaiting
+    }
+
+    /// Returns a permit if a request need not wait.
+    mutating func admit(_ priority: RequestPriority, at now: MonotonicTime) -> ConcurrencyLimit.Permit? {
+        guard waiting == 0, limit.inFlight < limit.limit(for: priority) else { return nil }
+        return try? limit.acquire(priority, at: now)
+    }
+
+    /// Adds a request, unless the queue is full or the request would not end before its deadline.
+    ///
+    /// - Returns: the time at which it must be removed, and the request of another client that has lost its place to it.
+    mutating func enqueue(_ request: Request, of client: Int, until deadline: MonotonicTime, at now: MonotonicTime)
+        -> (expiry: MonotonicTime, evicted: Request?)?
+    {
+        let remaining: Duration = deadline - now
+        let maxWait: Duration = remaining - min(max(remaining / 5, (limit.latency ?? .zero) * 2), remaining / 2)
+        let own: Int = clients[client]?.count ?? 0
+        let ahead: Int = servesNewest ? 0 : min(waiting, (own + 1) * clients.count)
+        // A short queue is always accepted, because the throughput may date from an earlier stall.
+        if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
+        var evicted: Request?
+        if waiting >= maxWaiting {
+            // The first condition saves the search when no other client can have two more requests than this one.
+            guard waiting - own - (clients.count - min(own, 1)) > own,
+                let longest = turns.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
+                let count = clients[longest]?.count, count > own + 1
+            else { return nil }
+            evicted = take(from: longest, at: count - 1)
+        }
+        if own == 0 { turns.insert(client, at: servesNewest ? 0 : turns.count) }
+        clients[client, default: []].append(request)
+        waiting += 1
+        window = window ?? Window(start: now)
+        return (now + maxWait, evicted)
+    }
+
+    /// Removes a request if it still waits.
+    ///
+    /// - Parameter isAbandoned: whether its client has left.
+    mutating func remove(_ request: Request, of client: Int, isAbandoned: Bool) {
+        guard let index = clients[client]?.firstIndex(where: { $0 === request }) else { return }
+        if isAbandoned { window?.abandoned += 1 }
+        _ = take(from: client, at: index)
+    }
+
+    /// Ends a request.
+    ///
+    /// - Parameter isAbandoned: whether its client has left.
+    /// - Returns: the limit, if it has changed.
+    mutating func release(
+        _ permit: ConcurrencyLimit.Permit, _ outcome: ConcurrencyLimit.Outcome, isAbandoned: Bool, at now: MonotonicTime
+    ) -> Int? {
+        // A probe lowers the limit on purpose, and with it the throughput of batched work.
+        if limit.isProbing, window != nil { window = Window(start: now) }
+        window?.ended += 1
+        if isAbandoned { window?.abandoned += 1 }
+        // Requests may end in waves, so a measurement covers at least one.
+        if let window, now - window.start >= Self.windowLength, window.ended >= limit.limit {
+            let measured: Double = Double(window.ended) / (now - window.start).seconds
+            throughput = (measured + (throughput ?? measured)) / 2
+            servesNewest = window.abandoned * 10 > window.ended
+            self.window = Window(start: now)
+        }
+        return limit.release(permit, outcome, at: now)
+    }
+
+    /// Removes and returns the next request, if there is room for it.
+    mutating func next(at now: MonotonicTime) -> (request: Request, permit: ConcurrencyLimit.Permit)? {
+        guard limit.inFlight < limit.limit, let client = turns.first, let count = clients[client]?.count,
+            let permit = try? limit.acquire(.normal, at: now)
+        else { return nil }
+        if count > 1 { turns.append(turns.removeFirst()) }
+        return take(from: client, at: servesNewest ? count - 1 : 0).map { ($0, permit) }
+    }
+
+    /// Counts a rejection, and returns when its client may return: the later, the more have been rejected.
+    mutating func reject(at now: MonotonicTime) -> Rejection {
+        let interval: Duration = .seconds(1 / (max(throughput ?? 1_000, 100) * Self.retryShare))
+        let next: MonotonicTime = max(nextRetry, now) + interval
+        guard next - now <= Self.maxRetryAfter else { return Rejection(retryAfter: Self.maxRetryAfter, isFlood: true) }
+        nextRetry = next
+        return Rejection(retryAfter: max(next - now, .seconds(1)), isFlood: false)
+    }
+
+    private mutating func take(from client: Int, at index: Int) -> Request? {
+        let request: Request? = clients[client]?.remove(at: index)
+        if clients[client]?.isEmpty == true, let turn = turns.firstIndex(of: client) {
+            clients[client] = nil
+            turns.remove(at: turn)
+        }
+        waiting -= 1
+        if waiting == 0 {
+            window = nil
+            servesNewest = false
+        }
+        return request
+    }
+}
