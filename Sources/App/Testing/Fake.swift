@@ -19,12 +19,15 @@ extension RPCMethod {
 
 extension StepMethod {
     /// Returns a fake without a barrier, so each attempt runs `action` or `undo`. A 4xx `Problem` rejects the step.
+    ///
+    /// For a `TCCMethod`, they stand for its try and its cancel, and its confirm succeeds.
     public func faked(
         _ action: @escaping @Sendable (Input) async throws -> Void,
         undo: @escaping @Sendable (Input) async throws -> Void = { _ in }
     ) -> Fake {
         method.faked { call in
-            try await (call.branch.operation == .action ? action : undo)(call.input)
+            if call.branch.operation.isFirst { try await action(call.input) }
+            if call.branch.operation.undoes { try await undo(call.input) }
             return NoContent()
         }
     }

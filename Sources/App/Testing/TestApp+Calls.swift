@@ -70,12 +70,12 @@ extension TestApp {
 
     /// Returns the input of each attempt at the action of a step.
     public func calls<Input>(to step: StepMethod<Input>) -> [Input] {
-        calls(to: step.method).filter { $0.branch.operation == .action }.map(\.input)
+        calls(to: step.method).filter { $0.branch.operation.isFirst }.map(\.input)
     }
 
     /// Returns the input of each attempt at the compensation of a step.
     public func calls<Input>(undoing step: StepMethod<Input>) -> [Input] {
-        calls(to: step.method).filter { $0.branch.operation != .action }.map(\.input)
+        calls(to: step.method).filter { $0.branch.operation.undoes }.map(\.input)
     }
 }
 

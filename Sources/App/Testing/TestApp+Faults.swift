@@ -19,7 +19,7 @@ extension TestApp {
 
     /// Plans a crash for the moment at which the action of a step next succeeds.
     public func crash<Input>(_ component: any Component.Type, after step: StepMethod<Input>) {
-        harness.script.planCrash(of: component.name, after: step.method) { $0.branch.operation == .action }
+        harness.script.planCrash(of: component.name, after: step.method) { $0.branch.operation.isFirst }
     }
 
     /// Kills a component. Until `start`, calls to it get 503, and its sagas, jobs and events wait.

@@ -77,7 +77,10 @@ extension SQLError {
     ]
 
     /// Whether the other jobs of a shared transaction can go on without the one that met this.
-    var isOfOneJob: Bool { isAboutStatement && (cause as? PostgresError)?.isStalePlan != true }
+    var isOfOneJob: Bool {
+        isAboutStatement && (cause as? PostgresError)?.isStalePlan != true
+            || [.interrupted, .permissionDenied].contains(code)
+    }
 
     /// Whether the server or a pooler has closed the connection after this error.
     var endsConnection: Bool { code == .unavailable || code == .cannotOpen }

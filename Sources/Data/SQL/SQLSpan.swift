@@ -41,17 +41,11 @@ package struct SQLSpan: Sendable {
         _ body: @escaping @Sendable (any SQLConnection) throws -> Value,
         run: (@escaping @Sendable (any SQLConnection) throws -> Value) async throws -> Value
     ) async throws -> Value {
-        let body = Self.bindingCrashScope(body)
+        let body = Self.bindingContext(body)
         guard TelemetryRecorder.isOn else { return try await run(body) }
-        let (seen, trace) = (Locked(Notes(span: self)), TraceContext.active)
+        let seen = Locked(Notes(span: self))
         return try await Self.measured(notes: { seen.withLock { $0 } }) {
-            try await run { connection in
-                try Self.$notes.withValue(seen) {
-                    // The body runs on the engine's thread; an outbox or a saga that it adds to goes on with the trace.
-                    guard let trace else { return try body(connection) }
-                    return try TraceContext.$current.withValue(trace) { try body(connection) }
-                }
-            }
+            try await run { connection in try Self.$notes.withValue(seen) { try body(connection) } }
         }
     }
 
@@ -60,12 +54,19 @@ package struct SQLSpan: Sendable {
         return try await Self.measured(notes: { Notes(span: self, statements: [query]) }, run)
     }
 
-    /// A trap on the engine's thread belongs to the step or handler that has passed the body.
-    private static func bindingCrashScope<Value>(
+    /// A body runs on the engine's thread. A trap there belongs to the step or handler that has passed it, and an event or a saga
+    /// that it adds continues their trace.
+    static func bindingContext<Value>(
         _ body: @escaping @Sendable (any SQLConnection) throws -> Value
     ) -> @Sendable (any SQLConnection) throws -> Value {
-        guard let scope = CrashScope.current else { return body }
-        return { connection in try CrashScope.within(scope) { try body(connection) } }
+        let scope: CrashScope? = CrashScope.current
+        guard TelemetryRecorder.isOn, let trace = TraceContext.active else {
+            guard let scope else { return body }
+            return { connection in try CrashScope.within(scope) { try body(connection) } }
+        }
+        return { connection in
+            try CrashScope.within(scope) { try TraceContext.$current.withValue(trace) { try body(connection) } }
+        }
     }
 
     private static func measured<Value>(notes: () -> Notes, _ run: () async throws -> Value) async throws -> Value {

@@ -81,6 +81,8 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     public let classify: @Sendable (any Error) -> RetryDecision
     let action: Body
     let compensation: Body?
+    /// Whether it is known never to change the state.
+    package var onlyReadsState: Bool = false
     var role: SagaStepRole?
     /// Of a try.
     var confirm: (name: String, body: Body)?

@@ -55,6 +55,18 @@ extension SagaCoordinator {
         }
     }
 
+    /// Creates a saga if `commit` commits the statement that its argument returns, and then returns nil.
+    package func start<State, Reason>(
+        _ saga: Saga<State>, id: String, state: State,
+        committing commit: (_ insertion: @escaping @Sendable () -> SQLQuery) async throws -> Reason?
+    ) async throws -> Reason? {
+        try await create(saga, id: id, state: state) { row in
+            try await commit { [self] in
+                store.insertion(of: row, due: row.isClaimed ? clock.now() + claimMilliseconds : row.createdAt)
+            }
+        }
+    }
+
     /// A saga on its way into the database.
     private enum Start {
         /// It has a place here, and runs from memory once its row is committed.

@@ -90,7 +90,7 @@ extension SagaStore {
     /// - Throws: `SagaWriteError` if the save was rolled back because of its writes.
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         do {
-            return try await saves(Save.Call(save: save, isRepeated: isRepeated))
+            return try await saves(Save.Call(save: save, isRepeated: isRepeated)).get()
         } catch {
             guard !save.writes.isEmpty, (error as? SQLError)?.isAboutStatement == true else { throw error }
             throw SagaWriteError(cause: error)
@@ -107,7 +107,30 @@ extension SagaStore {
     }
 
     /// The body of `saves`. A batch has one transaction at a time, so a save that is not outdated here precedes any newer one.
-    static func write(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Bool] {
+    static func write(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Result<Bool, any Error>] {
+        let fallible: [Bool] = calls.map { $0.save.writes.contains { $0.body.oftenFails } }
+        var results: [Result<Bool, any Error>] = calls.map { _ in .success(false) }
+        func write(_ indices: [Int]) throws {
+            let stored: [Bool] = try writeTogether(indices.map { calls[$0] }, in: connection)
+            for (index, isStored) in zip(indices, stored) { results[index] = .success(isStored) }
+        }
+        guard calls.count > 1, fallible.contains(true), let savepoints = connection as? any SQLSavepoints else {
+            try write(Array(calls.indices))
+            return results
+        }
+        // Halving would take more commits than there are sagas if many steps reject theirs.
+        if try savepoints.inSavepoint(rejectsState: false, { try write(Array(calls.indices)) }) == nil {
+            return results
+        }
+        try write(calls.indices.filter { !fallible[$0] })
+        for index in calls.indices where fallible[index] {
+            let error: (any Error)? = try savepoints.inSavepoint(rejectsState: false) { try write([index]) }
+            if let error { results[index] = .failure(error) }
+        }
+        return results
+    }
+
+    private static func writeTogether(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Bool] {
         var results = try calls.map { call in
             try call.save.isOutdated?() == true
                 || call.isRepeated && !call.save.writes.isEmpty && isStored(call.save, in: connection)

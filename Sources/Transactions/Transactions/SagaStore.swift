@@ -52,7 +52,7 @@ final class SagaStore: Sendable {
     let run: String
     /// Synchronized by `takeOver` and `claim`.
     let clock: SteadyClock
-    let saves: SQLBatch<Save.Call, Bool>
+    let saves: SQLBatch<Save.Call, Result<Bool, any Error>>
     let crashes: CrashLog
     let gating: Locked<Gating> = Locked(Gating())
     /// Whether the database had `compactMigration` at the last `takeOver` or `claim`.

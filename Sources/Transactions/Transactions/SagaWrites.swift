@@ -9,7 +9,12 @@ public struct SagaWrites<Input: Sendable>: Sendable {
     /// - Parameter body: gets 1 to 256 inputs, each of another saga. If it throws, the inputs are halved until the one at
     ///   fault is alone, and only the step of that one fails.
     public init(_ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
-        self.body = SagaWrite.Body { erased, connection in
+        self.init(oftenFails: false, body)
+    }
+
+    /// - Parameter oftenFails: whether a failure runs each input again within a savepoint, instead of halving the inputs.
+    package init(oftenFails: Bool, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
+        self.body = SagaWrite.Body(oftenFails: oftenFails) { erased, connection in
             var inputs: [Input] = []
             inputs.reserveCapacity(erased.count)
             for input in erased { if let input = input as? Input { inputs.append(input) } }
@@ -47,9 +52,11 @@ extension SagaContext {
 struct SagaWrite: Sendable {
     /// A `SagaWrites` without its type. Inputs are grouped by its identity.
     final class Body: Sendable {
+        let oftenFails: Bool
         let run: @Sendable ([any Sendable], any SQLConnection) throws -> Void
 
-        init(_ run: @escaping @Sendable ([any Sendable], any SQLConnection) throws -> Void) {
+        init(oftenFails: Bool, _ run: @escaping @Sendable ([any Sendable], any SQLConnection) throws -> Void) {
+            self.oftenFails = oftenFails
             self.run = run
         }
     }
@@ -77,7 +84,7 @@ struct SagaWrite: Sendable {
         let run: @Sendable (any SQLConnection) throws -> Void
     }
 
-    fileprivate static let single = SagaWrites<Single> { writes, connection in
+    fileprivate static let single = SagaWrites<Single>(oftenFails: true) { writes, connection in
         for write in writes { try write.run(connection) }
     }
 

@@ -26,14 +26,14 @@ import Testing
 
     @Test func `drain relays more than one batch and returns`() async throws {
         let database = try await database(onServer: false)
-        let messages = (0..<501).map { Message("\($0)", key: "k") }
+        let messages = (0..<2_001).map { Message("\($0)", key: "k") }
         try await database.transaction { try Outbox.add(each: messages, to: "topic", in: $0) }
         let sizes = Locked<[Int]>([])
         let relay = OutboxRelay(from: database, interval: .seconds(3_600), logger: .quiet) { batch, _ in
             sizes.withLock { $0.append(batch.count) }
         }
         try await relay.drain()
-        #expect(sizes.withLock { $0 } == [500, 1])
+        #expect(sizes.withLock { $0 } == [2_000, 1])
         #expect(try await rows(in: database) == 0)
     }
 

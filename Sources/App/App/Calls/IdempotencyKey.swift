@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusRuntime
 import ApusSecurity
 import Foundation
@@ -46,34 +47,35 @@ extension ComponentContext {
         let scope = try currentKey()
         let plainID = try Fingerprint.of([operation, Caller.current.subject, key.text])
         let fingerprint = try Fingerprint.of(request)
-        return try await database.transaction { [now = clock.milliseconds] sql in
-            var id = plainID
-            if let scope, try sql.query("SELECT 1 FROM apus_requests WHERE id = \(plainID)").isEmpty {
-                id = try Fingerprint.of([scope, plainID])
-            }
-            let inserted = try sql.execute(
-                """
-                INSERT INTO apus_requests (id, fingerprint, at_ms\(SQLQuery.trailingColumn(key: scope)))
-                VALUES (\(id), \(fingerprint), \(now)\(SQLQuery.trailing(key: scope))) ON CONFLICT DO NOTHING
-                """)
-            if inserted == 1 {
-                let output = try body(sql)
-                let response = [UInt8](try JSONEncoder().encode(output))
-                try sql.execute("UPDATE apus_requests SET response = \(response) WHERE id = \(id)")
-                return output
-            }
-            let response: [UInt8]? = try sql.queryValue(
-                "SELECT response FROM apus_requests WHERE id = \(id) AND fingerprint = \(fingerprint)")
-            guard let response else { throw Problem.unprocessable("The idempotency key was used for another request.") }
-            return try JSONDecoder().decode(Output.self, from: Data(response))
+        let id: String = try scope.map { try Fingerprint.of([$0, plainID]) } ?? plainID
+        let result: Locked<(output: Output, json: [UInt8])?> = Locked(nil)
+        // A request from before the component had a key has the plain ID.
+        var markers: [Marker] = (scope == nil ? [id] : [plainID, id]).map {
+            Marker(lookUp: "SELECT fingerprint, response FROM apus_requests WHERE id = \($0)")
         }
+        markers[markers.count - 1].insertion = { [now = clock.milliseconds] in
+            """
+            INSERT INTO apus_requests (id, fingerprint, response, at_ms\(SQLQuery.trailingColumn(key: scope)))
+            VALUES (\(id), \(fingerprint), \(result.withLock { $0?.json }), \(now)\(SQLQuery.trailing(key: scope)))
+            """
+        }
+        let earlier: SQLRow? = try await requests(MarkedWork(id: id, markers: markers, value: ())) { sql in
+            let output: Output = try body(sql)
+            let json = [UInt8](try JSONEncoder().encode(output))
+            result.withLock { $0 = (output, json) }
+        }
+        if earlier == nil, let output = result.withLock({ $0?.output }) { return output }
+        guard let earlier, try earlier.decode(at: 0, as: String.self) == fingerprint else {
+            throw Problem.unprocessable("The idempotency key was used for another request.")
+        }
+        return try JSONDecoder().decode(Output.self, from: Data(earlier.decode(at: 1, as: [UInt8].self)))
     }
 }
 
 /// A digest by which a repeated request is recognized.
 enum Fingerprint {
     static func of(_ value: some Encodable) throws -> String {
-        of(json: String(decoding: try JSONCoding.encode(value), as: UTF8.self))
+        of(json: String(decoding: try JSONCoding.encodeQuickly(value), as: UTF8.self))
     }
 
     static func of(json: String) -> String { Secrets.digest(json) }

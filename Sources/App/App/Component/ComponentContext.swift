@@ -57,6 +57,7 @@ public final class ComponentContext: @unchecked Sendable {
     private(set) var partitionKey: PartitionKey?
     private var keyedDatabase: KeyedDatabase?
     private var isBuilt: Bool = false
+    private let createdRequests: Locked<MarkedTransaction<Void>?> = Locked(nil)
 
     package init(_ environment: ComponentEnvironment, health: HealthRegistry = HealthRegistry()) {
         self.environment = environment
@@ -80,6 +81,15 @@ public final class ComponentContext: @unchecked Sendable {
     public var time: TimeSource { environment.time }
     /// The wall clock, which a test controls.
     public var clock: WallClock { environment.clock }
+
+    /// The transaction of `once`.
+    var requests: MarkedTransaction<Void> {
+        createdRequests.withLock { created in
+            let transaction: MarkedTransaction<Void> = created ?? MarkedTransaction<Void>(on: database)
+            created = transaction
+            return transaction
+        }
+    }
 
     /// The settings of the private ports on which peers call this component.
     public var hostSettings: HostSettings {

@@ -1,12 +1,22 @@
+import ApusPrimitives
+
 /// The handler of one subscription.
 package struct EventHandler: Sendable {
     package let subscription: EventSubscription
     package let handle: @Sendable (Message) async throws -> Void
     /// Throws if the database in which the message would be handled does not respond.
     var probe: Subscriber.Probe?
+    /// Whether it only writes to the database, where concurrent events share a commit.
+    var isTransactional: Bool = false
+
+    /// The most events that are handled at a time. With fewer than there are running requests, a busy process falls behind.
+    var concurrency: Int { isTransactional ? HostSettings.applicationConcurrency : 32 }
 }
 
 extension ComponentContext {
+    /// An event that has waited this long behind slow ones is postponed, because its timeout would cost it an attempt.
+    private static let maxEventDelay: Duration = .seconds(15)
+
     /// Handles each event in a transaction with an inbox, so that it takes effect once.
     ///
     /// The event must be in `Component.subscriptions`. After errors for about 45 minutes, it becomes a dead letter. An outage of
@@ -14,31 +24,21 @@ extension ComponentContext {
     public func on<Payload>(
         _ event: Event<Payload>, _ handler: @escaping @Sendable (Payload, any SQLConnection) throws -> Void
     ) {
-        func inbox(of topic: String) -> Inbox {
-            Inbox(of: EventSubscription(of: instance.component, to: topic).group, in: database)
+        handleOnce(event, in: MarkedTransaction<Payload>(on: database), handler)
+    }
+
+    /// Handles events like `on(_:_:)`, with one call for all that are ready, so that their statements can be batched.
+    ///
+    /// - Parameter handler: gets 1 to 256 events, no two of which have the same key. If it throws, it is called again for each
+    ///   alone. In a partitioned component they have several partition keys, so use `withKey(_:in:_:)` to enqueue a job.
+    public func on<Payload>(
+        each event: Event<Payload>, _ handler: @escaping @Sendable ([Payload], any SQLConnection) throws -> Void
+    ) {
+        let transaction = MarkedTransaction<Payload>(on: database) { works, sql in
+            try handler(works.map { $0.value }, sql)
+            return works.map { _ in nil }
         }
-        let oldest: Inbox = inbox(of: event.topic)
-        for topic in event.topics {
-            let own: Inbox = inbox(of: topic)
-            subscribe(to: topic, of: event) { [self] payload, message in
-                let key: String? = try currentKey()
-                let effect: @Sendable (any SQLConnection) throws -> Void = { [clock] sql in
-                    // Each version finds the record under a name that it knows, and those of all names meet under the oldest.
-                    if topic != event.topic {
-                        let isNew: Bool =
-                            try key.map { try oldest.record(message, of: event.topic, key: $0, clock: clock, in: sql) }
-                            ?? oldest.record(message, in: sql)
-                        guard isNew else { return }
-                    }
-                    try handler(payload, sql)
-                }
-                if let key {
-                    try await once(message, of: topic, key: key, unlessIn: own, effect)
-                } else {
-                    try await own.once(message, effect)
-                }
-            }
-        }
+        handleOnce(event, in: transaction) { try handler([$0], $1) }
     }
 
     /// Handles each event at least once, for effects outside the database. A repetition has the same `Message.id`.
@@ -47,11 +47,41 @@ extension ComponentContext {
     public func onMessage<Payload>(
         _ event: Event<Payload>, _ handler: @escaping @Sendable (Payload, Message) async throws -> Void
     ) {
-        for topic in event.topics { subscribe(to: topic, of: event, handler) }
+        for topic in event.topics { subscribe(to: topic, of: event, isTransactional: false, handler) }
+    }
+
+    private func handleOnce<Payload>(
+        _ event: Event<Payload>, in transaction: MarkedTransaction<Payload>,
+        _ handler: @escaping @Sendable (Payload, any SQLConnection) throws -> Void
+    ) {
+        for topic in event.topics {
+            // Each version finds the record under a name that it knows, and those of all names meet under the oldest.
+            let inboxes: [(topic: String, inbox: Inbox)] = (topic == event.topic ? [topic] : [topic, event.topic]).map {
+                ($0, Inbox(of: EventSubscription(of: instance.component, to: $0).group, in: database))
+            }
+            subscribe(to: topic, of: event, isTransactional: true) { [self] payload, message in
+                let key: String? = try currentKey()
+                let markers: [Marker] = try inboxes.flatMap {
+                    try $0.inbox.markers(of: message, topic: $0.topic, key: key, clock: clock)
+                }
+                let work = MarkedWork<Payload>(id: message.id, markers: markers, value: payload)
+                let expiry: MonotonicTime = time.now() + Self.maxEventDelay
+                do {
+                    _ = try await transaction(work) { [time] sql in
+                        guard time.now() < expiry else { throw HandlerOutage("the handler is behind with its events") }
+                        try handler(payload, sql)
+                    }
+                } catch let error as SQLError where [.readOnly, .permissionDenied].contains(error.code) {
+                    // If this fails too, the database is at fault and not the handler, and the event keeps its attempt.
+                    try await database.execute("INSERT INTO apus_inbox SELECT * FROM apus_inbox WHERE 1 = 0")
+                    throw error
+                }
+            }
+        }
     }
 
     private func subscribe<Payload>(
-        to topic: String, of event: Event<Payload>,
+        to topic: String, of event: Event<Payload>, isTransactional: Bool,
         _ handler: @escaping @Sendable (Payload, Message) async throws -> Void
     ) {
         requireKey(in: Payload.self, of: "the event '\(event.name)'", hasCaller: false)
@@ -69,7 +99,7 @@ extension ComponentContext {
                 try await handle(message, of: topic, key: key, maxWait: event.maxWait) {
                     try await handler(payload, message)
                 }
-            }, probe: probe)
+            }, probe: probe, isTransactional: isTransactional)
         declare("a handler of the event '\(topic)'") { $0.handlers.append(handler) }
     }
 }

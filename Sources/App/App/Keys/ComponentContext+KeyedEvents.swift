@@ -94,31 +94,18 @@ extension ComponentContext {
             }
         }
     }
-
-    /// Runs the effect of an event once, with a record that moves with the key.
-    ///
-    /// - Parameter earlier: has the events that were handled before the component had a key.
-    func once(
-        _ message: Message, of topic: String, key: String, unlessIn earlier: Inbox,
-        _ effect: @escaping @Sendable (any SQLConnection) throws -> Void
-    ) async throws {
-        try await database.transaction { [clock] sql in
-            if try earlier.record(message, of: topic, key: key, clock: clock, in: sql) { try effect(sql) }
-        }
-    }
 }
 
 extension Inbox {
-    /// Notes a message in the table that moves with its key, and returns whether it is new there and in this inbox.
-    func record(_ message: Message, of topic: String, key: String, clock: WallClock, in sql: any SQLConnection) throws
-        -> Bool
-    {
-        guard try !contains(message, in: sql) else { return false }
-        let id = try Fingerprint.of([key, topic, message.id])
-        return try sql.execute(
-            """
-            INSERT INTO apus_keyed_inbox (id, at_ms, partition_key) VALUES (\(id), \(clock.milliseconds), \(key))
-            ON CONFLICT DO NOTHING
-            """) == 1
+    /// Returns the markers of a message. With a key, its row moves with that, and this inbox has only the messages that were
+    /// handled before the component had a key.
+    func markers(of message: Message, topic: String, key: String?, clock: WallClock) throws -> [Marker] {
+        let lookUp: SQLQuery = try lookUp(of: message)
+        guard let key else { return [Marker(lookUp: lookUp) { insertion(of: message) }] }
+        let id: String = try Fingerprint.of([key, topic, message.id])
+        let keyed = Marker(lookUp: "SELECT 1 FROM apus_keyed_inbox WHERE id = \(id)") {
+            "INSERT INTO apus_keyed_inbox (id, at_ms, partition_key) VALUES (\(id), \(clock.milliseconds), \(key))"
+        }
+        return [Marker(lookUp: lookUp), keyed]
     }
 }

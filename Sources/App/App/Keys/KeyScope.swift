@@ -49,7 +49,7 @@ final class KeyedDatabase: SQLDatabase {
 
     func query(_ query: SQLQuery) async throws -> [SQLRow] { try await withPass { try await database.query(query) } }
 
-    private func withPass<T>(_ body: () async throws -> T) async throws -> T {
+    func withPass<T>(_ body: () async throws -> T) async throws -> T {
         guard let key = KeyScope.key else { return try await body() }
         let pass = try await partition.reenter(key)
         defer { pass.end() }

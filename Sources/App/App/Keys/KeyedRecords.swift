@@ -31,27 +31,44 @@ extension SQLQuery {
     static func trailingColumn(key: String?) -> SQLQuery { key == nil ? "" : ", partition_key" }
 }
 
+/// A call of a step, with the partition key with which its barrier moves.
+struct KeyedCall<Input: Sendable>: Sendable {
+    let branch: BranchCall
+    let key: String?
+    let input: Input
+}
+
 extension SQLConnection {
-    /// Passes a call through a barrier that moves with the key, if there is one.
-    func barrier(_ call: BranchCall, key: String?) throws -> Bool {
-        guard let key else { return try barrier(call) }
-        try call.validate()
-        var scoped = call
-        // The steps of one saga can have different keys.
-        scoped.transactionID = try Fingerprint.of([key, call.transactionID])
-        // The action for a key that cannot be stored is rejected, and its compensation must still succeed.
-        let stored: String? = key.utf8.contains(0) ? nil : key
+    /// Passes calls of different branches through their barriers.
+    ///
+    /// - Parameter run: does the work of the calls at these indices, and returns for each whether it has succeeded.
+    func barrier<Input>(each calls: [KeyedCall<Input>], run: ([Int]) throws -> [Bool]) throws -> [BarrierOutcome] {
+        var branches: [BranchCall] = calls.map { $0.branch }
+        var keyed: [(plain: BranchCall, id: String, key: String?)] = []
+        for (index, call) in calls.enumerated() {
+            guard let key = call.key, (try? call.branch.validate()) != nil else { continue }
+            // The steps of one saga can have different keys.
+            branches[index].transactionID = try Fingerprint.of([key, call.branch.transactionID])
+            // The action for a key that cannot be stored is rejected, and its compensation must still succeed.
+            keyed.append((call.branch, branches[index].transactionID, key.utf8.contains(0) ? nil : key))
+        }
         // A row from before the declaration is in every partition, so it must not change.
-        try execute(
+        try execute(each: keyed) {
             """
             INSERT INTO apus_barrier (gid, branch_id, first_op, last_op, at_ms, partition_key)
-            SELECT CAST(\(scoped.transactionID) AS TEXT), branch_id, first_op, last_op, at_ms, CAST(\(stored) AS TEXT)
-            FROM apus_barrier WHERE gid = \(call.transactionID) AND branch_id = \(call.branch) ON CONFLICT DO NOTHING
-            """)
-        let isDue = try barrier(scoped)
-        try execute(
-            "UPDATE apus_barrier SET partition_key = \(stored) WHERE gid = \(scoped.transactionID) AND partition_key IS NULL"
-        )
-        return isDue
+            SELECT CAST(\($0.id) AS TEXT), branch_id, first_op, last_op, at_ms, CAST(\($0.key) AS TEXT)
+            FROM apus_barrier WHERE gid = \($0.plain.transactionID) AND branch_id = \($0.plain.branch) ON CONFLICT DO NOTHING
+            """
+        }
+        var isDone: [Bool] = calls.map { _ in false }
+        let outcomes: [BarrierOutcome] = try barrier(each: branches) { due in
+            for (index, result) in zip(due, try run(due)) { isDone[index] = result }
+        } accept: {
+            isDone[$0]
+        }
+        try execute(each: keyed) {
+            "UPDATE apus_barrier SET partition_key = \($0.key) WHERE gid = \($0.id) AND partition_key IS NULL"
+        }
+        return outcomes
     }
 }

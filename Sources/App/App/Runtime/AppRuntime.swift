@@ -276,6 +276,8 @@ public struct AppRuntime: Sendable {
         var calls = ServiceClientSettings()
         calls.forwardsCaller = true
         calls.partition = partition?.announcement
+        // Every running request and saga may be calling one peer, and none of them should fail for that.
+        calls.policy.bulkhead = Bulkhead.Configuration(maxConcurrent: 4_096, maxWaiting: 4_096, maxWait: .seconds(5))
         return ServiceClient(directory: directory, settings: calls, logger: logger)
     }
 
@@ -283,7 +285,8 @@ public struct AppRuntime: Sendable {
         try context.parts.handlers.map { handler in
             let broker = try broker(of: context.instance)
             let subscriber = Subscriber(
-                handler.subscription.group, on: broker, logger: logger, handler: context.countingCrashes(of: handler))
+                handler.subscription.group, on: broker, concurrency: handler.concurrency, logger: logger,
+                handler: context.countingCrashes(of: handler))
             return handler.subscription.service(on: broker, logger: logger) {
                 try await run(subscriber.probing(with: handler.probe), of: context.instance)
             }

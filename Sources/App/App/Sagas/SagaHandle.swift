@@ -14,12 +14,14 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
 
     private let saga: Saga<State>
     private let app: ComponentContext
+    private let starts: MarkedTransaction<Void>
     private let waiters: Locked<[String: [Signal<SagaStatus>]]> = Locked([:])
 
     fileprivate init(_ saga: Saga<State>, on coordinator: SagaCoordinator, of app: ComponentContext) {
         self.saga = saga
         self.coordinator = coordinator
         self.app = app
+        starts = MarkedTransaction<Void>(on: app.database)
         coordinator.onEnd { [waiters] status in
             for waiter in waiters.withLock({ $0[status.id] ?? [] }) { waiter.send(status) }
         }
@@ -45,16 +47,20 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         let key = try newID(of: id)
         let fingerprint = try Fingerprint.of(state)
         // The ID outlives the saga's row, because the peers' barriers would skip the steps of a second saga with it.
-        let earlier: String? = try await coordinator.start(saga, id: key, state: state) { sql in
-            if scope != nil, let earlier = try sql.fingerprint(ofSaga: plainID) { return earlier }
-            let values: SQLQuery = "\(key), \(fingerprint)\(SQLQuery.trailing(key: scope))"
-            let table: SQLQuery = "apus_saga_ids (id, fingerprint\(SQLQuery.trailingColumn(key: scope)))"
-            guard try sql.execute("INSERT INTO \(table) VALUES (\(values)) ON CONFLICT DO NOTHING") == 1 else {
-                return try sql.fingerprint(ofSaga: key)
+        let own = Marker(lookUp: .fingerprint(ofSaga: key)) {
+            guard let scope else {
+                return "INSERT INTO apus_saga_ids (id, fingerprint) VALUES (\(key), \(fingerprint))"
             }
-            try KeyScope.$key.withValue(scope) { try writes(sql) }
-            return nil
+            return
+                "INSERT INTO apus_saga_ids (id, fingerprint, partition_key) VALUES (\(key), \(fingerprint), \(scope))"
         }
+        let markers: [Marker] = scope == nil ? [own] : [Marker(lookUp: .fingerprint(ofSaga: plainID)), own]
+        let earlier: String? = try await coordinator.start(
+            saga, id: key, state: state,
+            committing: { insertion in
+                let work = MarkedWork<Void>(id: key, markers: markers + [Marker(insertion: insertion)], value: ())
+                return try await starts(work, writes)?.decode(at: 0, as: String.self)
+            })
         guard let earlier, earlier != fingerprint else { return earlier == nil }
         let isRepetition: Bool = try await coordinator.wasStartedByOtherVersion(
             saga, id: storedID(of: id), state: state, json: JSONCoding.encode(state)
@@ -90,6 +96,9 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
                 return SagaOutcome(id: id, status)
             }
             try Task.checkCancellation()
+            // Under load, a query for each waiting request would add to the delay.
+            let hasTime: Bool = app.time.now() < min(end, Deadline.current?.expires ?? end)
+            if isRunning, hasTime, coordinator.runningStatus(of: key) != nil { continue }
             let stored: SagaOutcome?
             do { stored = try await outcome(of: id) } catch is WrongPartition { return SagaOutcome(running: id) }
             guard let outcome = stored else {
@@ -112,8 +121,7 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     /// - Throws: as `outcome(of:)`.
     public func storedID(of id: String) async throws -> String {
         let plainID: String = try KeyedSagaID.plain(id, of: saga.name)
-        guard app.partitionKey != nil, try await app.database.read({ try $0.fingerprint(ofSaga: plainID) }) == nil
-        else {
+        guard app.partitionKey != nil, try await app.database.query(.fingerprint(ofSaga: plainID)).isEmpty else {
             return plainID
         }
         return try newID(of: id)
@@ -129,9 +137,9 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     }
 }
 
-extension SQLConnection {
-    fileprivate func fingerprint(ofSaga id: String) throws -> String? {
-        try strings("SELECT fingerprint FROM apus_saga_ids WHERE id = \(id)").first
+extension SQLQuery {
+    fileprivate static func fingerprint(ofSaga id: String) -> SQLQuery {
+        "SELECT fingerprint FROM apus_saga_ids WHERE id = \(id)"
     }
 }
 
@@ -145,15 +153,38 @@ extension ComponentContext {
         saga(Saga(name, steps: steps))
     }
 
+    /// Declares a saga that saves its progress less often with `.decisions`, and repeats more steps after a crash.
+    ///
+    /// - Parameter steps: made by `call`, `tcc` and `transaction`. For others, set `Saga.hasFixedState` and `Saga.checkpoints`.
+    public func saga<State>(
+        _ name: String, of state: State.Type, checkpoints: SagaCheckpoints, steps: [SagaStep<State>]
+    ) -> SagaHandle<State> {
+        var saga = Saga<State>(name, steps: steps)
+        if checkpoints != .everyStep, let step = steps.first(where: { !$0.onlyReadsState }) {
+            let error = AppError(
+                "the step '\(step.name)' may change the state, so the saga '\(name)' must save it after every step")
+            declare { $0.error = $0.error ?? error }
+        } else {
+            saga.checkpoints = checkpoints
+        }
+        return self.saga(saga)
+    }
+
     /// Declares any saga, such as one with parallel stages.
     public func saga<State>(_ saga: Saga<State>) -> SagaHandle<State> {
         precondition(
             !saga.name.isEmpty && !saga.name.contains("/"), "the saga name '\(saga.name)' is empty or has a slash")
+        var saga: Saga<State> = saga
+        // The state is then not decoded and encoded for each step.
+        if saga.steps.allSatisfy(\.onlyReadsState) { saga.hasFixedState = true }
+        var settings = SagaCoordinator.Settings()
+        // Each running request can have a saga that does not queue, which would cost it two more commits.
+        settings.maxConcurrent = HostSettings.applicationConcurrency
         let coordinator =
             parts.coordinator
             ?? SagaCoordinator(
-                database: database, owner: sagaOwner, time: time, wallClock: { [clock] in clock.milliseconds },
-                logger: logger)
+                database: database, owner: sagaOwner, settings: settings, time: time,
+                wallClock: { [clock] in clock.milliseconds }, logger: logger)
         declare("the saga '\(saga.name)'") { parts in
             if parts.coordinator == nil {
                 parts.services.append(coordinator)

@@ -14,7 +14,74 @@ extension SagaStep {
         _ peer: Peer, _ step: StepMethod<Input>, named name: String? = nil, deadline: Duration = .seconds(3_600),
         input: @escaping @Sendable (State) -> Input
     ) -> SagaStep {
+        let body: Body = calling(peer, step, input: input)
+        return task(name ?? step.method.signature.name, deadline: deadline, body, undo: body).readingState
+    }
+
+    /// Returns a try-confirm-cancel step that a peer handles. It is tried in its place, and confirmed after all steps have succeeded.
+    ///
+    /// The parameters are those of `call`.
+    public static func tcc<Input>(
+        _ peer: Peer, _ method: TCCMethod<Input>, named name: String? = nil, deadline: Duration = .seconds(3_600),
+        input: @escaping @Sendable (State) -> Input
+    ) -> SagaStep {
+        let body: Body = calling(peer, method.step, input: input)
+        return tcc(
+            name ?? method.step.method.signature.name, retry: untilDeadline, deadline: deadline,
+            endRetry: untilDeadline, classify: decision, try: body, confirm: body, cancel: body
+        ).readingState
+    }
+
+    /// Returns a step whose writes are committed together with the saga's progress, and so take effect once.
+    public static func transaction(_ name: String, _ action: @escaping Write, undo: Write? = nil) -> SagaStep {
+        func committing(_ write: @escaping Write) -> Body {
+            let writes = SagaWrites<KeyedCall<State>>(oftenFails: true) { calls, sql in
+                func run(_ indices: [Int]) throws -> [Bool] {
+                    do { for index in indices { try write(calls[index].input, sql) } } catch {
+                        throw showingReason(error)
+                    }
+                    return indices.map { _ in true }
+                }
+                // A step whose writes failed is compensated too, so an undo needs a barrier.
+                guard undo != nil else { return _ = try run(Array(calls.indices)) }
+                for case .rejected(let error) in try sql.barrier(each: calls, run: run) { throw error }
+            }
+            return { state, context in
+                let key: String? = KeyedSagaID.key(of: context.sagaID)
+                context.atCommit(writes, KeyedCall(branch: BranchCall(context), key: key, input: state))
+            }
+        }
+        return task(name, committing(action), undo: undo.map(committing)).readingState
+    }
+
+    /// Returns a step that runs any code, and may change the state. Both closures must be idempotent; see `SagaStep`.
+    ///
+    /// - Parameter deadline: how long the action is retried. Each attempt has 10 s.
+    public static func task(
+        _ name: String, deadline: Duration = .seconds(3_600), _ action: @escaping Body, undo: Body? = nil
+    ) -> SagaStep {
         let body: Body = { state, context in
+            do { try await action(&state, context) } catch { throw showingReason(error) }
+        }
+        return SagaStep(
+            name, retry: untilDeadline, deadline: deadline, compensationRetry: untilDeadline, classify: decision,
+            action: body, compensation: undo)
+    }
+
+    private static var untilDeadline: RetryPolicy {
+        RetryPolicy(maxAttempts: .max, baseDelay: .milliseconds(100), maxDelay: .seconds(5), jitter: .full)
+    }
+
+    private var readingState: SagaStep {
+        var step: SagaStep = self
+        step.onlyReadsState = true
+        return step
+    }
+
+    private static func calling<Input>(
+        _ peer: Peer, _ step: StepMethod<Input>, input: @escaping @Sendable (State) -> Input
+    ) -> Body {
+        { state, context in
             var branch = BranchCall(context)
             // The sagas of two components can have the same ID.
             branch.transactionID = "\(peer.origin)/\(context.sagaID)"
@@ -25,38 +92,6 @@ extension SagaStep {
                 throw problem
             }
         }
-        return task(name ?? step.method.signature.name, deadline: deadline, body, undo: body)
-    }
-
-    /// Returns a step whose writes are committed together with the saga's progress, and so take effect once.
-    public static func transaction(_ name: String, _ action: @escaping Write, undo: Write? = nil) -> SagaStep {
-        func committing(_ write: @escaping Write) -> Body {
-            { state, context in
-                context.atCommit { [state, branch = BranchCall(context)] sql in
-                    // A step whose writes failed is compensated too.
-                    guard try undo == nil || sql.barrier(branch, key: KeyedSagaID.key(of: branch.transactionID)) else {
-                        return
-                    }
-                    do { try write(state, sql) } catch { throw showingReason(error) }
-                }
-            }
-        }
-        return task(name, committing(action), undo: undo.map(committing))
-    }
-
-    /// Returns a step that runs any code, and may change the state. Both closures must be idempotent; see `SagaStep`.
-    ///
-    /// - Parameter deadline: how long the action is retried. Each attempt has 10 s.
-    public static func task(
-        _ name: String, deadline: Duration = .seconds(3_600), _ action: @escaping Body, undo: Body? = nil
-    ) -> SagaStep {
-        let retry = RetryPolicy(maxAttempts: .max, baseDelay: .milliseconds(100), maxDelay: .seconds(5), jitter: .full)
-        let body: Body = { state, context in
-            do { try await action(&state, context) } catch { throw showingReason(error) }
-        }
-        return SagaStep(
-            name, retry: retry, deadline: deadline, compensationRetry: retry, classify: decision, action: body,
-            compensation: undo)
     }
 
     /// Gives the reason of a `SagaAbort` the form that `SagaOutcome` shows to users.

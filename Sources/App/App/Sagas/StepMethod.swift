@@ -13,6 +13,16 @@ public struct StepMethod<Input: Codable & Sendable>: Sendable {
     }
 }
 
+/// A try-confirm-cancel step that a component offers to the sagas of others, with the same input for all three.
+public struct TCCMethod<Input: Codable & Sendable>: Sendable {
+    /// The step that carries its calls, for the fakes and faults of tests. Its name ends in "TCC", so that a version which has an
+    /// ordinary step of this name cannot take a try for a compensation.
+    public let step: StepMethod<Input>
+
+    /// - Parameter name: service and method, such as "Seats.Reserve". Unfinished sagas have stored it.
+    public init(_ name: String) { step = StepMethod(name + "TCC") }
+}
+
 extension SQLError {
     /// Whether the values of a request are at fault. A missing table or a full disk can be repaired, so those are retried.
     fileprivate var isAboutValues: Bool {
@@ -33,16 +43,55 @@ extension ComponentContext {
         _ step: StepMethod<Input>, _ action: @escaping @Sendable (Input, any SQLConnection) throws -> Void,
         undo: @escaping @Sendable (Input, any SQLConnection) throws -> Void
     ) {
-        serveCountingCrashes(step) { [database, logger, partitionKey] call in
-            let key = try partitionKey?.value(for: call)
+        serve(step, [.action: StepHandler(on: database, action), .compensation: StepHandler(on: database, undo)])
+    }
+
+    /// Handles a step like `serve(_:_:undo:)`, with one call for all sagas that wait, so that their statements can be batched.
+    ///
+    /// Both closures get 1 to 256 inputs, in the order of their arrival. If one throws, it is called again for each input alone.
+    ///
+    /// - Parameter action: returns for each input nil, or the 4xx `Problem` that rejects it. It must write nothing for a
+    ///   rejected input.
+    public func serve<Input>(
+        each step: StepMethod<Input>, _ action: @escaping @Sendable ([Input], any SQLConnection) throws -> [Problem?],
+        undo: @escaping @Sendable ([Input], any SQLConnection) throws -> Void
+    ) {
+        let compensation = StepHandler<Input>(
+            on: database,
+            each: { inputs, sql in
+                try undo(inputs, sql)
+                return inputs.map { _ in nil }
+            })
+        serve(step, [.action: StepHandler(on: database, each: action), .compensation: compensation])
+    }
+
+    /// Handles a try-confirm-cancel step in transactions with a barrier: each closure takes effect at most once.
+    ///
+    /// - Parameters:
+    ///   - reserve: sets aside all that `confirm` will need. It rejects the step as the action of `serve(_:_:undo:)` does.
+    ///   - confirm: runs after all steps of the saga have succeeded, and is retried until it succeeds.
+    ///   - cancel: runs instead if the saga fails after `reserve` has succeeded, and is retried until it succeeds.
+    public func serve<Input>(
+        _ method: TCCMethod<Input>, try reserve: @escaping @Sendable (Input, any SQLConnection) throws -> Void,
+        confirm: @escaping @Sendable (Input, any SQLConnection) throws -> Void,
+        cancel: @escaping @Sendable (Input, any SQLConnection) throws -> Void
+    ) {
+        let bodies: [SagaOperation: StepHandler<Input>.Body] = [.try: reserve, .confirm: confirm, .cancel: cancel]
+        serve(method.step, bodies.mapValues { StepHandler(on: database, $0) })
+    }
+
+    private func serve<Input>(_ step: StepMethod<Input>, _ handlers: [SagaOperation: StepHandler<Input>]) {
+        serveCountingCrashes(step) { [logger, partitionKey] call in
+            let operation: SagaOperation = call.branch.operation
+            guard let handler = handlers[operation] else {
+                throw Problem.badRequest("The step has no \(operation.rawValue).")
+            }
             do {
-                try await database.transaction { sql in
-                    guard try sql.barrier(call.branch, key: key) else { return }
-                    try (call.branch.operation == .action ? action : undo)(call.input, sql)
-                }
+                try await handler(
+                    KeyedCall(branch: call.branch, key: partitionKey?.value(for: call), input: call.input))
             } catch let abort as SagaAbort {
                 throw Problem.conflict(abort.reason)
-            } catch let error as SQLError where call.branch.operation == .action && error.isAboutValues {
+            } catch let error as SQLError where operation.isFirst && error.isAboutValues {
                 // Retries would fail alike, and open the breaker for all other callers.
                 logger.warning("a statement of a step failed", metadata: ["error": "\(error)"])
                 throw Problem.conflict("The request cannot be stored.")

@@ -1,7 +1,7 @@
 import ApusSQL
 
 /// The connection handed to one body; useless once the body has ended.
-final class PostgresConnection: SQLConnection, SQLMigrationCache {
+final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints {
     private var session: PostgresSession?
     /// Whether this body may have applied a migration, which a rollback would undo.
     private var hasChangedSchema = false
@@ -58,6 +58,28 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache {
         if !hasChangedSchema, isFound { session.appliedMigrations.append((migration.group, migration.name)) }
         if !hasChangedSchema, !isFound { session.missingMigration = migration.label }
         return isFound
+    }
+
+    func inSavepoint(rejectsState: Bool, _ body: () throws -> Void) throws -> (any Error)? {
+        guard let session else { throw SQLError.usedTooLate }
+        if let failure = session.failure { throw failure }
+        // The failure of an earlier statement would otherwise be taken for that of `body`.
+        if session.hasQueuedStatements { try session.roundTrip() }
+        let outer: (() throws -> Void)? = session.beforeChangingState
+        defer { session.beforeChangingState = outer }
+        // `body` may replace this error with its own.
+        var rejection: SQLError?
+        if rejectsState {
+            session.beforeChangingState = {
+                rejection = .needsOwnTransaction
+                throw session.fail(.needsOwnTransaction)
+            }
+        }
+        let reason: (any Error)? = try session.inSavepoint {
+            try body()
+            if let failure = session.failure { throw failure }
+        }
+        return rejection ?? reason
     }
 
     private func schemaChanged(in session: PostgresSession) throws {

@@ -106,9 +106,8 @@ extension PostgresSession {
             try roundTrip()
         } catch {
             // An error in what is still queued would make the server skip the rollback.
-            if failure == nil { try? roundTrip() }
+            if failure?.isOfOneJob != false { try? roundTrip() }
             if let failure, isBroken || !failure.isOfOneJob { throw failure }
-            try roundTrip()
             (reason, failure) = (error, nil)
             try queue(command: "ROLLBACK TO apus_job")
         }

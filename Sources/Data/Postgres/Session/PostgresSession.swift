@@ -71,6 +71,8 @@ final class PostgresSession {
     }
 
     var hasQueued: Bool { !pending.isEmpty }
+    /// Whether anything is queued besides the commands of `inSavepoint`.
+    var hasQueuedStatements: Bool { pending.contains { $0.sql?.hasSuffix(" apus_job") != true } }
 
     /// Queues a command without parameters, which is not worth preparing.
     @discardableResult

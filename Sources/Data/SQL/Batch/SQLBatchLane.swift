@@ -16,8 +16,11 @@ final class SQLBatchLane: Identifiable, Sendable {
         var number = 0
         var parts: [SQLBatchPart] = []
         var task: Task<Void, Never>?
+        /// A transaction that was interrupted runs twice as long the next time, or a stream of cancellations would keep it from ending.
+        var protectedUntil: MonotonicTime = .zero
     }
 
+    private static let maxProtection: Duration = .seconds(2)
     private static let all = Locked<[Key: Reference]>([:])
 
     let scheduler: SQLBatchScheduler = .current
@@ -51,7 +54,9 @@ final class SQLBatchLane: Identifiable, Sendable {
     /// Passes a caller's cancellation on to the engine, which may be waiting for a lock or a server. The other inputs run again.
     func interruptIfCancelled() {
         let attempt = attempt.withLock { $0 }
-        if attempt.parts.contains(where: { $0.hasCancelled }) { attempt.task?.cancel() }
+        guard let task = attempt.task, attempt.parts.contains(where: { $0.hasCancelled }) else { return }
+        guard attempt.protectedUntil > TimeSource.continuous.now() else { return task.cancel() }
+        _ = TimeSource.continuous.setAlarm(at: attempt.protectedUntil) { task.cancel() }
     }
 
     /// - Parameter groups: the transactions that are still to run, in order.
@@ -63,8 +68,12 @@ final class SQLBatchLane: Identifiable, Sendable {
             return attempt.number
         }
         let task = Task.startImmediatelyDetached { [self] in
+            let began: MonotonicTime = TimeSource.continuous.now()
             let (error, again) = await run(parts)
-            attempt.withLock { $0 = Attempt(number: number + 1) }
+            let now: MonotonicTime = TimeSource.continuous.now()
+            let protectedUntil: MonotonicTime =
+                Task.isCancelled && again != nil ? now + min((now - began) * 2, Self.maxProtection) : .zero
+            attempt.withLock { $0 = Attempt(number: number + 1, protectedUntil: protectedUntil) }
             let rest = (again ?? []) + groups.dropFirst()
             // First, so that the next lane works while these callers do.
             if rest.isEmpty { scheduler.finish(self, count: parts.reduce(0) { $0 + $1.count }) }

@@ -23,6 +23,8 @@ final class SQLBatchQueue: Sendable {
     static let maxInputs = 256
     private static let maxWaiting = 10_000
 
+    /// The most calls in one transaction; 1 to `maxInputs`.
+    let partLimit: Locked<Int> = Locked(SQLBatchQueue.maxInputs)
     /// Gives each call its output, in place of that of an earlier run.
     private let body: @Sendable ([SQLBatchCall], any SQLConnection) throws -> Void
     private let lane: SQLBatchLane
@@ -71,8 +73,9 @@ final class SQLBatchQueue: Sendable {
 
     /// Returns the oldest calls, whose callers can then no longer leave by themselves; nil if all have left.
     func takePart() -> SQLBatchPart? {
+        let limit: Int = partLimit.withLock { $0 }
         let (taken, left) = waiting.withLock { waiting in
-            let taken = Array(waiting.prefix(Self.maxInputs))
+            let taken = Array(waiting.prefix(limit))
             waiting.removeFirst(taken.count)
             return (taken, waiting.count)
         }

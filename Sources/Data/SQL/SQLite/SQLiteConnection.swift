@@ -2,12 +2,14 @@ import ApusPrimitives
 import GRDB
 
 /// The connection handed to one body; useless once the body ended.
-final class SQLiteConnection: SQLConnection {
+final class SQLiteConnection: SQLConnection, SQLSavepoints, SQLMigrationCache {
     private var database: Database?
     /// What the first failed statement threw: a body that swallowed it is rolled back all the same.
     private(set) var failure: SQLError?
 
     private let texts: SQLiteKeptTexts
+    /// The result of the last look-up of a migration, until a statement may have changed it.
+    private var knownMigration: (label: String, isApplied: Bool)?
 
     init(_ database: Database, texts: SQLiteKeptTexts) {
         self.texts = texts
@@ -56,6 +58,26 @@ final class SQLiteConnection: SQLConnection {
         return results
     }
 
+    func inSavepoint(rejectsState: Bool, _ body: () throws -> Void) throws -> (any Error)? {
+        guard let database else { throw SQLError.usedTooLate }
+        if let failure { throw failure }
+        let reason: (any Error)? = try database.inOwnSavepoint {
+            do { try body() } catch { return error }
+            return failure
+        }
+        // Only now, because the rollback of an enclosing savepoint would otherwise stop at this one.
+        if let failure, !failure.isAboutStatement { throw failure }
+        failure = nil
+        return reason
+    }
+
+    func isApplied(_ migration: SQLMigration, lookUp: () throws -> Bool) throws -> Bool {
+        if let knownMigration, knownMigration.label == migration.label { return knownMigration.isApplied }
+        let isApplied: Bool = try lookUp()
+        knownMigration = (migration.label, isApplied)
+        return isApplied
+    }
+
     /// Looks a statement up once for all neighbours with its text. `body` may keep the names of its columns for them.
     private func run(each queries: [SQLQuery], _ body: (Statement, [SQLValue], inout [String]?) throws -> Void) throws {
         var rest = queries[...]
@@ -75,6 +97,7 @@ final class SQLiteConnection: SQLConnection {
         guard let database else { throw SQLError.usedTooLate }
         let word = try query.admit(afterFailure: failure != nil)
         let sql = query.sql
+        if word.isSchemaChange { knownMigration = nil }
         do {
             let isKept = query.isReusable || texts.admits(sql)
             return try body(
@@ -84,6 +107,21 @@ final class SQLiteConnection: SQLConnection {
             failure = error
             throw error
         }
+    }
+}
+
+extension Database {
+    /// Undoes the writes of `attempt` if it returns an error, and returns that.
+    ///
+    /// - Throws: if the transaction as a whole is lost.
+    func inOwnSavepoint(_ attempt: () throws -> (any Error)?) throws -> (any Error)? {
+        try cachedStatement(sql: "SAVEPOINT apus").run()
+        let error: (any Error)? = try attempt()
+        // A full disk or a failed read makes SQLite roll back everything by itself.
+        guard isInsideTransaction else { throw error ?? SQLError(.unknown, "the transaction was lost") }
+        if error != nil { try cachedStatement(sql: "ROLLBACK TO apus").run() }
+        try cachedStatement(sql: "RELEASE apus").run()
+        return error
     }
 }
 

@@ -104,7 +104,7 @@ final class SQLiteWriteQueue: Sendable {
         let batch = waiting.filter { $0.begin() }
         guard batch.count > 1 else { return finish(batch.first, on: database) }
         do {
-            let errors = try batch.map { try runInSavepoint($0, on: database) }
+            let errors = try batch.map { write in try database.inOwnSavepoint { write.attempt(database) } }
             try commit(database)
             for (write, error) in zip(batch, errors) { write.answer(error) }
         } catch {
@@ -124,18 +124,6 @@ final class SQLiteWriteQueue: Sendable {
         // It belongs to no trace, so it is kept only if it is slow. That tells a slow disk from a wait for another writer.
         SQLSpan.end(since: start, error: nil) { SQLSpan.Notes(span: SQLSpan("commit", on: "sqlite")) }
         commits.increment()
-    }
-
-    /// - Returns: what the body threw.
-    /// - Throws: when the transaction as a whole is lost.
-    private func runInSavepoint(_ write: SQLiteWrite, on database: Database) throws -> (any Error)? {
-        try database.cachedStatement(sql: "SAVEPOINT apus").run()
-        let error = write.attempt(database)
-        // A full disk or a failed read makes SQLite roll back everything by itself.
-        guard database.isInsideTransaction else { throw error ?? SQLError(.unknown, "the transaction was lost") }
-        if error != nil { try database.cachedStatement(sql: "ROLLBACK TO apus").run() }
-        try database.cachedStatement(sql: "RELEASE apus").run()
-        return error
     }
 
     private func runAlone(_ write: SQLiteWrite, on database: Database) {

@@ -38,19 +38,18 @@ public struct Inbox: Sendable {
     ) async throws -> Bool {
         try Self.checkID(of: message)
         return try await database.transaction { connection in
-            let isNew: Bool = try record(message, in: connection)
+            let isNew: Bool = try connection.execute(insertion(of: message)) == 1
             if isNew { try effect(connection) }
             return isNew
         }
     }
 
-    /// Notes the ID of a message, and returns whether it is new.
-    package func record(_ message: Message, in connection: any SQLConnection) throws -> Bool {
-        try connection.execute(
-            """
-            INSERT INTO apus_inbox (consumer, id, received_at_ms)
-            VALUES (\(consumer), \(Array(message.id.utf8)), \(Date().unixTime)) ON CONFLICT DO NOTHING
-            """) == 1
+    /// Returns the statement that notes the ID of a message, unless it is there.
+    package func insertion(of message: Message) -> SQLQuery {
+        """
+        INSERT INTO apus_inbox (consumer, id, received_at_ms)
+        VALUES (\(consumer), \(Array(message.id.utf8)), \(Date().unixTime)) ON CONFLICT DO NOTHING
+        """
     }
 
     /// Runs `effect` in one transaction for those of `messages` whose IDs are new, in their order; not at all if none is.
@@ -61,32 +60,24 @@ public struct Inbox: Sendable {
     public func once(
         each messages: [Message], _ effect: @escaping @Sendable ([Message], any SQLConnection) throws -> Void
     ) async throws -> [Message] {
-        for message in messages { try Self.checkID(of: message) }
+        let lookUps: [SQLQuery] = try messages.map(lookUp)
         return try await database.transaction { connection in
-            let ids = messages.map { Array($0.id.utf8) }
-            let found = try connection.query(each: ids) {
-                "SELECT 1 FROM apus_inbox WHERE consumer = \(consumer) AND id = \($0)"
-            }
             var seen: Set<[UInt8]> = []
-            let new = ids.indices.filter { found[$0].isEmpty && seen.insert(ids[$0]).inserted }
-            guard !new.isEmpty else { return [] }
-            let now = Date().unixTime
-            try connection.execute(each: new) {
-                "INSERT INTO apus_inbox (consumer, id, received_at_ms) VALUES (\(consumer), \(ids[$0]), \(now))"
-            }
-            let fresh = new.map { messages[$0] }
+            let fresh: [Message] = zip(messages, try connection.query(each: lookUps))
+                .filter { $1.isEmpty && seen.insert(Array($0.id.utf8)).inserted }.map(\.0)
+            guard !fresh.isEmpty else { return [] }
+            try connection.execute(each: fresh, insertion)
             try effect(fresh, connection)
             return fresh
         }
     }
 
-    /// Returns whether a message has had its effect.
+    /// Returns the query that has a row if a message has had its effect.
     ///
-    /// - Throws: `SQLError`; `PoisonMessage` for a message without an ID.
-    package func contains(_ message: Message, in connection: any SQLConnection) throws -> Bool {
+    /// - Throws: `PoisonMessage` for a message without an ID.
+    package func lookUp(of message: Message) throws -> SQLQuery {
         try Self.checkID(of: message)
-        let id = Array(message.id.utf8)
-        return try !connection.query("SELECT 1 FROM apus_inbox WHERE consumer = \(consumer) AND id = \(id)").isEmpty
+        return "SELECT 1 FROM apus_inbox WHERE consumer = \(consumer) AND id = \(Array(message.id.utf8))"
     }
 
     private static func checkID(of message: Message) throws {

@@ -22,7 +22,8 @@ struct OutboxBatch: Sendable {
         var error: (any Error)?
     }
 
-    static let maxRows: Int = 500
+    /// Each step of a pass waits behind the requests of a busy process, so a pass must take more than they add meanwhile.
+    static let maxRows: Int = 2_000
 
     let topic: String
     let rows: [Row]

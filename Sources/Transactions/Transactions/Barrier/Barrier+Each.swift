@@ -29,6 +29,14 @@ extension SQLConnection {
     public func barrier(
         each calls: [BranchCall], accept: (Int) throws -> Bool = { _ in true }
     ) throws -> [BarrierOutcome] {
+        try barrier(each: calls, prepare: { _ in }, accept: accept)
+    }
+
+    /// - Parameter prepare: gets the indices of all calls whose work is due, before `accept` gets the first. They are accurate
+    ///   only if each call concerns another branch.
+    package func barrier(
+        each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
+    ) throws -> [BarrierOutcome] {
         var rows: [BarrierRow] = []
         // By bytes, as the database compares: `String` treats canonically equivalent IDs as equal.
         var positions: [[UInt8]: Int] = [:]
@@ -50,6 +58,11 @@ extension SQLConnection {
             rows[position].operations = (try row.decode(at: 0), try row.decode(at: 1))
             rows[position].isStored = true
         }
+        try prepare(
+            places.indices.filter { index in
+                guard var row = try? rows[places[index].get()] else { return false }
+                return row.take(calls[index]) { true } == .accepted
+            })
         let outcomes = try places.enumerated().map { index, place -> BarrierOutcome in
             switch place {
             case .success(let position): try rows[position].take(calls[index]) { try accept(index) }

@@ -49,6 +49,11 @@ extension SagaOperation {
         self = operation
     }
 
+    /// Whether it is an action or a try, which a participant may reject.
+    package var isFirst: Bool { origin == nil }
+    /// Whether it is a compensation or a cancel.
+    package var undoes: Bool { self == .compensation || self == .cancel }
+
     /// The operation that must have taken effect before this one has anything to do; nil for `action` and `try`.
     var origin: SagaOperation? {
         switch self {

@@ -23,7 +23,7 @@ extension World {
         let frames: [UInt64] = await withUnsafeContinuation { waiter in
             DispatchQueue.global().async { waiter.resume(returning: RunLog.frames(awaitedBy: task)) }
         }
-        let isCompensation: Bool = (input as? any StepCall).map { $0.branch.operation != .action } ?? false
+        let isCompensation: Bool = (input as? any StepCall).map { $0.branch.operation.undoes } ?? false
         return try await CallSite.$current.withValue(CallSite(isCompensation: isCompensation, frames: frames)) {
             try await call()
         }

@@ -55,13 +55,24 @@ extension World: SQLSimulator {
     /// Ends the name of a change to the `DatabaseMark`, which every process advances periodically.
     private var markSuffix: String { " \(system.layout.application)_mark" }
 
+    /// Returns the changes by which stored seeds name a commit: its barrier or marker is inserted before the writes of its body.
+    private static func asInSeeds(_ changes: [String]) -> [String] {
+        let tables: [String] = ["apus_inbox", "apus_keyed_inbox", "apus_saga_ids", "apus_requests", "apus_barrier"]
+        guard !changes.contains("UPDATE apus_sagas"),
+            let table = tables.first(where: { changes.contains("INSERT \($0)") })
+                ?? (changes.contains("UPDATE apus_barrier") ? "apus_barrier" : nil)
+        else { return changes }
+        let rest: [String] = changes.filter { !$0.hasSuffix(" \(table)") }
+        return ["INSERT \(table)"] + rest + (table == "apus_requests" ? ["UPDATE apus_requests"] : [])
+    }
+
     /// Passes the point of a commit, which then happens unless this throws.
     private func commit(_ recorder: RecordingConnection, on path: String?, in process: SimulatedProcess) throws
         -> Fault?
     {
         // The platform's own tables only add noise beside those of the application.
         let own: [String] = recorder.changes.filter { !$0.contains(" apus_") && !$0.hasSuffix(markSuffix) }
-        let text: String = "commits \((own.isEmpty ? recorder.changes : own).joined(separator: ", "))"
+        let text: String = "commits \((own.isEmpty ? Self.asInSeeds(recorder.changes) : own).joined(separator: ", "))"
         // A coordinator or worker stores its clock every second of a wait. These would be most of the points.
         let isTick: Bool = own.isEmpty && recorder.changes.allSatisfy { $0.hasSuffix("_clock") }
         let fault: Fault? =

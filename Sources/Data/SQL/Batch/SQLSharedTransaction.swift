@@ -1,0 +1,119 @@
+import ApusChannels
+import ApusPrimitives
+
+/// A connection that can undo a part of its transaction.
+package protocol SQLSavepoints {
+    /// Runs `body`, and undoes only its writes if it fails for a reason of its own.
+    ///
+    /// - Parameter rejectsState: whether a statement that would change the session, such as `SET LOCAL`, fails with
+    ///   `SQLError.needsOwnTransaction`.
+    /// - Returns: that reason.
+    /// - Throws: an error that ends the whole transaction, such as a lost connection or a full disk.
+    func inSavepoint(rejectsState: Bool, _ body: () throws -> Void) throws -> (any Error)?
+}
+
+extension SQLError {
+    package static let needsOwnTransaction = SQLError(.misuse, "the statement needs a transaction of its own")
+}
+
+/// Runs the transactions of concurrent callers as one. Each has a body, and records that decide whether the body runs, such as
+/// the rows of a barrier. The records of all callers share their statements.
+///
+/// The result is that of one transaction for each caller. If a body fails, all run again, each within a savepoint.
+package final class SQLSharedTransaction<Input: Sendable, Output: Sendable>: Sendable {
+    package typealias Body = @Sendable (any SQLConnection) throws -> Void
+    /// Does the work of all bodies. It returns nil for each input, or the error of one for which it has written nothing.
+    package typealias ArrayBody = @Sendable ([Input], any SQLConnection) throws -> [(any Error)?]
+    /// Reads the records, passes the indices of the inputs whose bodies are due to `run`, and writes the records of those for
+    /// which that returns true. It returns an output for each input.
+    package typealias Records =
+        @Sendable ([Input], any SQLConnection, _ run: ([Int]) throws -> [Bool]) throws -> [Output]
+
+    private struct Call: Sendable {
+        let input: Input
+        let body: Body
+        let queue: SQLBatchQueue
+    }
+
+    /// Slow bodies run in smaller batches, so that they keep the database's other writers waiting for about this long at most.
+    private static var maxTime: Duration { .milliseconds(250) }
+    /// The size of a batch before any body has been timed.
+    private static var initialLimit: Int { 32 }
+
+    private let database: any SQLDatabase
+    private let records: Records
+    private let batch: SQLBatch<Call, Result<Output, any Error>>
+    /// A simulation chooses the order of the commits itself, and names each after the one body in it.
+    private let isShared: Locked<Bool> = Locked(Simulation.world == nil)
+
+    /// - Parameter key: two inputs with the same key are never passed to one call of `records`.
+    package init(
+        on database: any SQLDatabase, key: @escaping @Sendable (Input) -> String, arrayBody: ArrayBody? = nil,
+        records: @escaping Records
+    ) {
+        self.database = database
+        self.records = records
+        batch = database.batched(key: { key($0.input) }) { try Self.run($0, on: $1, arrayBody, records) }
+        batch.queue.partLimit.withLock { $0 = Self.initialLimit }
+    }
+
+    /// Returns the output of the records, which is durable by then.
+    ///
+    /// - Throws: as `SQLDatabase.transaction`.
+    package func callAsFunction(_ input: Input, _ body: @escaping Body) async throws -> Output {
+        if isShared.withLock({ $0 }) {
+            do {
+                return try await batch(Call(input: input, body: SQLSpan.bindingContext(body), queue: batch.queue)).get()
+            } catch let error as SQLError where error.message == SQLError.needsOwnTransaction.message {
+                isShared.withLock { $0 = false }
+            }
+        }
+        return try await database.transaction { [records] connection in
+            try records([input], connection) { due in
+                if !due.isEmpty { try body(connection) }
+                return due.map { _ in true }
+            }[0]
+        }
+    }
+
+    private static func run(
+        _ calls: [Call], on connection: any SQLConnection, _ arrayBody: ArrayBody?, _ records: @escaping Records
+    )
+        throws -> [Result<Output, any Error>]
+    {
+        var results: [Result<Output, any Error>] = []
+        func attempt(_ work: @escaping ([Int]) throws -> [(any Error)?]) throws {
+            var errors: [Int: any Error] = [:]
+            let outputs: [Output] = try records(calls.map { $0.input }, connection) { due in
+                guard !due.isEmpty else { return [] }
+                let start: MonotonicTime = TimeSource.continuous.now()
+                let own: [(any Error)?] = try work(due)
+                let fitting: Double =
+                    Double(due.count) * (maxTime / max(TimeSource.continuous.now() - start, .microseconds(1)))
+                calls[0].queue.partLimit.withLock { $0 = min(max(Int(fitting), 1), SQLBatchQueue.maxInputs) }
+                for (index, error) in zip(due, own) where error != nil { errors[index] = error }
+                return own.map { $0 == nil }
+            }
+            results = outputs.indices.map { errors[$0].map(Result.failure) ?? .success(outputs[$0]) }
+        }
+        func runTogether() throws {
+            try attempt { due in
+                if let arrayBody { return try arrayBody(due.map { calls[$0].input }, connection) }
+                for index in due { try calls[index].body(connection) }
+                return due.map { _ in nil }
+            }
+        }
+        guard let savepoints = connection as? any SQLSavepoints else {
+            try runTogether()
+            return results
+        }
+        if try calls.count == 1 || savepoints.inSavepoint(rejectsState: true, runTogether) != nil {
+            try attempt { due in
+                try due.map { index in
+                    try savepoints.inSavepoint(rejectsState: true) { try calls[index].body(connection) }
+                }
+            }
+        }
+        return results
+    }
+}
