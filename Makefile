@@ -41,7 +41,7 @@ export PATH := $(shell scripts/prepare --path)
 # The package that benchmarks measure.
 UNPACKED = $(or $(PACKAGE),.build/unpacked)
 
-.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test test-system prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format reference lint tidy clean
+.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test test-system prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-bookings bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format reference lint tidy clean
 
 help:
 	@echo 'Run:'
@@ -69,7 +69,7 @@ help:
 	@echo '  prove-package       the shards that test the package, its units, the image, Apus as a dependency, and three sites, as root'
 	@echo '  attack              inject faults into three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'Measure:'
-	@echo '  bench               compare with the peers on this machine; bench-NAME runs one of cache, channels, dns, gateway,'
+	@echo '  bench               compare with the peers on this machine; bench-NAME runs one of bookings, cache, channels, dns, gateway,'
 	@echo '                      grpc, kv, log, mesh, messages, orders, raft, resilience, rpc, shards, sql, telemetry and transactions;  PACKAGE=DIRECTORY'
 	@echo '  bench-anomaly       score the anomaly detector on synthetic series, noise and public data;  NAB=DIRECTORY CLOUD=DIRECTORY'
 	@echo '  bench-edge          take a fleet through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
@@ -170,7 +170,7 @@ tsan:
 	timeout 300 "$$stress" $(TSAN_SECONDS)
 
 bench: bench-cache bench-channels bench-dns bench-gateway bench-grpc bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql \
-	bench-shards bench-telemetry bench-transactions
+	bench-shards bench-telemetry bench-transactions bench-bookings
 
 # NAB names a clone of numenta/NAB, or a folder with its data/, windows.json and profiles.json, and CLOUD a clone of
 # microsoft/cloud-monitoring-dataset. Both are optional. Only the cores are built.
@@ -180,6 +180,11 @@ bench-anomaly:
 	@scripts/prepare
 	swift build --configuration release --product anomaly-benchmark
 	@"$$(swift build --configuration release --show-bin-path)/anomaly-benchmark" $(if $(NAB),"$(NAB)") $(if $(CLOUD),--cloud "$(CLOUD)")
+
+# Fails if a target is missed, so `make bench` runs it last.
+bench-bookings:
+	@scripts/prepare bench
+	Benchmarks/Apps/bookings/run.py
 
 # TRACES names a clone of Caffeine, whose simulator has public traces. The last table is a simulated day with each defence.
 bench-cache:

@@ -41,9 +41,9 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / TICK
 
 
-def resident_kib(pid: int) -> int:
+def resident_kib(pid: int, peak: bool = False) -> int:
     with open(f"/proc/{pid}/status", encoding="ascii") as file:
-        return int(re.search(r"VmRSS:\s+(\d+)", file.read()).group(1))
+        return int(re.search(rf"{'VmHWM' if peak else 'VmRSS'}:\s+(\d+)", file.read()).group(1))
 
 
 def process_tree(pid):
