@@ -32,7 +32,7 @@ SOAK_SECONDS ?= 240
 EDGE_NODES ?= 5000
 EDGE_SECONDS ?= 600
 
-# How long the thread sanitizer watches.
+# How long the thread sanitizer watches. Its first seed is random unless SEED is given.
 TSAN_SECONDS ?= 20
 
 # Tests and benchmarks use the Python packages and programs that scripts/prepare installs.
@@ -60,7 +60,7 @@ help:
 	@echo '  tidy                check the package layout and the lint rules of the project'
 	@echo '  smoke               place orders with curl, as docs/shop/shop.md does'
 	@echo '  simulate            run simulated Raft clusters with faults;  SEEDS=2000'
-	@echo '  tsan                run channels and locks under the thread sanitizer;  TSAN_SECONDS=20'
+	@echo '  tsan                run channels and locks under the thread sanitizer;  TSAN_SECONDS=20 SEED='
 	@echo '  clean               remove all build products'
 	@echo 'Check a release:'
 	@echo '  release-check       build the package and check it against earlier releases;  PARTS="api examples package smoke samples tutorial"'
@@ -167,7 +167,7 @@ tsan:
 	if "$$stress" plant-a-race 2> /dev/null; then \
 		echo 'the thread sanitizer missed a planted race' >&2; exit 1; \
 	fi; \
-	timeout 300 "$$stress" $(TSAN_SECONDS)
+	timeout 300 "$$stress" $(TSAN_SECONDS) $(if $(filter file,$(origin SEED)),,$(SEED))
 
 bench: bench-cache bench-channels bench-dns bench-gateway bench-grpc bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql \
 	bench-shards bench-telemetry bench-transactions bench-bookings

@@ -69,7 +69,7 @@ struct ProveTests {
 
     @Test(arguments: [
         ("RaftTests simulate", "raft"), ("SiteLabTests README.md", "sites"), ("README.md", ""),
-        ("Tests/System/SiteLab/lab.py", "package-sites upgrade deploy"),
+        ("Tests/System/SiteLab/lab.py", "package-sites upgrade deploy"), ("channels-stress", "tsan"),
         ("ShopTests", "shop shop-live shop-kills shop-partitions explore explore-mistakes"),
     ])
     func `targets and files name the shards that they affect`(names: String, shards: String) async throws {
