@@ -34,6 +34,19 @@ struct AppEnvironmentTests {
         #expect(try environment(["PORT": "81", "APUS_PORT": "82"]).publicHost.port == 82)
     }
 
+    @Test func `all ports queue their requests, within limits that variables can change`() throws {
+        func expectLimits(_ variables: [String: String], _ expected: [Int]) throws {
+            let given = environment(variables)
+            for host in [try given.publicHost, try given.runtime(for: ["seats"]).host] {
+                #expect([host.maxConcurrentRequests, host.maxWaitingRequests, host.maxConnections] == expected)
+            }
+        }
+        try expectLimits([:], [1_024, 4_096, 10_000])
+        try expectLimits(["APUS_MAX_CONCURRENT_REQUESTS": "256"], [256, 4_096, 10_000])
+        try expectLimits(["APUS_MAX_WAITING_REQUESTS": "0"], [1_024, 0, 10_000])
+        try expectLimits(["APUS_MAX_CONNECTIONS": "4096", "APUS_MAX_WAITING_REQUESTS": " "], [1_024, 4_096, 4_096])
+    }
+
     @Test func `a process has one budget of connections`() async throws {
         #expect(try environment().data.maxConnections == 6)
         #expect(try environment().data.connections == environment().data.connections)
@@ -50,7 +63,7 @@ struct AppEnvironmentTests {
     @Test(arguments: [
         ("APUS_PORT", "many"), ("DATABASE_URL", "mysql://db"), ("BROKER_URL", "http://queue"),
         ("APUS_INTERNAL_HOST", "0.0.0.0"), ("APUS_INSTANCE", "../x"), ("APUS_DEV_TOKENS", "maybe"),
-        ("APUS_JWKS", "keys.json"), ("APUS_JWT_AUDIENCE", "api"),
+        ("APUS_JWKS", "keys.json"), ("APUS_JWT_AUDIENCE", "api"), ("APUS_MAX_WAITING_REQUESTS", "-1"),
     ])
     func `an invalid variable is named`(name: String, value: String) async {
         await expectAppError(name) {

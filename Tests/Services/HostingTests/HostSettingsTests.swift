@@ -30,7 +30,7 @@ import Testing
     @Test(arguments: [
         ("port", "70000"), ("port", "http"), ("maxBodyBytes", "-1"), ("maxConcurrentRequests", "0"),
         ("maxConcurrentRequests", "100001"), ("minConcurrentRequests", "0"), ("maxRequestsPerSecond", "0"),
-        ("maxRequestBurst", "many"),
+        ("maxRequestBurst", "many"), ("maxWaitingRequests", "-1"), ("maxWaitingRequests", "1000001"),
         ("requestTimeoutSeconds", "-2"), ("requestTimeoutSeconds", "nan"), ("leaseTTLSeconds", "0"),
         ("logLevel", "loud"),
     ])
@@ -56,6 +56,13 @@ import Testing
         #expect(standard?.minimumLimit == 64 && standard?.initialLimit == 256 && standard?.maximumLimit == 256)
         let small = settings(["maxConcurrentRequests": "8"]).admission.loadShedding
         #expect(small?.minimumLimit == 8 && small?.maximumLimit == 8)
+    }
+
+    @Test func `a host has no queue by default, and one takes the limit out of its policy`() {
+        #expect(HostSettings().maxWaitingRequests == 0)
+        let queued = HostSettings(environment: ["APUS_MAX_WAITING_REQUESTS": "9", "APUS_MAX_REQUESTS_PER_SECOND": "5"])
+        #expect(queued.maxWaitingRequests == 9)
+        #expect(queued.admission.loadShedding == nil && queued.admission.rateLimit != nil)
     }
 
     @Test func `variables are taken as people write them`() {
