@@ -638,7 +638,7 @@ house.tests(
 house.enter("Tests/Data")
 house.tests("SQL", on: ["Primitives", "SQL"], support: ["SQLConformance", "TestSupport"], using: [.grdb])
 house.tests(
-    "Postgres", on: ["Primitives", "Resilience", "SQL", "Postgres"],
+    "Postgres", on: ["Primitives", "Resilience", "Observability", "SQL", "Postgres"],
     support: ["SQLConformance", "TestSupport", "TestTiers"],
     using: [.logging], except: ["cut_commit.py"])
 house.tests(
@@ -785,7 +785,7 @@ house.tests(
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
         "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore", "Etcd", "PostgresStore",
         "PostgresBroker", "Observability", "GRPC",
-    ], support: ["TestSupport", "TestTiers"],
+    ], support: ["SQLConformance", "TestSupport", "TestTiers"],
     using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore])
 house.tests("Example", on: ["bank", "courses", "Testing"], support: ["TestSupport", "TestTiers"])
 

@@ -239,6 +239,29 @@ import Testing
         #expect(try await count(database) == 1)
     }
 
+    @Test func `a transaction that fills the database within a savepoint leaves nothing in a group commit`()
+        async throws
+    {
+        let database = try await makeDatabase()
+        let big = String(repeating: "x", count: 500_000)
+        _ = try await database.transaction { try $0.query("PRAGMA max_page_count = 50") }
+        let results = try await SQLConformance.gathered([1, 2], on: database) { (id: Int) -> Int in
+            try await database.transaction { connection -> Int in
+                try connection.execute("INSERT INTO t (id) VALUES (\(id))")
+                guard id == 1, let savepoints = connection as? any SQLSavepoints else { return id }
+                _ = try savepoints.inSavepoint(rejectsState: false) {
+                    // With several rows, SQLite undoes only the statement, and keeps the transaction open.
+                    try connection.execute("INSERT INTO t (id, v) VALUES (3, \(big)), (4, \(big))")
+                }
+                return id
+            }
+        }
+        let error = #expect(throws: SQLError.self) { try results[0].get() }
+        #expect(error?.code == .full)
+        #expect(try results[1].get() == 2)
+        #expect(try await count(database) == 1)
+    }
+
     @Test func aBrokenPageIsCorrupt() async throws {
         let database = try await makeDatabase()
         _ = try await database.transaction { connection in

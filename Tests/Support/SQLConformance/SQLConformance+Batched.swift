@@ -1,5 +1,5 @@
 import ApusPrimitives
-import ApusSQL
+package import ApusSQL
 import Dispatch
 
 extension SQLConformance {
@@ -11,7 +11,7 @@ extension SQLConformance {
                 return inputs.map { $0 * 2 }
             }
             let inputs = [1, 2, 1_001] + (3..<300)
-            let outputs = try await gathered(inputs, in: double, of: database).map { try $0.get() }
+            let outputs = try await gathered(inputs, on: database) { try await double($0) }.map { try $0.get() }
             try expect(outputs == inputs.map { $0 * 2 }, "the outputs were mixed up")
             let seen = calls.withLock { $0 }
             try expect(seen.map(\.count) == [2, 254, 44] && Array(seen.joined()) == inputs, "\(seen)")
@@ -24,7 +24,8 @@ extension SQLConformance {
                 try connection.execute(each: ages) { "INSERT INTO people (id, age) VALUES (\($0), \($0))" }
                 return ages
             }
-            let results = try await gathered((0..<64).map { $0 == 40 ? -1 : $0 }, in: insert, of: database)
+            let ages: [Int] = (0..<64).map { $0 == 40 ? -1 : $0 }
+            let results = try await gathered(ages, on: database) { try await insert($0) }
             try await expect(.checkViolation) { _ = try results[40].get() }
             try expect(try await count(database) == 63, "the others were lost")
             try expect(runs.withLock { $0 } == 13, "\(runs.withLock { $0 }) runs for six halvings")
@@ -39,7 +40,8 @@ extension SQLConformance {
                 try connection.execute(each: ids) { "INSERT INTO people (id) VALUES (\($0))" }
                 return ids
             }
-            let results = try await gathered([1, 2, 3], in: insert, of: database) { $0[1].cancel() }
+            let results = try await gathered(
+                [1, 2, 3], on: database, calling: { try await insert($0) }, meanwhile: { $0[1].cancel() })
             try expect(results.map { try? $0.get() } == [1, nil, 3], "\(results)")
             try expect(try await count(database) == 2, "it was run")
         },
@@ -60,11 +62,14 @@ extension SQLConformance {
         },
     ]
 
-    /// Calls a batch for each input while another batch holds the database, so that they all wait together.
-    private static func gathered(
-        _ inputs: [Int], in batch: SQLBatch<Int, Int>, of database: any SQLDatabase,
-        meanwhile: ([Task<Int, any Error>]) -> Void = { _ in }
-    ) async throws -> [Result<Int, any Error>] {
+    /// Makes a call for each input while a batch holds the database, so that they all wait together.
+    ///
+    /// - Parameter call: must not suspend before it waits for the database.
+    package static func gathered<Input: Sendable, Output: Sendable>(
+        _ inputs: [Input], on database: any SQLDatabase,
+        calling call: @escaping @Sendable (Input) async throws -> Output,
+        meanwhile: ([Task<Output, any Error>]) -> Void = { _ in }
+    ) async throws -> [Result<Output, any Error>] {
         let (entered, entering) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
         let release = DispatchSemaphore(value: 0)
         let hold = database.batched { (inputs: [Int], _) in
@@ -75,11 +80,11 @@ extension SQLConformance {
         }
         async let held = hold(0)
         for await _ in entered {}
-        let tasks = inputs.map { input in Task.immediate { try await batch(input) } }
+        let tasks: [Task<Output, any Error>] = inputs.map { input in Task.immediate { try await call(input) } }
         meanwhile(tasks)
         release.signal()
         _ = try await held
-        var results: [Result<Int, any Error>] = []
+        var results: [Result<Output, any Error>] = []
         for task in tasks { results.append(await task.result) }
         return results
     }

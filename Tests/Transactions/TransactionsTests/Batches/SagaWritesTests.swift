@@ -101,6 +101,38 @@ struct SagaWritesTests {
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
+    func `the writes of steps share their commits although half of them throw`(engine: Engine) async throws {
+        let (sagas, count) = (try await WatchedSagas(engine), 32)
+        let (isOpen, returned) = (Locked(false), Locked(0))
+        let step = SagaStep<Int>("a") { number, context in
+            try await eventually { isOpen.withLock { $0 } }
+            context.atCommit { [number] connection in
+                try connection.execute(WatchedSagas.note("\(number) \(sagas.database.commits)"))
+                if number % 2 == 1 { throw SagaAbort("odd") }
+            }
+            returned.withLock { $0 += 1 }
+        }
+        let saga = Saga("notes", steps: [step])
+        try await sagas.run(saga) { coordinator in
+            for number in 0..<count { try await coordinator.start(saga, id: "s\(number)", state: number) }
+            sagas.database.hold(true)
+            isOpen.withLock { $0 = true }
+            try await eventually { returned.withLock { $0 } == count }
+            sagas.database.hold(false)
+            for number in 0..<count {
+                let phase = try await sagas.end(of: "s\(number)", at: coordinator)?.phase
+                #expect(phase == (number % 2 == 1 ? .compensated : .succeeded), "\(number)")
+            }
+        }
+        let notes: [[Int]] = try await sagas.notes().map { note in note.split(separator: " ").compactMap { Int($0) } }
+        let numbers: [Int] = notes.map { $0[0] }.sorted()
+        let commits: Set<Int> = Set(notes.map { $0[1] })
+        #expect(numbers == Array(stride(from: 0, to: count, by: 2)))
+        // Halving would give each of the 16 a commit of its own.
+        #expect(commits.count <= 8)
+    }
+
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a coordinator that has lost its claim writes nothing`(engine: Engine) async throws {
         let sagas = try await WatchedSagas(engine)
         let step = SagaStep<Int>("a") { _, context in
