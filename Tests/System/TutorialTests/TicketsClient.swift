@@ -41,11 +41,15 @@ struct TicketsClient: Sendable {
     }
 
     func send(_ request: String, to port: Int, body: String = "") async throws -> RawResponse {
+        try await RawConnection.exchange(text(of: request, to: port, body: body), port: port, within: .seconds(60))
+    }
+
+    /// Returns a request as it is sent.
+    func text(of request: String, to port: Int, body: String) -> String {
         var lines = ["\(request) HTTP/1.1", "Host: 127.0.0.1:\(port)"]
         if !body.isEmpty { lines += ["Content-Type: application/json", "Content-Length: \(body.utf8.count)"] }
         if let token { lines.append("Authorization: Bearer \(token)") }
-        return try await RawConnection.exchange(
-            (lines + ["", body]).joined(separator: "\r\n"), port: port, within: .seconds(60))
+        return (lines + ["", body]).joined(separator: "\r\n")
     }
 
     private func decode<Value: Decodable>(_ response: RawResponse) throws -> Value {

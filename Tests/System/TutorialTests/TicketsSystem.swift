@@ -44,6 +44,15 @@ final class TicketsSystem {
         try await processes.removeValue(forKey: index(of: component))?.end(SIGKILL)
     }
 
+    /// Suspends the process of a component for the duration of `body`.
+    func pausing(_ component: String, _ body: () async throws -> Void) async throws {
+        let index: Int = try self.index(of: component)
+        let process: BackgroundProgram = try #require(processes[index])
+        Foundation.kill(process.id, SIGSTOP)
+        defer { Foundation.kill(process.id, SIGCONT) }
+        try await body()
+    }
+
     /// Returns a command of the program. It has a time limit, in case a start that should fail succeeds.
     func command(_ arguments: String..., with overrides: [String] = []) throws -> ForeignProgram {
         ForeignProgram(try ["timeout", "60", "env"] + words(arguments, overrides))

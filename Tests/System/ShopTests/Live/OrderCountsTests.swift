@@ -37,7 +37,7 @@ extension LiveTests {
         }
 
         /// - Parameter server: nil for SQLite.
-        private static func countsPerOrder(on server: PostgresServer?) async throws -> Counts {
+        private static func countsPerOrder(on server: PostgresServer?) async throws -> SQLCounts {
             let directory = try TemporaryDirectory()
             defer { withExtendedLifetime((directory, server)) {} }
             let faults = try FaultFile(creating: directory.file("faults"))
@@ -73,17 +73,15 @@ extension LiveTests {
                 try faults.begin(.diskSlow, amount: syncMicroseconds * 1_000, detail: 0, for: .seconds(600))
             }
             let system: String = server == nil ? "sqlite" : "postgresql"
-            let before: Counts = try await counts(of: system, at: dashboard)
+            let before: SQLCounts = try await counts(of: system, at: dashboard)
             let orders: [Placed] = try await orderAll(round: 2, as: logins, client, in: shop)
-            let after: Counts = try await counts(of: system, at: dashboard)
+            let after: SQLCounts = try await counts(of: system, at: dashboard)
             for order in orders {
                 let answer = try await client.send("GET", "/orders/\(order.id)", headers: order.login)
                 try #require(answer["status"] == "confirmed", "\(answer.text)")
             }
             try await shop.kill()
-            return Counts(
-                commits: (after.commits - before.commits) / Double(buyers),
-                roundTrips: (after.roundTrips - before.roundTrips) / Double(buyers))
+            return after.since(before, per: buyers)
         }
 
         private static func signUpAll(_ client: BenchClient) async throws -> [String] {
@@ -114,11 +112,6 @@ extension LiveTests {
             return orders
         }
 
-        private struct Counts {
-            let commits: Double
-            let roundTrips: Double
-        }
-
         private struct Placed {
             let id: String
             let login: String
@@ -146,13 +139,8 @@ extension LiveTests {
             return Placed(id: try #require(answer["id"], "\(answer.text)"), login: login)
         }
 
-        private static func counts(of system: String, at url: String) async throws -> Counts {
-            let lines = try await Customer.call(.shared, .GET, url + "/metrics").text.split(separator: "\n")
-            func sum(_ name: String) -> Double {
-                lines.filter { $0.hasPrefix(name + "{") && $0.contains("system=\"\(system)\"") }
-                    .compactMap { $0.split(separator: " ").last.flatMap { Double($0) } }.reduce(0, +)
-            }
-            return Counts(commits: sum("apus_sql_commits_total"), roundTrips: sum("apus_sql_round_trips_total"))
+        private static func counts(of system: String, at url: String) async throws -> SQLCounts {
+            SQLCounts(of: system, in: try await Customer.call(.shared, .GET, url + "/metrics").text)
         }
     }
 }

@@ -1,0 +1,108 @@
+import ApusApp
+import Foundation
+import TestSupport
+import TestTiers
+import Testing
+
+/// Bounds the work of a booking in the built example, which tunes nothing. Alone, a booking takes at least five commits.
+struct BookingCountsTests {
+    private static let buyers = 128
+    private static let maxCommits: Double = 1.5
+    private static let maxRoundTrips: Double = 12
+    /// The bound for the debug build.
+    private static let maxAllocations: Double = 100_000
+
+    @Test func `concurrent bookings share their commits on SQLite`() async throws {
+        let counts: SQLCounts = try await countsPerBooking(in: TicketsSystem(), on: "sqlite").sql
+        print("a booking takes \(counts.commits) commits on SQLite")
+        #expect(counts.commits > 0 && counts.commits <= Self.maxCommits, "a booking takes \(counts.commits) commits")
+    }
+
+    @Test(.tags(.system))
+    func `the commits, round trips and allocations of a booking are bounded on PostgreSQL`() async throws {
+        let system = try await TicketsSystem()
+        system.variables["DATABASE_URL"] = try await PostgresServer.shared.newDatabase()
+        let counter: URL = try await countAllocations(of: system)
+        let (sql, allocations) = try await countsPerBooking(in: system, on: "postgresql") {
+            let bytes: Data = try Data(contentsOf: counter)
+            return Double(bytes.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) })
+        }
+        let summary = "a booking takes \(sql) and \(allocations) allocations on PostgreSQL"
+        print(summary)
+        #expect(sql.commits > 0 && sql.commits <= Self.maxCommits, "\(summary)")
+        #expect(sql.roundTrips > 0 && sql.roundTrips <= Self.maxRoundTrips, "\(summary)")
+        #expect(allocations > 0 && allocations <= Self.maxAllocations, "\(summary)")
+    }
+
+    /// Preloads the counting allocator of the benchmarks, and returns the file in which that keeps its count.
+    private func countAllocations(of system: TicketsSystem) async throws -> URL {
+        let source: String = ForeignProgram.repository.appending(path: "Benchmarks/Support/Allocations").path
+        let library: String = system.directory.file("allocations.so")
+        let words: [String] = ["cc", "-O2", "-shared", "-fPIC", "-I\(source)/include", "\(source)/allocations.c"]
+        try await ForeignProgram(words + ["-o", library]).run()
+        let counter = URL(filePath: system.directory.file("allocations"))
+        try Data(count: 8).write(to: counter)
+        system.variables["LD_PRELOAD"] = library
+        system.variables["ALLOCATIONS_FILE"] = counter.path
+        return counter
+    }
+
+    /// - Parameter allocationsSoFar: returns the count of the process.
+    private func countsPerBooking(
+        in system: TicketsSystem, on engine: String, allocationsSoFar: () throws -> Double = { 0 }
+    ) async throws -> (sql: SQLCounts, allocations: Double) {
+        // The times of the scheduler suit a release build, and a debug build on a busy machine is many times slower.
+        system.variables["APUS_SQL_BATCH_WAIT_MS"] = "500"
+        var counts: (sql: SQLCounts, allocations: Double)?
+        try await system.running {
+            let client: TicketsClient = try await system.client("ada")
+            let mailer: StoredDatabase = try await system.database(of: "mailer")
+            defer { mailer.close() }
+            // The first bookings also open connections and prepare statements.
+            try await bookAll(from: 0, as: client, in: system, mailer: mailer)
+            let before: SQLCounts = try await sqlCounts(of: engine, at: client)
+            let earlier: Double = try allocationsSoFar()
+            try await bookAll(from: Self.buyers, as: client, in: system, mailer: mailer)
+            let allocations: Double = try allocationsSoFar() - earlier
+            let after: SQLCounts = try await sqlCounts(of: engine, at: client)
+            counts = (sql: after.since(before, per: Self.buyers), allocations: allocations / Double(Self.buyers))
+        }
+        return try #require(counts)
+    }
+
+    /// Books a seat for each buyer concurrently, and returns when all have their mails.
+    private func bookAll(from first: Int, as client: TicketsClient, in system: TicketsSystem, mailer: StoredDatabase)
+        async throws
+    {
+        let port: Int = client.bookingsPort
+        var buyers: [(id: Int, connection: RawConnection)] = []
+        for id in first..<(first + Self.buyers) {
+            let connection: RawConnection = try await RawConnection.connect(port: port)
+            buyers.append((id: id, connection: connection))
+        }
+        // All requests arrive together, however slowly this test sends them.
+        try await system.pausing("bookings") {
+            for (id, connection) in buyers {
+                let text: String = client.text(of: "PUT /bookings/\(id)", to: port, body: #"{"seat":"S\#(id)"}"#)
+                try await connection.send(text)
+            }
+        }
+        for (id, connection) in buyers {
+            let response: RawResponse = try await connection.response(within: .seconds(60))
+            await connection.close()
+            // A starved process may miss a deadline.
+            if response.status != 200 { try await client.book(id, "S\(id)") }
+        }
+        // Polling through the process would add to its counts.
+        try await eventually {
+            let rows: [SQLRow] = try await mailer.database.query("SELECT COUNT(*) FROM mails")
+            return try rows[0].decode(at: 0, as: Int.self) == first + Self.buyers
+        }
+    }
+
+    private func sqlCounts(of engine: String, at client: TicketsClient) async throws -> SQLCounts {
+        let response: RawResponse = try await client.send("GET /metrics", to: client.bookingsPort)
+        try #require(response.status == 200, "\(response)")
+        return SQLCounts(of: engine, in: response.bodyText)
+    }
+}
