@@ -55,7 +55,7 @@ extension ContractComparison {
 }
 
 private struct TypeComparison {
-    private struct Pair {
+    struct Pair {
         let before: String
         let after: String
         /// Such as "the field `Booking.seat`".
@@ -66,14 +66,8 @@ private struct TypeComparison {
     let new: [AppContract.Definition]
     let use: TypeUse
     private(set) var changes: [ContractChange] = []
-    private var pending: [Pair] = []
-    private var visited: Set<[String]> = []
-
-    init(old: [AppContract.Definition], new: [AppContract.Definition], use: TypeUse) {
-        self.old = old
-        self.new = new
-        self.use = use
-    }
+    var pending: [Pair] = []
+    var visited: Set<[String]> = []
 
     mutating func run(_ before: String, _ after: String) {
         pending = [Pair(before: before, after: after, subject: "the value")]

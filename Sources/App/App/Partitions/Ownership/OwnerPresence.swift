@@ -27,7 +27,7 @@ final class OwnerPresence: Sendable {
         self.set = set
         self.leases = leases
         self.logger = logger
-        roster = OwnerRoster(of: set)
+        roster = OwnerRoster(set: set)
         var name = [UInt8](repeating: 0, count: 256)
         gethostname(&name, 255)
         let host = String(decoding: name.prefix { $0 != 0 }, as: UTF8.self)

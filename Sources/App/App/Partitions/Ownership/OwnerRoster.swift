@@ -26,12 +26,8 @@ struct OwnerRoster: Sendable {
     /// How long a dead process stays listed, so that `partitions` can name it.
     private static let retentionMilliseconds: Int64 = 600_000
 
-    private let set: PartitionSet
+    let set: PartitionSet
     private let id: String = UUID().uuidString
-
-    init(of set: PartitionSet) {
-        self.set = set
-    }
 
     /// Returns each report with the time since its heartbeat, or nil if only 0.2.0 has run on the data.
     func reports() async throws -> [(report: OwnerReport, silence: Duration)]? {

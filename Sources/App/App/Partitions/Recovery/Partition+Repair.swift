@@ -55,7 +55,7 @@ extension Partition {
     /// Stores a state together with the report of a loss, and logs that.
     func store(_ state: SlotState, of slots: Set<Int>, reporting kind: SlotLoss.Kind) async throws {
         guard !slots.isEmpty else { return }
-        let loss = SlotLoss(kind, of: slots, peer: state.peer)
+        let loss = SlotLoss(kind: kind, peer: state.peer, slots: slots)
         try await store(state, of: slots) { try loss.write($0) }
         logger.error("\(loss)")
     }

@@ -16,15 +16,8 @@ struct SlotLoss: Sendable, CustomStringConvertible {
     let kind: Kind
     let peer: Int
     /// When the loss was detected, in milliseconds since 1970.
-    let atMilliseconds: Int64
+    private(set) var atMilliseconds: Int64 = WallClock.system.milliseconds
     private(set) var slots: Set<Int>
-
-    init(_ kind: Kind, of slots: Set<Int>, peer: Int, atMilliseconds: Int64 = WallClock.system.milliseconds) {
-        self.kind = kind
-        self.slots = slots
-        self.peer = peer
-        self.atMilliseconds = atMilliseconds
-    }
 
     var description: String {
         let subject: String = Self.list(slots)
@@ -57,7 +50,8 @@ struct SlotLoss: Sendable, CustomStringConvertible {
         var losses: [SlotLoss] = []
         for row in try connection.query("SELECT at_ms, kind, peer, slot FROM apus_partition_losses ORDER BY 1, 2, 3") {
             let next = try SlotLoss(
-                row.decode(at: 1), of: [row.decode(at: 3)], peer: row.decode(at: 2), atMilliseconds: row.decode(at: 0))
+                kind: row.decode(at: 1), peer: row.decode(at: 2), atMilliseconds: row.decode(at: 0),
+                slots: [row.decode(at: 3)])
             if let last = losses.last,
                 (last.atMilliseconds, last.kind, last.peer) == (next.atMilliseconds, next.kind, next.peer)
             {

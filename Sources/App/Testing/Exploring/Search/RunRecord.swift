@@ -43,10 +43,6 @@ struct RunRecord: Sendable {
     /// The last lines that the run has printed.
     private(set) var output: [String] = []
 
-    init(of plan: FaultPlan) {
-        self.plan = plan
-    }
-
     var faults: [String] { events.filter { $0.kind == .fault }.map(\.text) }
 
     /// Takes what the process has printed, which may show a failure that it could not report itself.

@@ -32,7 +32,7 @@ final class WorkerConnection: Sendable {
     func run(_ plan: FaultPlan) throws -> RunRecord {
         let request: String = "\(plan)\n"
         _ = send(socket, request, request.utf8.count, CInt(MSG_NOSIGNAL))
-        var record: RunRecord = RunRecord(of: plan)
+        var record: RunRecord = RunRecord(plan: plan)
         var pending: [UInt8] = []
         var buffer: [UInt8] = Array(repeating: 0, count: 1 << 16)
         var hasBegun: Bool = false
@@ -46,7 +46,7 @@ final class WorkerConnection: Sendable {
             for line in String(decoding: pending[..<end], as: UTF8.self).components(separatedBy: "\n") {
                 // The runs by which a worker prepares itself are of interest only if they fail.
                 if line == WorkerProcess.restartLine {
-                    record = RunRecord(of: plan)
+                    record = RunRecord(plan: plan)
                 } else {
                     record.add(line: line)
                 }

@@ -43,7 +43,7 @@ struct OwnerRosterTests {
         // A wiped control plane is still that of the running process.
         _ = try await first.runtime.store.delete(DeleteRangeRequest(.prefix(Bytes("apus/"))))
         let second = try await BankProcess.start("c", of: bank, controlPlane: shared)
-        let roster = OwnerRoster(of: try #require(first.runtime.data.partitions))
+        let roster = OwnerRoster(set: try #require(first.runtime.data.partitions))
         try await eventually { try await roster.reports()?.count == 2 || second.error != nil }
         #expect(first.error == nil && second.error == nil)
         await second.stop()
@@ -74,7 +74,7 @@ struct OwnerRosterTests {
         try await process.waitForOwnership()
         let set = try await PartitionSet(existing: bank.layout, settings: bank.settings)
         defer { set.control.close() }
-        let roster = OwnerRoster(of: set)
+        let roster = OwnerRoster(set: set)
         let rival = OwnerReport(process: "rival", host: "elsewhere", isEmbedded: false, controlPlane: "other")
         var seen: [OwnerRoster.Entry] = []
         try await eventually {

@@ -22,7 +22,7 @@ extension DataLayout {
             statuses = try await observers.mapConcurrently { await $0.inspect(in: catalog) }
             unserved.formIntersection(catalog.slots(servedByNoneOf: statuses))
         }
-        let reports = try await OwnerRoster(of: partitions).reports()
+        let reports = try await OwnerRoster(set: partitions).reports()
         let rows: [[String]] = statuses.map { status in
             let ownership = PartitionOwnership(of: status.number, in: reports)
             let state: String = status.state(ownership, unserved: unserved.count { catalog.goal[$0] == status.number })

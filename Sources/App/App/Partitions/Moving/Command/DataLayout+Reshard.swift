@@ -14,7 +14,7 @@ extension DataLayout {
         let partitions = try await PartitionSet(existing: self, settings: settings)
         defer { partitions.control.close() }
         if options.cancel {
-            try await ReshardCanceller(partitions).submit(acceptsLoss: options.acceptLoss, report: report)
+            try await ReshardCanceller(partitions: partitions).submit(acceptsLoss: options.acceptLoss, report: report)
         } else if options.acceptLoss {
             try await partitions.acceptLosses(report: report)
             guard partitions.catalog.isResharding else { return report("No slot of a reachable partition is waiting.") }

@@ -27,7 +27,7 @@ actor PartitionObserver {
     /// Returns the status, and adds to its progress why the owner fails, if it does.
     func status(in catalog: PartitionCatalog) async -> Status {
         var status: Status = await inspect(in: catalog)
-        let roster = OwnerRoster(of: partitions)
+        let roster = OwnerRoster(set: partitions)
         let reports = try? await Deadline.within(OwnerRoster.interval) { try await roster.reports() }
         let ownership = PartitionOwnership(of: member.number, in: reports)
         if status.slots != nil, ownership.isFailure, let cause = ownership.cause { status.progress += "; \(cause)" }

@@ -10,12 +10,8 @@ struct ReshardCanceller {
     private static let conflict: AppError = AppError(
         "another command has changed the partitions meanwhile; run this one again")
 
-    private let partitions: PartitionSet
+    let partitions: PartitionSet
     private var command: String { "\(partitions.layout.application) reshard --cancel" }
-
-    init(_ partitions: PartitionSet) {
-        self.partitions = partitions
-    }
 
     /// Changes nothing if no resharding is in progress.
     ///

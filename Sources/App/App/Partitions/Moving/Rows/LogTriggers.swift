@@ -12,7 +12,9 @@ struct LogTriggers {
     init(of groups: [StoredGroup]) {
         for (number, group) in groups.enumerated() {
             for index in group.tables.indices {
-                let table = Table(group: group, index: index, name: "apus_log_\(number)_\(index)")
+                let table = Table(
+                    group: group, table: group.tables[index], locator: RowLocator(index, of: group),
+                    name: "apus_log_\(number)_\(index)")
                 statements += group.isOnServer ? table.postgresTriggers : table.sqliteTriggers
             }
         }
@@ -26,13 +28,6 @@ struct LogTriggers {
         let table: MovedTable
         let locator: RowLocator
         let name: String
-
-        init(group: StoredGroup, index: Int, name: String) {
-            self.group = group
-            self.name = name
-            table = group.tables[index]
-            locator = RowLocator(index, of: group)
-        }
 
         var sqliteTriggers: [SQLQuery] {
             func trigger(_ time: String, _ event: String, _ entries: [SQLQuery]) -> SQLQuery {
