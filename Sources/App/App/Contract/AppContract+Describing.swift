@@ -72,7 +72,8 @@ extension AppContract.Method {
     /// - Parameter audience: nil for an internal method.
     fileprivate init(_ method: RPCMethodOutline, audience: Audience?, catalog: TypeCatalog) {
         let signature: RPCSignature = method.signature
-        let stepInput: (any Decodable.Type)? = (method.input as? any StepCall.Type)?.inputType
+        // The envelope of a step's input belongs to Apus, so the contract has only the input.
+        let stepInput: (any Decodable.Type)? = (method.input as? any InputEnvelope.Type)?.contentType
         name = signature.name
         self.audience = audience?.text ?? "internal"
         effect = stepInput == nil ? "\(signature.effect)" : "step"
@@ -110,13 +111,4 @@ private protocol TypedEvent {
 
 extension Event: TypedEvent {
     fileprivate var payloadType: any Decodable.Type { Payload.self }
-}
-
-/// The envelope of a step's input belongs to Apus, so the contract has only the input.
-private protocol StepCall {
-    static var inputType: any Decodable.Type { get }
-}
-
-extension StepMethod.Call: StepCall {
-    fileprivate static var inputType: any Decodable.Type { Input.self }
 }

@@ -57,12 +57,12 @@ public protocol PartitionKeyed {
 }
 
 /// The input of a method that has its key in an input of the application.
-private protocol InputEnvelope {
-    static var contentType: Any.Type { get }
+protocol InputEnvelope {
+    static var contentType: any Decodable.Type { get }
     var content: Any { get }
 }
 
 extension StepMethod.Call: InputEnvelope {
-    fileprivate static var contentType: Any.Type { Input.self }
-    fileprivate var content: Any { input }
+    static var contentType: any Decodable.Type { Input.self }
+    var content: Any { input }
 }
