@@ -44,7 +44,7 @@ extension AuthStore {
     /// Returns the IDs of a user's ended sessions that are not published yet.
     func unpublishedRevocations(of userID: String) async throws -> [String] {
         try await database.query(
-            "SELECT id FROM sessions WHERE user_id = \(userID) AND is_published = 0 AND revoked_at IS NOT NULL"
-        ).map { try $0.decode("id") }
+            "SELECT id FROM sessions WHERE user_id = \(userID) AND is_published = 0 AND revoked_at IS NOT NULL",
+            as: String.self)
     }
 }

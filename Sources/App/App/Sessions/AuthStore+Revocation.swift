@@ -35,8 +35,7 @@ extension AuthStore {
             try connection.execute(
                 "UPDATE sessions SET revoked_at = \(now) WHERE id = \(sessionID) AND revoked_at IS NULL")
             return try connection.queryOne(
-                "SELECT id, user_id, access_expires_at FROM sessions WHERE id = \(sessionID)"
-            ).map(Self.session)
+                "SELECT id, user_id, access_expires_at FROM sessions WHERE id = \(sessionID)", as: StoredSession.self)
         }
     }
 
@@ -47,8 +46,7 @@ extension AuthStore {
                 """
                 SELECT sessions.id, user_id, access_expires_at FROM refresh_tokens
                 JOIN sessions ON sessions.id = session_id WHERE digest = \(digest)
-                """
-            ).map(Self.session)
+                """, as: StoredSession.self)
         }
     }
 
@@ -59,8 +57,7 @@ extension AuthStore {
                 """
                 SELECT id, user_id, access_expires_at FROM sessions
                 WHERE is_published = 0 AND revoked_at IS NOT NULL ORDER BY revoked_at LIMIT \(limit)
-                """
-            ).map(Self.session)
+                """, as: StoredSession.self)
         }
     }
 
@@ -70,8 +67,7 @@ extension AuthStore {
             """
             SELECT id, user_id, access_expires_at FROM sessions
             WHERE revoked_at IS NOT NULL AND access_expires_at > \(now) AND is_published = 1
-            """
-        ).map(Self.session)
+            """, as: StoredSession.self)
     }
 
     /// Ends those of the sessions that are still open, and returns their number. It writes only if there are any.
@@ -111,11 +107,5 @@ extension AuthStore {
             try connection.execute("DELETE FROM refresh_tokens WHERE session_id IN (\(list: ids))")
             return try connection.execute("DELETE FROM sessions WHERE id IN (\(list: ids))")
         }
-    }
-
-    private static func session(_ row: SQLRow) throws -> StoredSession {
-        StoredSession(
-            id: try row.decode("id"), userID: try row.decode("user_id"),
-            accessExpiresAt: try row.decode("access_expires_at"))
     }
 }

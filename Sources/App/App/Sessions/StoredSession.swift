@@ -1,5 +1,5 @@
 /// A login or an OAuth grant. Ending it revokes all its tokens.
-struct StoredSession: Hashable, Sendable {
+struct StoredSession: Decodable, Hashable, Sendable {
     let id: String
     let userID: String
     /// The expiry of its latest access token, in milliseconds since 1970.
