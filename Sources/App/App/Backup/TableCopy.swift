@@ -145,10 +145,7 @@ struct TableCopy: Sendable {
         let arranged: [Item] = try models.map(name).map { wanted in
             // PostgreSQL folds unquoted names to lowercase, and SQLite keeps their case.
             let names = rest.map(name)
-            guard
-                let index = names.firstIndex(of: wanted)
-                    ?? names.firstIndex(where: { $0.lowercased() == wanted.lowercased() })
-            else {
+            guard let index = Array(names.indices).first(named: wanted, by: { names[$0] }) else {
                 throw AppError("\(source.schema.name) lacks the \(label)\(wanted), which its migrations create")
             }
             return rest.remove(at: index)

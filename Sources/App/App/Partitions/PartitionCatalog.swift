@@ -27,9 +27,7 @@ struct PartitionCatalog: Codable, Sendable, Equatable {
     var isResharding: Bool { origin != goal || cancellation != nil }
 
     /// Returns nil if the data is not partitioned yet.
-    static func read(_ connection: any SQLConnection) throws -> PartitionCatalog? { try read(from: table, connection) }
-
-    static func read(from table: String, _ connection: any SQLConnection) throws -> PartitionCatalog? {
+    static func read(from table: String = Self.table, _ connection: any SQLConnection) throws -> PartitionCatalog? {
         guard let text: String = try connection.queryValue("SELECT catalog FROM \(raw: table)") else { return nil }
         guard let catalog = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)),
             catalog.origin.count == PartitionRoute.slotCount, catalog.goal.count == PartitionRoute.slotCount

@@ -136,9 +136,7 @@ struct Resharding: Sendable {
 
     private func send(_ request: MoveRequest, to number: Int) async throws -> MoveRequest.Response {
         let response: MoveRequest.Response = try await Deadline.within(Self.callTimeout) {
-            try await PartitionRoute.$current.withValue(.partition(number)) {
-                try await client.call(PartitionMover.method, request, of: catalog.components[0], by: .frames)
-            }
+            try await client.call(PartitionMover.method, request, of: catalog.components[0], at: .partition(number))
         }
         if let failure = response.failure { throw AppError(failure) }
         return response
