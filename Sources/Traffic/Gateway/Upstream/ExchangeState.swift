@@ -35,7 +35,7 @@ struct ExchangeState: Hashable {
     }
 
     /// What the gateway answers itself.
-    enum Failure: Hashable, CaseIterable {
+    enum Failure: Hashable {
         /// No instance is registered, or none could be connected to: nobody has seen the request.
         case unavailable
         /// An instance broke off before the response, and the request is not safe to repeat or nobody else is left.
@@ -52,15 +52,6 @@ struct ExchangeState: Hashable {
         case bodyTimedOut
         /// A limit on the requests to the service is reached.
         case overloaded
-
-        var status: Int {
-            switch self {
-            case .unavailable, .retryRefused, .overloaded: 503
-            case .connectionLost, .badResponse, .retryRefusedAfterLoss: 502
-            case .timedOut: 504
-            case .bodyTimedOut: 408
-            }
-        }
     }
 
     private(set) var phase = Phase.placing
