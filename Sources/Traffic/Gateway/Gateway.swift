@@ -39,15 +39,6 @@ public final class Gateway: Service {
             metrics: metrics, health: health, directory: directory, logger: logger.lateBound)
     }
 
-    convenience init(
-        routes: [GatewayRoute], instances: @escaping @Sendable (String) -> [ServiceInstance],
-        settings: GatewaySettings, metrics: PrometheusRegistry?, health: HealthRegistry, logger: Logger
-    ) {
-        self.init(
-            routing: Routing(routes), instances: instances, settings: settings, metrics: metrics, health: health,
-            logger: logger)
-    }
-
     init(
         routing: Routing, instances: @escaping @Sendable (String) -> [ServiceInstance],
         settings: GatewaySettings, metrics: PrometheusRegistry?, health: HealthRegistry, sidecar: SidecarHalf? = nil,

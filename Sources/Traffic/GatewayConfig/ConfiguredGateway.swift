@@ -31,20 +31,12 @@ package final class ConfiguredGateway: Service {
     private let time: TimeSource
     private let logger: Logger
 
-    /// - Parameter directory: the registry, if there is one; the caller runs it.
+    /// - Parameters:
+    ///   - directory: the registry, if there is one; the caller runs it.
+    ///   - mutualTLS: the gateway's identity, if it has joined the mesh.
     /// - Throws: `PolicyError`.
     package convenience init(
-        _ source: PolicySource, directory: ServiceDirectory?, metrics: PrometheusRegistry?,
-        time: TimeSource = .continuous,
-        logger: Logger
-    ) async throws {
-        try await self.init(source, directory: directory, mutualTLS: nil, metrics: metrics, time: time, logger: logger)
-    }
-
-    /// - Parameter mutualTLS: the gateway's identity, if it has joined the mesh.
-    /// - Throws: `PolicyError`.
-    package convenience init(
-        _ source: PolicySource, directory: ServiceDirectory?, mutualTLS: MutualTLS?, metrics: PrometheusRegistry?,
+        _ source: PolicySource, directory: ServiceDirectory?, mutualTLS: MutualTLS? = nil, metrics: PrometheusRegistry?,
         time: TimeSource = .continuous, logger: Logger
     ) async throws {
         try await self.init(source, metrics: metrics, time: time, logger: logger) {

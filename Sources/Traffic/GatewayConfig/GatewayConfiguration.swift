@@ -20,19 +20,14 @@ package struct GatewayConfiguration: Sendable {
 
     /// Contacts no host.
     ///
-    /// - Parameter hasRegistry: whether the names of services are looked up in a registry instead of DNS.
-    /// - Throws: `PolicyError`.
-    package init(_ texts: [PolicyText], hasRegistry: Bool = false) throws {
-        try self.init(texts, hasRegistry: hasRegistry, mutualTLS: nil)
-    }
-
     /// - Parameters:
+    ///   - hasRegistry: whether the names of services are looked up in a registry instead of DNS.
     ///   - mutualTLS: the gateway's identity, if it has joined the mesh.
     ///   - security: without it, Istio's `AuthorizationPolicy` is an error.
     /// - Throws: `PolicyError`.
-    package init(_ texts: [PolicyText], hasRegistry: Bool, mutualTLS: MutualTLS?, security: SecurityParser? = nil)
-        throws
-    {
+    package init(
+        _ texts: [PolicyText], hasRegistry: Bool = false, mutualTLS: MutualTLS? = nil, security: SecurityParser? = nil
+    ) throws {
         let draft = PolicyDraft()
         draft.security = IstioSecurityReader(security)
         draft.site.settings.mutualTLS = mutualTLS

@@ -18,9 +18,9 @@ import Testing
         var settings = GatewaySettings(port: 0)
         settings.drainTimeout = .seconds(3)  // time enough for the rest of a request to arrive
         let gateway = Gateway(
-            routes: [GatewayRoute(.prefix("/api"), to: "api")], instances: { _ in [server.instance(of: "api")] },
-            settings: settings, metrics: nil, health: HealthRegistry(),
-            logger: .silent)
+            routing: Routing([GatewayRoute(.prefix("/api"), to: "api")]),
+            instances: { _ in [server.instance(of: "api")] }, settings: settings, metrics: nil,
+            health: HealthRegistry(), logger: .silent)
         let group = ServiceGroup(
             services: [gateway], logger: .silent)
         try await withThrowingTaskGroup { tasks in
@@ -56,7 +56,7 @@ import Testing
     @Test func aPortInUseIsAClearError() async throws {
         let server = try await ScriptedServer.start { _ in .silence }
         let gateway = Gateway(
-            routes: [], instances: { _ in [] }, settings: GatewaySettings(port: server.port), metrics: nil,
+            routing: Routing([]), instances: { _ in [] }, settings: GatewaySettings(port: server.port), metrics: nil,
             health: HealthRegistry(), logger: .silent)
         let error = await #expect(throws: GatewayError.self) { try await gateway.run() }
         #expect(error?.code == .cannotListen)

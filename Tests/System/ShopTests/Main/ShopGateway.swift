@@ -16,8 +16,8 @@ enum ShopGateway {
         _ body: (_ port: Int) async throws -> Void
     ) async throws {
         let gateway = Gateway(
-            routes: ShopApplication.routes, instances: instances, settings: GatewaySettings(port: 0), metrics: nil,
-            health: HealthRegistry(), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+            routing: Routing(ShopApplication.routes), instances: instances, settings: GatewaySettings(port: 0),
+            metrics: nil, health: HealthRegistry(), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         try await withThrowingTaskGroup { group in
             group.addTask { try await gateway.run() }
             try await body(try await gateway.boundAddress.port ?? 0)

@@ -241,10 +241,10 @@ import Testing
         settings.listeners = [.init(name: "plain", port: 0), .init(name: "secure", port: 0, tls: tls)]
         settings.listeners[1].servesHTTP = false
         let gateway = Gateway(
-            routes: [
+            routing: Routing([
                 .tcp(on: "plain", to: "db"), .tcp(on: "secure", serverNames: ["vault.test"], to: "vault"),
                 .tlsTermination(on: "secure", serverNames: ["db.test"], to: "db"),
-            ],
+            ]),
             instances: { name in
                 backends.filter { $0.name == name }.map {
                     ServiceInstance(service: name, id: name, host: "127.0.0.1", port: $0.port)

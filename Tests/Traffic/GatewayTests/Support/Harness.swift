@@ -71,7 +71,7 @@ final class Harness: Sendable {
         let table = Locked(servers.map { $0.instance(of: "api") })
         let metrics = PrometheusRegistry(includesProcess: false)
         let gateway = Gateway(
-            routes: routes, instances: { name in table.withLock { $0.filter { $0.service == name } } },
+            routing: Routing(routes), instances: { name in table.withLock { $0.filter { $0.service == name } } },
             settings: settings, metrics: metrics, health: HealthRegistry(),
             logger: .silent)
         try await withThrowingTaskGroup { group in
