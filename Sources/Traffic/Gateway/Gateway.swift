@@ -174,7 +174,7 @@ public final class Gateway: Service {
     func snapshot() async -> GatewaySnapshot {
         var total = GatewaySnapshot()
         for worker in serving.withLock({ $0 }) {
-            total = await worker.perform { [total] in total + GatewaySnapshot($0) } ?? total
+            total = await worker.perform { [total] in total.adding($0) } ?? total
         }
         return total
     }

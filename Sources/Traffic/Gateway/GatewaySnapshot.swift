@@ -8,28 +8,17 @@ struct GatewaySnapshot: Sendable, Hashable {
     var idleUpstreams = 0
     var peakBuffered = 0
 
-    init() {}
-
-    init(_ worker: Worker) {
+    /// Returns these counts plus those of one event loop.
+    func adding(_ worker: Worker) -> GatewaySnapshot {
         let sets = worker.pools.values.flatMap(\.allSets)
-        clients = worker.clients.count + (worker.parked?.count ?? 0)
-        instances = sets.reduce(0) { $0 + $1.endpoints.count }
-        exchanges = worker.clients.reduce(worker.detached.count) { $0 + $1.requestCount }
-        inFlight = sets.reduce(0) { $0 + $1.inFlight }
-        upstreams = worker.upstreams
-        idleUpstreams = sets.flatMap(\.endpoints).reduce(0) { $0 + $1.idleCount }
-        peakBuffered = worker.peakBuffered
-    }
-
-    static func + (left: Self, right: Self) -> Self {
-        var sum = left
-        sum.clients += right.clients
-        sum.instances += right.instances
-        sum.exchanges += right.exchanges
-        sum.inFlight += right.inFlight
-        sum.upstreams += right.upstreams
-        sum.idleUpstreams += right.idleUpstreams
-        sum.peakBuffered = max(left.peakBuffered, right.peakBuffered)
+        var sum = self
+        sum.clients += worker.clients.count + (worker.parked?.count ?? 0)
+        sum.instances += sets.reduce(0) { $0 + $1.endpoints.count }
+        sum.exchanges += worker.clients.reduce(worker.detached.count) { $0 + $1.requestCount }
+        sum.inFlight += sets.reduce(0) { $0 + $1.inFlight }
+        sum.upstreams += worker.upstreams
+        sum.idleUpstreams += sets.flatMap(\.endpoints).reduce(0) { $0 + $1.idleCount }
+        sum.peakBuffered = max(peakBuffered, worker.peakBuffered)
         return sum
     }
 }
