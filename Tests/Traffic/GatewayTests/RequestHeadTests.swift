@@ -242,7 +242,7 @@ import Testing
 
     @Test func aHostThatIsAnAddressIsWrittenAsOne() {
         func authority(_ host: String) -> String {
-            Endpoint(UpstreamTarget(ServiceInstance(service: "a", id: "a", host: host, port: 80))).authority
+            Endpoint(UpstreamTarget(instance: ServiceInstance(service: "a", id: "a", host: host, port: 80))).authority
         }
         #expect(authority("10.0.0.1") == "10.0.0.1:80")
         #expect(authority("::1") == "[::1]:80")

@@ -7,18 +7,13 @@ import ApusResilience
 struct OwnResponse: Sendable {
     var status: Int
     var reason: String
-    var headers: [(name: String, value: String)]
+    var headers: [(name: String, value: String)] = []
     var body: [UInt8]
     /// False adds `Cache-Control: no-store`, unless `headers` have that field.
     var isStorable = false
+}
 
-    init(status: Int, reason: String, headers: [(name: String, value: String)] = [], body: [UInt8]) {
-        self.status = status
-        self.reason = reason
-        self.headers = headers
-        self.body = body
-    }
-
+extension OwnResponse {
     init(_ problem: Problem) {
         let names = problem.headers.keys.sorted()
         self.init(

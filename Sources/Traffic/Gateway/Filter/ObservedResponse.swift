@@ -9,11 +9,6 @@ struct Response {
     /// Takes the place of this response, for the remaining observers and the client.
     var replacement: OwnResponse?
 
-    init(head: ResponseHead, isOwn: Bool) {
-        self.head = head
-        self.isOwn = isOwn
-    }
-
     var status: Int { head.status }
 
     /// The bytes of the body; nil when only its end will tell.

@@ -104,7 +104,7 @@ final class EndpointSet {
     func reload(at now: NIODeadline) {
         refreshed = now
         let listed: [ServiceInstance] = instances(service)
-        let current: [UpstreamTarget] = locator?.targets(of: listed) ?? listed.map(UpstreamTarget.init)
+        let current: [UpstreamTarget] = locator?.targets(of: listed) ?? listed.map { UpstreamTarget(instance: $0) }
         guard current.count != endpoints.count || !zip(current, endpoints).allSatisfy({ $0 == $1.target }) else {
             return
         }

@@ -37,7 +37,7 @@ final class EndpointLocator {
 
     /// Returns the endpoints of one instance, without their health.
     func resolve(_ instance: ServiceInstance) -> [UpstreamTarget] {
-        var target = UpstreamTarget(instance)
+        var target = UpstreamTarget(instance: instance)
         guard isNamed(instance) else { return identified(target).map { [$0] } ?? [] }
         guard let all = worker.core.names.addresses(of: instance.host, settings: worker.settings) else {
             target.isPending = true

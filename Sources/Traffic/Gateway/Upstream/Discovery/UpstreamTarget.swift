@@ -14,10 +14,6 @@ struct UpstreamTarget: Hashable {
     /// False while a health check keeps requests away from it.
     var isReady: Bool = true
 
-    init(_ instance: ServiceInstance) {
-        self.instance = instance
-    }
-
     var id: String { instance.id + suffix }
 
     /// Identifies it across pools and reloads, as in `10.0.0.1:80` or `api.example:80@10.0.0.1`.
