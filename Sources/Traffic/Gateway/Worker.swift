@@ -169,11 +169,7 @@ final class Worker {
     }
 
     func closed(_ client: ClientHandler) {
-        if unlist(client) { uncount(client.peer) }
-    }
-
-    func uncount(_ peer: Peer) {
-        core.connectionClosed(of: peer)
+        if unlist(client) { core.connectionClosed(of: client.peer) }
     }
 
     func list(_ client: ClientHandler) {

@@ -14,16 +14,9 @@ public struct SelfSignedCertificate: Sendable {
     /// - Parameter names: the host names and addresses that it is valid for, besides those of the loopback.
     public init(years: Int, names: [String]) throws {
         let key = Certificate.PrivateKey(P256.Signing.PrivateKey())
-        certificate = try Self.make(key, years: years, names: names).serializeAsPEM().pemString
-        self.key = try key.serializeAsPEM().pemString
-    }
-
-    private static func make(
-        _ key: Certificate.PrivateKey, years: Int, names: [String]
-    ) throws -> Certificate {
         let subject = try DistinguishedName { OrganizationName("apus") }
         let now = Date()
-        return try Certificate(
+        let signed = try Certificate(
             version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: key.publicKey,
             notValidBefore: now.addingTimeInterval(-60),
             notValidAfter: now.addingTimeInterval(Double(years) * 365 * 86_400), issuer: subject, subject: subject,
@@ -32,8 +25,10 @@ public struct SelfSignedCertificate: Sendable {
                 Critical(KeyUsage(digitalSignature: true, keyCertSign: true))
                 Critical(BasicConstraints.isCertificateAuthority(maxPathLength: nil))
                 try ExtendedKeyUsage([.serverAuth, .clientAuth])
-                SubjectAlternativeNames(alternatives(names))
+                SubjectAlternativeNames(Self.alternatives(names))
             }, issuerPrivateKey: key)
+        certificate = try signed.serializeAsPEM().pemString
+        self.key = try key.serializeAsPEM().pemString
     }
 
     private static func alternatives(_ names: [String]) -> [GeneralName] {

@@ -47,10 +47,6 @@ extension OwnResponse {
     static let alive = OwnResponse(
         status: 200, reason: "OK", headers: healthHeaders,
         body: Array(#"{"status":"up","checks":[]}"#.utf8))
-
-    static func methodNotAllowed(_ allowed: [String]) -> OwnResponse {
-        OwnResponse(.methodNotAllowed(allowed: allowed))
-    }
 }
 
 extension Problem {

@@ -71,7 +71,7 @@ final class ParkedConnections {
         for (socket, entry) in entries where matches(entry) {
             forget(socket)
             release(socket)
-            worker.uncount(entry.peer)
+            worker.core.connectionClosed(of: entry.peer)
         }
     }
 
@@ -116,7 +116,7 @@ final class ParkedConnections {
         // With nothing to read, the report was about an earlier socket of this number.
         guard count > 0 || count < 0 && errno == EAGAIN else {
             release(socket)
-            return worker.uncount(peer)
+            return worker.core.connectionClosed(of: peer)
         }
         let client = ClientHandler(peer: peer, origin: .parked, worker: worker)
         worker.list(client)

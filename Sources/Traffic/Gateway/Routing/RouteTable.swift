@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusJSON
 import ApusPatterns
 import ApusTraffic
 
@@ -107,8 +108,8 @@ final class RouteTable: Sendable {
         switch match(view) {
         case .rule(let index): return .rule(index)
         case .wrongMethod(let index):
-            return .answer(
-                .methodNotAllowed(rules.methods(for: view, all: RequestFault.methods)), route: rules.rules[index].route)
+            let allowed = rules.methods(for: view, all: RequestFault.methods)
+            return .answer(OwnResponse(.methodNotAllowed(allowed: allowed)), route: rules.rules[index].route)
         case .none: return head.method == .connect ? .refused(.methodRefused) : .answer(.notFound, route: nil)
         }
     }

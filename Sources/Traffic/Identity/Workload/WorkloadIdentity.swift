@@ -22,10 +22,6 @@ import X509
 public final class WorkloadIdentity: Service {
     typealias Source = @Sendable (_ signingRequest: Data, _ held: HeldIdentity?) async throws -> AuthorityProtocol.Grant
 
-    private struct Observer {
-        let call: @Sendable (WorkloadCertificate) -> Void
-    }
-
     let clock: WallClock
     let changes = Broadcast<Void>()
     private let time: TimeSource
@@ -36,7 +32,7 @@ public final class WorkloadIdentity: Service {
     private let logger: Logger
     private let latest = Locked<WorkloadCertificate?>(nil)
     /// Held while they are called, so that none sees an older certificate after a newer one.
-    private let observers = Locked<[Observer]>([])
+    private let observers: Locked<[@Sendable (WorkloadCertificate) -> Void]> = Locked([])
     private let first = Signal<Void>()
 
     /// - Throws: `.invalid` for settings that cannot work, and for files that cannot be read.
@@ -91,7 +87,7 @@ public final class WorkloadIdentity: Service {
     /// Calls `observer` with every new certificate, and at once with the one that there is. It must not call `onChange`.
     public func onChange(_ observer: @escaping @Sendable (WorkloadCertificate) -> Void) {
         observers.withLock { observers in
-            observers.append(Observer(call: observer))
+            observers.append(observer)
             if let certificate { observer(certificate) }
         }
     }
@@ -157,7 +153,7 @@ public final class WorkloadIdentity: Service {
             logger.log(
                 level: isFirst || recovers ? .info : .debug, "the workload has a certificate",
                 metadata: ["id": "\(certificate.id)", "expires": "\(certificate.expires.ISO8601Format())"])
-            for observer in observers { observer.call(certificate) }
+            for observer in observers { observer(certificate) }
         }
         let offset = held.receivedAt - held.grant.issuedAt
         if let complaint = AuthorityClient.complaint(clockOffset: offset, tolerance: Trust.clockTolerance(life: life)) {
