@@ -85,11 +85,7 @@ public final class Gateway: Service {
     ///
     /// - Throws: `GatewayError` for an invalid setting, when it cannot listen, or when it is run a second time.
     public func run() async throws {
-        let isFirst = hasRun.withLock { hasRun in
-            defer { hasRun = true }
-            return !hasRun
-        }
-        guard isFirst else {
+        guard !hasRun.withLock({ exchange(&$0, with: true) }) else {
             throw GatewayError(
                 code: .alreadyRun, message: "a gateway can run only once; create another one", cause: nil)
         }

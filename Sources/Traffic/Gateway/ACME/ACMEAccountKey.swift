@@ -1,3 +1,4 @@
+import ApusJSON
 import ApusSecurity
 import Crypto
 import Foundation
@@ -27,11 +28,7 @@ struct ACMEAccountKey: Sendable {
         return ["crv": "P-256", "kty": "EC", "x": Base64URL.encode(point[..<32]), "y": Base64URL.encode(point[32...])]
     }
 
-    static func json(_ value: some Encodable) throws -> Data {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return try encoder.encode(value)
-    }
+    static func json(_ value: some Encodable) throws -> Data { try JSONCoding.encoder().encode(value) }
 
     func keyAuthorization(for token: String) throws -> String {
         "\(token).\(Base64URL.encode(Array(SHA256.hash(data: try Self.json(jwk)))))"

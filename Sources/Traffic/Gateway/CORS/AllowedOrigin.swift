@@ -86,7 +86,5 @@ extension ASCII {
 
 extension GatewayError {
     /// A flaw of a CORS policy.
-    static func cors(_ flaw: String) -> GatewayError {
-        GatewayError(code: .invalidSetting, message: "CORS \(flaw)", cause: nil)
-    }
+    static func cors(_ flaw: String) -> GatewayError { .invalid("CORS \(flaw)") }
 }

@@ -2,6 +2,7 @@ import ApusChannels
 import ApusCoordination
 import ApusGRPC
 import ApusObservability
+import ApusPrimitives
 import ApusSecurity
 import Foundation
 public import Logging
@@ -109,11 +110,8 @@ public final class WorkloadAPIServer: Service {
 
     /// A field of protobuf with a length, which all of these are; `number` is below 16.
     private static func field(_ number: UInt8, _ content: some Collection<UInt8>) -> [UInt8] {
-        var (bytes, length) = ([number << 3 | 2], content.count)
-        while length >= 0x80 {
-            bytes.append(UInt8(length & 0x7F) | 0x80)
-            length >>= 7
-        }
-        return bytes + [UInt8(length)] + content
+        var bytes: [UInt8] = [number << 3 | 2]
+        Varint.write(UInt64(content.count)) { bytes.append($0) }
+        return bytes + content
     }
 }

@@ -146,10 +146,7 @@ public final class WorkloadIdentity: Service {
         schedule.received(life: life, left: left, age: age, at: time.now(), using: &random)
         guard age <= left else { return }
         observers.withLock { observers in
-            let isFirst = latest.withLock { latest in
-                defer { latest = certificate }
-                return latest == nil
-            }
+            let isFirst: Bool = latest.withLock { exchange(&$0, with: certificate) == nil }
             logger.log(
                 level: isFirst || recovers ? .info : .debug, "the workload has a certificate",
                 metadata: ["id": "\(certificate.id)", "expires": "\(certificate.expires.ISO8601Format())"])
