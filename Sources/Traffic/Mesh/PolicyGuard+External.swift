@@ -3,30 +3,27 @@ import ApusPrimitives
 import ApusResilience
 
 extension PolicyGuard {
-    /// Asks the providers of the matching `CUSTOM` policies, one after the other.
-    ///
-    /// - Returns: their changes of the request, or the denial, which is already logged.
-    func askProviders(about request: MeshRequest, _ gate: ExternalGate, _ enforcement: Enforcement) async
-        -> Result<ExternalGrant, ProviderDenial>
-    {
+    /// Asks the providers of the matching `CUSTOM` policies, one after the other. Unless one of them denies the request,
+    /// the other policies then decide on it with the providers' changes.
+    func decide(_ request: MeshRequest, asking gate: ExternalGate, by enforcement: Enforcement) async -> MeshVerdict {
         var grant = gate.removingForged(from: request)
         // It is rejected next, and so concerns no provider.
-        if request.principal == nil, enforcement.peers.strictPolicy(port: request.port) != nil {
-            return .success(grant)
-        }
-        for match in gate.matches(grant.applied(to: request), trustedProxies: trustedProxies) {
+        let lacksTLS: Bool = request.principal == nil && enforcement.peers.strictPolicy(port: request.port) != nil
+        let matches: [Authorizer.CustomMatch] =
+            lacksTLS ? [] : gate.matches(grant.applied(to: request), trustedProxies: trustedProxies)
+        for match in matches {
             ledger.noteMatch(enforcement.places[match.position])
-            func deny(_ status: Int, _ message: String, response: ExternalResponse? = nil) -> ProviderDenial {
+            func deny(_ status: Int, _ message: String, response: ExternalResponse? = nil) -> MeshVerdict {
                 var denial = MeshVerdict.Denial(status: status, rule: match.rule, message: message)
                 denial.response = response
-                return ProviderDenial(verdict: log.refuse(request, denial))
+                return log.refuse(request, denial)
             }
             guard let provider = gate.providers[match.provider] else {
-                return .failure(deny(403, "RBAC: access denied: the provider \(match.provider) is not defined"))
+                return deny(403, "RBAC: access denied: the provider \(match.provider) is not defined")
             }
             let subject = ExternalCheck.Subject(request, for: provider.check, trustedProxies: trustedProxies)
             guard let message = provider.check.message(about: subject) else {
-                return .failure(deny(403, "RBAC: access denied: an HTTP provider cannot check this request"))
+                return deny(403, "RBAC: access denied: an HTTP provider cannot check this request")
             }
             var errorResponse: ExternalResponse?
             do {
@@ -37,8 +34,7 @@ extension PolicyGuard {
                     throw MeshError("it sent an error response with status \(response.status)")
                 case .deny(let response):
                     let status = response.status >= 400 ? response.status : 403
-                    return .failure(
-                        deny(status, "RBAC: access denied by the authorization service", response: response))
+                    return deny(status, "RBAC: access denied by the authorization service", response: response)
                 }
             } catch {
                 // A caller must not get through by giving the check no time.
@@ -50,13 +46,9 @@ extension PolicyGuard {
                     denial: .init(status: 503, rule: match.rule, message: "\(provider.name): \(error)"))
                 if provider.check.failsOpen, !wasCutShort { continue }
                 let status = provider.check.statusOnError
-                return .failure(deny(status, "the authorization service is unavailable", response: errorResponse))
+                return deny(status, "the authorization service is unavailable", response: errorResponse)
             }
         }
-        return .success(grant)
-    }
-
-    struct ProviderDenial: Error {
-        let verdict: MeshVerdict
+        return await decide(grant.applied(to: request), by: enforcement).after(grant)
     }
 }

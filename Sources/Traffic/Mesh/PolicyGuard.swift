@@ -130,13 +130,10 @@ public final class PolicyGuard: Service {
     public func decide(_ request: MeshRequest) async -> MeshVerdict {
         let enforcement = state.withLock { $0.enforcement }
         guard let enforcement, let gate = enforcement.external else { return await decide(request, by: enforcement) }
-        switch await askProviders(about: request, gate, enforcement) {
-        case .success(let grant): return await decide(grant.applied(to: request), by: enforcement).after(grant)
-        case .failure(let denial): return denial.verdict
-        }
+        return await decide(request, asking: gate, by: enforcement)
     }
 
-    private func decide(_ request: MeshRequest, by enforcement: Enforcement?) async -> MeshVerdict {
+    func decide(_ request: MeshRequest, by enforcement: Enforcement?) async -> MeshVerdict {
         let verdict = judge(request, by: enforcement)
         guard verdict == .pending, let enforcement, let http = request.http else { return verdict }
         return judge(request, by: enforcement, tokens: await enforcement.tokens.verify(http))
