@@ -81,8 +81,5 @@ struct ShadowCheck {
         bypassed[rule] = intruder.map { "\(title($0)) takes some of its requests first, without its access rules" }
     }
 
-    private func title(_ checked: CheckedRule) -> String {
-        let route = policy.routes[checked.rule.route].traffic
-        return "route \(route.name)" + (route.origin.map { " (\($0))" } ?? "")
-    }
+    private func title(_ checked: CheckedRule) -> String { "route \(policy.routes[checked.rule.route].traffic.label)" }
 }

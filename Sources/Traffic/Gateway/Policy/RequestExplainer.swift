@@ -82,10 +82,7 @@ package struct RequestExplainer {
         throw .invalid("there is no listener \(wanted); choose one of: \(all.map(\.summary).joined(separator: "; "))")
     }
 
-    private func title(_ index: Int) -> String {
-        let route = policy.routes[index].traffic
-        return route.name + (route.origin.map { " (\($0))" } ?? "")
-    }
+    private func title(_ index: Int) -> String { policy.routes[index].traffic.label }
 
     /// The host, and the rules that were tried in vain.
     private func reasons(_ head: RequestHead, isTLS: Bool, in table: RouteTable) -> Explanation {
@@ -111,13 +108,14 @@ package struct RequestExplainer {
     private func action(of rule: RuleTable.Rule, _ head: RequestHead, isTLS: Bool, hidden: HiddenPaths) -> Explanation {
         let route = policy.routes[rule.route].traffic
         let parts = head.withView { [$0.authority, $0.path, $0.query].map { String(decoding: $0, as: UTF8.self) } }
-        switch route.answer {
-        case .fixed(let status, let body): return [("answer", "\(status) with \(body.count) bytes")]
-        case .redirect(let redirect):
-            let location = redirect.location(
+        func location(of redirect: Redirection) -> String {
+            redirect.location(
                 isTLS: isTLS, authority: parts[0], path: parts[1], query: parts[2].isEmpty ? nil : parts[2],
                 matchedBy: rule.match.path)
-            return [("answer", "\(redirect.status) to \(location)")]
+        }
+        switch route.answer {
+        case .fixed(let status, let body): return [("answer", "\(status) with \(body.count) bytes")]
+        case .redirect(let redirect): return [("answer", "\(redirect.status) to \(location(of: redirect))")]
         case nil:
             let path = route.pathRewrite?.apply(toSent: parts[1], matchedBy: rule.match.path)
             guard route.pathRewrite == nil || path.map(hidden.allows) == true else {
@@ -126,11 +124,9 @@ package struct RequestExplainer {
             guard route.totalWeight > 0 else { return [("path", path), ("answer", "500: no backend")] }
             return [("path", path)]
                 + destinations(of: route) { destination in
-                    let location = destination.redirect?.location(
-                        isTLS: isTLS, authority: parts[0], path: parts[1], query: parts[2].isEmpty ? nil : parts[2],
-                        matchedBy: rule.match.path)
+                    let target: String? = destination.redirect.map { location(of: $0) }
                     let path = destination.pathRewrite?.apply(toSent: parts[1], matchedBy: rule.match.path)
-                    return [("  redirect", location), ("  path", path)]
+                    return [("  redirect", target), ("  path", path)]
                 }
         }
     }

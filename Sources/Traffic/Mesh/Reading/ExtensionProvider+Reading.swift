@@ -32,9 +32,7 @@ extension ExtensionProvider {
         try node.refuseNulls()
         let entry = try PolicyFields(node, allowing: ["name"] + protocols)
         try entry.allowOne(of: protocols[0], protocols[1])
-        let name = try entry.require("name").value("a name of letters, digits, - and .") {
-            MeshDocument.isName($0) ? $0 : nil
-        }
+        let name = try entry.require("name").resourceName()
         return try (entry[protocols[1]] ?? entry.require(protocols[0])).fields { fields in
             var check = try entry[protocols[1]] == nil ? httpCheck(fields) : ExternalCheck(.envoyGRPC)
             check.timeout = try fields["timeout"]?.duration() ?? .seconds(600)

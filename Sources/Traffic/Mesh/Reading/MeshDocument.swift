@@ -124,12 +124,8 @@ package struct MeshDocument: Hashable, Sendable {
         fields.ignore("metadata", "spec", "status")
         try fields.refuseOthers()
         let metadata = try PolicyFields(fields.require("metadata"), allowing: Self.metadataFields)
-        let name = try metadata.require("name").value("a name of letters, digits, - and .") {
-            Self.isName($0) ? $0 : nil
-        }
-        let namespace =
-            try metadata["namespace"]?.value("a name of letters, digits, - and .") { Self.isName($0) ? $0 : nil }
-            ?? defaultNamespace
+        let name = try metadata.require("name").resourceName()
+        let namespace = try metadata["namespace"]?.resourceName() ?? defaultNamespace
         let dryRun = try metadata["annotations"].flatMap { try PolicyFields($0)["istio.io/dry-run"] }
         let isDryRun = try dryRun?.bool() ?? false
         if let dryRun, isDryRun, kind != .authorization {

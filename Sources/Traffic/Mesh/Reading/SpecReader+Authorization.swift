@@ -45,8 +45,7 @@ extension SpecReader {
             throw try fields.require("rules").error(
                 "a CUSTOM policy runs before tokens are verified, so it cannot use requestPrincipals or request.auth")
         }
-        return try PolicyFields(fields.require("provider"), allowing: ["name"]).require("name")
-            .value("a name of letters, digits, - and .") { MeshDocument.isName($0) ? $0 : nil }
+        return try PolicyFields(fields.require("provider"), allowing: ["name"]).require("name").resourceName()
     }
 
     private func rule(_ node: PolicyNode) throws -> AuthorizationRule {
