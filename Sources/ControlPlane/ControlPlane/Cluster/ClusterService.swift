@@ -180,12 +180,7 @@ extension ClusterBook.Member {
     /// Sorted, as etcd keeps them.
     static func checked(_ peerURLs: [String]) -> [String]? {
         guard !peerURLs.isEmpty else { return nil }
-        var urls: [String] = []
-        for text in peerURLs {
-            guard let url = try? ServiceURL(text) else { return nil }
-            urls.append(url.description)
-        }
-        return urls.sorted()
+        return try? peerURLs.map { try ServiceURL($0).description }.sorted()
     }
 }
 

@@ -18,9 +18,7 @@ struct ClusterIdentity: Hashable, Sendable {
     }
 
     private static func firstEight(of bytes: [UInt8]) -> UInt64 {
-        var hash = Insecure.SHA1()
-        hash.update(data: bytes)
-        return hash.finalize().prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+        Insecure.SHA1.hash(data: bytes).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 }
 

@@ -37,10 +37,7 @@ final class LeaderMonitor: Service {
                 self.intervalsWithoutLeader.withLock { $0 = hasLeader ? 0 : $0 + 1 }
                 // Again and again: a stream may have been let in just before.
                 guard self.isLeaderLost else { continue }
-                let lost = self.lost.withLock { lost in
-                    defer { lost = Signal() }
-                    return lost
-                }
+                let lost: Signal<Void> = self.lost.withLock { exchange(&$0, with: Signal()) }
                 lost.send()
             }
         }

@@ -84,15 +84,6 @@ extension String {
         return (String(self[..<found.lowerBound]), String(self[found.upperBound...]))
     }
 
-    private func firstRange(of text: String) -> Range<Index>? {
-        var start = startIndex
-        while start < endIndex {
-            if self[start...].hasPrefix(text) { return start..<index(start, offsetBy: text.count) }
-            start = index(after: start)
-        }
-        return nil
-    }
-
     fileprivate func trimming(_ isBlank: (Character) -> Bool) -> String {
         var text = drop(while: isBlank)
         while let last = text.last, isBlank(last) { text.removeLast() }

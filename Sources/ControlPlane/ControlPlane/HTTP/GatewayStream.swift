@@ -45,11 +45,7 @@ final class GatewayStream: Sendable {
     }
 
     private func begin() async throws {
-        let isFirst = state.withLock { state in
-            defer { state.hasBegun = true }
-            return !state.hasBegun
-        }
-        guard isFirst else { return }
+        guard state.withLock({ !exchange(&$0.hasBegun, with: true) }) else { return }
         try await replier.begin(
             .ok, ["Content-Type": "application/json", "Grpc-Metadata-Content-Type": "application/grpc"])
     }

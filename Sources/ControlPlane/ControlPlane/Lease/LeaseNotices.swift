@@ -17,9 +17,6 @@ final class LeaseNotices: Sendable {
     }
 
     func take() -> [Notice] {
-        notices.withLock { notices in
-            defer { if !notices.isEmpty { notices = [] } }
-            return notices
-        }
+        notices.withLock { exchange(&$0, with: []) }
     }
 }

@@ -37,13 +37,8 @@ final class StreamOutbox<Element: Sendable>: Sendable {
             guard takenBytes < limitBytes else { return taken }
             taken.owesRoom = owesRoom
             owesRoom = false
-            taken.waiter = takeWaiter()
+            taken.waiter = waiter.take()
             return taken
-        }
-
-        mutating func takeWaiter() -> CheckedContinuation<Void, Never>? {
-            defer { waiter = nil }
-            return waiter
         }
     }
 
@@ -121,8 +116,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
                 state.elements = []
                 state.bytes = 0
             }
-            defer { state.taker = nil }
-            return Ended(taker: state.taker, waiter: state.takeWaiter())
+            return Ended(taker: state.taker.take(), waiter: state.waiter.take())
         }
         ended.waiter?.resume()
         if let error { ended.taker?.resume(throwing: error) } else { ended.taker?.resume(returning: []) }
