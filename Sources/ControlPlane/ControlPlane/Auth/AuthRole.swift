@@ -41,15 +41,6 @@ struct AuthRole: Hashable, Sendable {
         readable = KeyIntervals(permissions.lazy.filter(\.kind.mayRead).map(\.range))
         writable = KeyIntervals(permissions.lazy.filter(\.kind.mayWrite).map(\.range))
     }
-
-    static func == (left: AuthRole, right: AuthRole) -> Bool {
-        left.name == right.name && left.permissions == right.permissions
-    }
-
-    func hash(into hasher: inout Hasher) {
-        hasher.combine(name)
-        hasher.combine(permissions)
-    }
 }
 
 /// What may be done with a range of keys.

@@ -2,8 +2,8 @@ import ApusKV
 import ApusPrimitives
 
 /// A set of keys as half-open intervals, merged and in order: what a role may read, or write.
-struct KeyIntervals: Sendable {
-    private struct Interval {
+struct KeyIntervals: Hashable, Sendable {
+    private struct Interval: Hashable {
         let start: Bytes
         /// The first key after it; nil for no end.
         var end: Bytes?

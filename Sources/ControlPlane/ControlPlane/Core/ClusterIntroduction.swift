@@ -20,13 +20,9 @@ struct ClusterIntroduction: Hashable {
         members.encode(to: &writer)
         return writer.bytes
     }
+}
 
-    init(clusterID: UInt64, founders: ClusterBook, members: ClusterBook) {
-        self.clusterID = clusterID
-        self.founders = founders
-        self.members = members
-    }
-
+extension ClusterIntroduction {
     /// - Throws: `ByteReader.Malformed`.
     init(decoding bytes: [UInt8]) throws {
         var reader = ByteReader(bytes)

@@ -24,8 +24,6 @@ struct LeaseClock: Sendable {
     private var entries: [LeaseID: Entry] = [:]
     private var queue = Heap<Moment>()
 
-    init() {}
-
     var count: Int { entries.count }
     /// Moments that wait, also those of leases that are gone.
     var queued: Int { queue.count }
