@@ -44,12 +44,7 @@ struct ClusterKeeper: Service {
     /// - Returns: false when another change is under way.
     private func change() async throws(EtcdError) -> Bool {
         let book = try await member.read(linearizable: true) { machine in machine.cluster }
-        let status: NodeStatus
-        do {
-            status = try await member.node.status
-        } catch {
-            throw EtcdError(node: error)
-        }
+        let status: NodeStatus = try await member.status()
         // One step each: two members at once would need a joint configuration.
         for change in ClusterChanges.between(book, status.raft.configuration, status.members) {
             if case .remove(let leaving) = change { await relieve(leaving, status.raft) }

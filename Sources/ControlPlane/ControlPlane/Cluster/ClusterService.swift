@@ -106,19 +106,12 @@ struct ClusterService: Sendable {
             throw .learnerNotReady
         } catch let error as NodeError where error.code == .invalidRequest {
             // Made a voter by a request whose caller did not hear of it: the book follows.
-            guard try await isVoter(id) else { throw EtcdError(node: error) }
+            let status: NodeStatus = try await member.status()
+            guard status.raft.configuration.voters.contains(NodeID(id)) else { throw EtcdError(node: error) }
         } catch {
             throw EtcdError(node: error)
         }
         return try await change(.promote(id))
-    }
-
-    private func isVoter(_ id: UInt64) async throws(EtcdError) -> Bool {
-        do {
-            return try await member.node.status.raft.configuration.voters.contains(NodeID(id))
-        } catch {
-            throw EtcdError(node: error)
-        }
     }
 
     private func book(for caller: Caller?) async throws(EtcdError) -> ClusterBook {

@@ -100,17 +100,19 @@ final class LocalMember: Sendable {
     ) async throws(EtcdError) -> Value {
         let result: Result<Value, EtcdError> = await withCheckedContinuation { continuation in
             read(linearizable: linearizable) { machine in
-                continuation.resume(
-                    returning: machine.flatMap { machine in
-                        do throws(EtcdError) {
-                            return .success(try body(machine))
-                        } catch {
-                            return .failure(error)
-                        }
-                    })
+                continuation.resume(returning: Result { () throws(EtcdError) in try body(machine.get()) })
             }
         }
         return try result.get()
+    }
+
+    /// Returns the status of the node, and reports a failure as etcd does.
+    func status() async throws(EtcdError) -> NodeStatus {
+        do {
+            return try await node.status
+        } catch {
+            throw EtcdError(node: error)
+        }
     }
 
     /// What this member has at this moment, which may be nothing yet: for those who ask how it is, not for its data.

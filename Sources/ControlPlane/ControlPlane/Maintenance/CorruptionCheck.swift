@@ -58,18 +58,12 @@ struct CorruptionCheck: Service {
 
     /// Etcd's hash of a store at a revision, computed on a thread of its own.
     static func hash(of store: KVStore, at revision: Revision) async throws(EtcdError) -> UInt32 {
-        let result: Result<UInt32, EtcdError>
         do {
-            result = try await NIOThreadPool.singleton.runIfActive {
-                do throws(KVError) {
-                    return .success(try store.hash(at: revision))
-                } catch {
-                    return .failure(EtcdError(error))
-                }
-            }
+            return try await NIOThreadPool.singleton.runIfActive { try store.hash(at: revision) }
+        } catch let error as KVError {
+            throw EtcdError(error)
         } catch {
             throw .stopped
         }
-        return try result.get()
     }
 }

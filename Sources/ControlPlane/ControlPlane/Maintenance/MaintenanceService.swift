@@ -127,12 +127,7 @@ struct MaintenanceService: Sendable {
         let (revision, bytes, alarms) = try await member.read(linearizable: false) { machine in
             (machine.store.revision, machine.store.storedBytes, machine.alarms.alarms)
         }
-        let status: NodeStatus
-        do {
-            status = try await member.node.status
-        } catch {
-            throw EtcdError(node: error)
-        }
+        let status: NodeStatus = try await member.status()
         return EtcdStatusResponse.with {
             $0.header = member.header(revision)
             $0.version = EtcdVersion.server

@@ -48,21 +48,14 @@ struct WatchService: Sendable {
         guard let request = request.requestUnion else { return }
         // A token that this member does not know yet is waited for; what is wrong with it is the watch's to say.
         if case .createRequest = request { _ = try? await member.knownCaller(head) }
-        let result: Result<Void, EtcdError> = await withCheckedContinuation { continuation in
-            member.read(linearizable: false) { machine in
-                continuation.resume(
-                    returning: machine.map { machine in
-                        switch request {
-                        case .createRequest(let request):
-                            hub.create(
-                                request, on: stream, machine.store, refusal: refusal(request, machine, head))
-                        case .cancelRequest(let request): hub.cancel(request.watchID, on: stream, machine.store)
-                        case .progressRequest: hub.requestProgress(stream, machine.store)
-                        }
-                    })
+        try await member.read(linearizable: false) { machine throws(EtcdError) in
+            switch request {
+            case .createRequest(let request):
+                hub.create(request, on: stream, machine.store, refusal: refusal(request, machine, head))
+            case .cancelRequest(let request): hub.cancel(request.watchID, on: stream, machine.store)
+            case .progressRequest: hub.requestProgress(stream, machine.store)
             }
         }
-        try result.mapError(\.status).get()
     }
 
     private func refusal(
