@@ -20,13 +20,13 @@ import Testing
         ]
         for command in grows + shrinks { try book.check(command) }
         let alarm = AlarmBook.Alarm(kind: .noSpace, member: 7)
-        #expect(book.apply(.activate(alarm)) == .alarms([alarm]))
-        #expect(book.apply(.activate(alarm)) == .alarms([alarm]))
+        #expect(book.apply(.activate(alarm)) == [alarm])
+        #expect(book.apply(.activate(alarm)) == [alarm])
         #expect(book.alarms == [alarm])
         for command in grows { expect(.noSpace) { try book.check(command) } }
         for command in shrinks { try book.check(command) }
-        #expect(book.apply(.deactivate(.init(kind: .noSpace, member: 0))) == .alarms([]))
-        #expect(book.apply(.deactivate(alarm)) == .alarms([alarm]))
+        #expect(book.apply(.deactivate(.init(kind: .noSpace, member: 0))) == [])
+        #expect(book.apply(.deactivate(alarm)) == [alarm])
         for command in grows { try book.check(command) }
         _ = book.apply(.activate(.init(kind: .corrupt, member: 7)))
         for command in grows + shrinks { expect(.corrupt) { try book.check(command) } }
@@ -37,13 +37,13 @@ import Testing
             .reportHash(.init(member: member, compacted: Revision(compacted), hash: hash), at: Revision(9))
         }
         var book = AlarmBook()
-        #expect(book.apply(report(1, 5)) == .alarms([]), "nobody asked")
+        #expect(book.apply(report(1, 5)) == [], "nobody asked")
         _ = book.apply(.compareHashes(at: Revision(9)))
-        #expect(book.apply(report(1, 5)) == .alarms([]))
-        #expect(book.apply(report(2, 4, compacted: 2)) == .alarms([]), "of another history")
-        #expect(book.apply(report(3, 5)) == .alarms([]))
-        #expect(book.apply(report(4, 6)) == .alarms([.init(kind: .corrupt, member: 4)]))
-        #expect(book.apply(report(4, 5)) == .alarms([]), "heard already")
+        #expect(book.apply(report(1, 5)) == [])
+        #expect(book.apply(report(2, 4, compacted: 2)) == [], "of another history")
+        #expect(book.apply(report(3, 5)) == [])
+        #expect(book.apply(report(4, 6)) == [AlarmBook.Alarm(kind: .corrupt, member: 4)])
+        #expect(book.apply(report(4, 5)) == [], "heard already")
         #expect(book.isRaised(.corrupt))
         var writer = ByteWriter()
         book.encode(to: &writer)

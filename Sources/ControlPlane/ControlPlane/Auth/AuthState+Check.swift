@@ -27,10 +27,6 @@ extension AuthState {
         try check(caller, range: request.range)
     }
 
-    func check(_ caller: Caller?, watch range: KeyRange) throws(EtcdError) {
-        try check(caller, range: range)
-    }
-
     /// Also called for a read-only transaction, before it runs.
     func check(_ caller: Caller?, txn request: TxnRequest, on store: KVStore) throws(EtcdError) {
         guard isEnabled else { return }

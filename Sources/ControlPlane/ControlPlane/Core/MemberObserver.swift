@@ -19,7 +19,6 @@ final class MemberObserver: NodeObserver {
     let leases: LeaseKeeper
     private let memberID: UInt64
     private let shared = Locked(MemberView())
-    private let owner = Locked<WeakNode>(WeakNode())
 
     init(watches: WatchHub, leases: LeaseKeeper, memberID: UInt64) {
         self.watches = watches
@@ -31,14 +30,13 @@ final class MemberObserver: NodeObserver {
     func attach(_ node: ReplicatedNode<ControlMachine>) {
         watches.node = node
         leases.node = node
-        owner.withLock { $0.node = node }
     }
 
     var view: MemberView { shared.withLock { $0 } }
 
     func applied(_ machine: ControlMachine, through index: LogIndex, term: Term) {
         see(machine, index)
-        machine.quota.settle(machine, memberID, owner.withLock { $0.node })
+        machine.quota.settle(machine, memberID, leases.node)
         leases.applied(machine.store, term)
         watches.applied(machine.store)
     }
@@ -64,9 +62,5 @@ final class MemberObserver: NodeObserver {
 
     func answer(_ request: [UInt8], _ reply: @escaping @Sendable (Result<[UInt8], NodeError>) -> Void) {
         leases.answer(request, reply)
-    }
-
-    private struct WeakNode {
-        weak var node: ReplicatedNode<ControlMachine>?
     }
 }

@@ -50,14 +50,3 @@ final class GatewayStream: Sendable {
             .ok, ["Content-Type": "application/json", "Grpc-Metadata-Content-Type": "application/grpc"])
     }
 }
-
-/// Messages that are there already.
-final class MessageQueue: Sendable {
-    private let rest: Locked<ArraySlice<ByteBuffer>>
-
-    init(_ messages: [ByteBuffer]) {
-        rest = Locked(messages[...])
-    }
-
-    func next() -> ByteBuffer? { rest.withLock { $0.popFirst() } }
-}

@@ -13,10 +13,8 @@ extension HTTPFrontend {
     func metrics() async -> HTTPResponse {
         var text = MetricsText()
         if let status = try? await member.node.status { write(status, to: &text) }
-        if let machine = try? await member.glance({ [member, watches] in MachineNumbers($0, member.id, watches) }) {
-            machine.write(to: &text)
-        }
-        let body = text.text + (ApusObservability.current?.exposition() ?? "")
+        let machine: String? = try? await member.glance { self.exposition(of: $0) }
+        let body = text.text + (machine ?? "") + (ApusObservability.current?.exposition() ?? "")
         return HTTPResponse(.ok, type: PrometheusRegistry.contentType, ByteBuffer(string: body))
     }
 
@@ -61,36 +59,22 @@ extension HTTPFrontend {
             "etcd_debugging_mvcc_db_total_size_in_bytes",
             "Same as etcd_mvcc_db_total_size_in_bytes; the name in etcd 3.3.", view.storedBytes)
     }
-}
 
-/// A consistent snapshot of the state's metrics, taken on the node's event loop.
-private struct MachineNumbers: Sendable {
-    let keys: Int
-    let revision: Int64
-    let compacted: Int64
-    let leases: Int
-    let watches: Int
-    let watchStreams: Int
-    let isLearner: Bool
-
-    init(_ machine: ControlMachine, _ memberID: UInt64, _ watches: WatchHub) {
-        keys = machine.store.count
-        revision = machine.store.revision.rawValue
-        compacted = machine.store.compactedRevision.rawValue
-        leases = machine.store.leaseCount
-        self.watches = watches.watchCount
-        watchStreams = watches.streamCount
-        isLearner = machine.cluster[memberID]?.isLearner == true
-    }
-
-    func write(to text: inout MetricsText) {
+    /// Returns a consistent snapshot of the state's metrics. It must run on the node's event loop.
+    private func exposition(of machine: ControlMachine) -> String {
+        let store: KVStore = machine.store
+        let isLearner: Bool = machine.cluster[member.id]?.isLearner == true
+        var text = MetricsText()
         text.gauge("etcd_server_is_learner", "Whether this member is a learner.", isLearner ? 1 : 0)
-        text.gauge("etcd_debugging_mvcc_keys_total", "Number of keys.", Int64(keys))
-        text.gauge("etcd_debugging_mvcc_current_revision", "Current revision.", revision)
-        text.gauge("etcd_debugging_mvcc_compact_revision", "Revision of the last compaction.", compacted)
-        text.gauge("etcd_debugging_mvcc_watcher_total", "Number of watches on this member.", Int64(watches))
-        text.gauge("etcd_debugging_mvcc_watch_stream_total", "Number of watch streams.", Int64(watchStreams))
-        text.gauge("apus_leases", "Number of leases.", Int64(leases))
+        text.gauge("etcd_debugging_mvcc_keys_total", "Number of keys.", Int64(store.count))
+        text.gauge("etcd_debugging_mvcc_current_revision", "Current revision.", store.revision.rawValue)
+        text.gauge(
+            "etcd_debugging_mvcc_compact_revision", "Revision of the last compaction.", store.compactedRevision.rawValue
+        )
+        text.gauge("etcd_debugging_mvcc_watcher_total", "Number of watches on this member.", Int64(watches.watchCount))
+        text.gauge("etcd_debugging_mvcc_watch_stream_total", "Number of watch streams.", Int64(watches.streamCount))
+        text.gauge("apus_leases", "Number of leases.", Int64(store.leaseCount))
+        return text.text
     }
 }
 

@@ -1,5 +1,6 @@
 import ApusEtcdAPI
 import ApusGRPC
+import ApusPrimitives
 import Foundation
 import NIOCore
 import NIOHTTP1
@@ -68,10 +69,10 @@ struct JSONGateway: Sendable {
             return try await replier.send(JSONGatewayError(error, isStream: true).response)
         }
         let output = GatewayStream(replier)
-        let rest = MessageQueue(messages)
+        let rest = Locked<ArraySlice<ByteBuffer>>(messages[...])
         do {
             try await services.stream(
-                route.method, head, next: { rest.next() },
+                route.method, head, next: { rest.withLock { $0.popFirst() } },
                 send: { try await output.send(try route.encode($0)) })
         } catch let error where !output.isBroken && !(error is CancellationError) {
             return try await output.fail(JSONGatewayError(error, isStream: true))

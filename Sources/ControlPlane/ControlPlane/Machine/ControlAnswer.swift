@@ -23,7 +23,7 @@ enum ControlResponse: Sendable {
     case kv(CommandResponse)
     case auth(AuthResponse)
     case member(ClusterResponse)
-    case alarm(AlarmResponse)
+    case alarm([AlarmBook.Alarm])
 }
 
 extension EtcdError {

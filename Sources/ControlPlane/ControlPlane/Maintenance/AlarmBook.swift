@@ -32,23 +32,23 @@ struct AlarmBook: Hashable, Sendable {
     }
 
     /// Returns what was raised or ended; nothing when it was not there.
-    mutating func apply(_ command: AlarmCommand) -> AlarmResponse {
+    mutating func apply(_ command: AlarmCommand) -> [Alarm] {
         switch command {
         case .activate(let alarm):
             raise(alarm)
-            return .alarms([alarm])
+            return [alarm]
         case .deactivate(let alarm):
-            guard let index = alarms.firstIndex(of: alarm) else { return .alarms([]) }
+            guard let index = alarms.firstIndex(of: alarm) else { return [] }
             alarms.remove(at: index)
-            return .alarms([alarm])
+            return [alarm]
         case .compareHashes(let revision):
             hashCheck = HashCheck(at: revision)
-            return .alarms([])
+            return []
         case .reportHash(let report, let revision):
-            guard hashCheck?.revision == revision, let strangers = hashCheck?.add(report) else { return .alarms([]) }
+            guard hashCheck?.revision == revision, let strangers = hashCheck?.add(report) else { return [] }
             let raised = strangers.map { Alarm(kind: .corrupt, member: $0) }
             for alarm in raised { raise(alarm) }
-            return .alarms(raised)
+            return raised
         }
     }
 
@@ -117,10 +117,6 @@ enum AlarmCommand: Hashable, Sendable {
         default: throw ByteReader.Malformed(offset: reader.offset - 1, expected: "a command about alarms")
         }
     }
-}
-
-enum AlarmResponse: Hashable, Sendable {
-    case alarms([AlarmBook.Alarm])
 }
 
 extension ByteWriter {

@@ -35,14 +35,8 @@ struct MachineDatabase {
     /// Writes a database that etcd opens. Returns its size in bytes.
     func write(to file: FileHandle) throws -> Int {
         var writer = try BoltWriter(file)
-        try forEachBucket { name, entries in try Self.write(entries, to: &writer, name) }
+        try forEachBucket { name, entries in try writer.write(bucket: name, entries) }
         return try writer.finish(transaction: index)
-    }
-
-    private static func write(
-        _ entries: some Sequence<Entry>, to writer: inout BoltWriter, _ name: String
-    ) throws {
-        try writer.write(bucket: name, entries)
     }
 
     private static func record(_ version: KeyVersion) -> Entry {

@@ -119,7 +119,7 @@ struct MaintenanceService: Sendable {
 
     private func apply(_ command: AlarmCommand) async throws(EtcdError) -> ([AlarmBook.Alarm], Revision) {
         let (response, revision) = try await member.propose(.alarm(command))
-        guard case .alarm(.alarms(let alarms)) = response else { return ([], revision) }
+        guard case .alarm(let alarms) = response else { return ([], revision) }
         return (alarms, revision)
     }
 

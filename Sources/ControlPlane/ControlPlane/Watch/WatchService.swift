@@ -62,7 +62,7 @@ struct WatchService: Sendable {
         _ request: EtcdWatchCreateRequest, _ machine: ControlMachine, _ head: GRPCRequestHead
     ) -> EtcdError? {
         do throws(EtcdError) {
-            try machine.auth.check(try member.caller(head), watch: WatchRequest(request).range)
+            try machine.auth.check(try member.caller(head), range: WatchRequest(request).range)
             return nil
         } catch {
             return error
