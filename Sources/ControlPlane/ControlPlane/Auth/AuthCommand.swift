@@ -51,18 +51,15 @@ extension AuthCommand {
         case .enable: writer.write(Tag.enable.rawValue)
         case .disable: writer.write(Tag.disable.rawValue)
         case .authenticate(let user, let digest):
-            writer.write(Tag.authenticate.rawValue)
-            writer.write(user)
+            writer.write(texts: Tag.authenticate.rawValue, user)
             writer.write(digest)
         case .addUser(let name, let hash, let hasNoPassword):
-            writer.write(Tag.addUser.rawValue)
-            writer.write(name)
+            writer.write(texts: Tag.addUser.rawValue, name)
             writer.write(hash)
             writer.write(hasNoPassword ? 1 as UInt8 : 0)
         case .deleteUser(let name): writer.write(texts: Tag.deleteUser.rawValue, name)
         case .changePassword(let name, let hash):
-            writer.write(Tag.changePassword.rawValue)
-            writer.write(name)
+            writer.write(texts: Tag.changePassword.rawValue, name)
             writer.write(hash)
         case .grantRole(let user, let role): writer.write(texts: Tag.grantRole.rawValue, user, role)
         case .revokeRole(let user, let role): writer.write(texts: Tag.revokeRole.rawValue, user, role)

@@ -54,19 +54,10 @@ final class CallMetrics: GRPCServerMiddleware {
     }
 
     private static func handled(_ code: GRPCCode, _ labels: [(String, String)]) -> Counter {
-        Counter(label: "grpc_server_handled_total", dimensions: [("grpc_code", goName(code))] + labels)
+        Counter(label: "grpc_server_handled_total", dimensions: [("grpc_code", code.goName)] + labels)
     }
 
     private static func kind(ofStream method: String) -> String {
         ["Snapshot", "Observe"].contains(method) ? "server_stream" : "bidi_stream"
-    }
-
-    /// `NotFound` for NOT_FOUND: the names of grpc-go.
-    static func goName(_ code: GRPCCode) -> String {
-        code == .ok
-            ? "OK"
-            : code == .cancelled
-                ? "Canceled"
-                : code.name.split(separator: "_").map { $0.prefix(1) + $0.dropFirst().lowercased() }.joined()
     }
 }

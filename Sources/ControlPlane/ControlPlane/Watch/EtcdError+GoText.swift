@@ -4,15 +4,15 @@ import ApusGRPC
 extension EtcdError {
     /// As Go's gRPC prints a status: etcd puts that into the reason for which a watch is cancelled.
     var goText: String {
-        let name =
-            switch code {
-            case .permissionDenied: "PermissionDenied"
-            case .unauthenticated: "Unauthenticated"
-            case .invalidArgument: "InvalidArgument"
-            case .failedPrecondition: "FailedPrecondition"
-            case .unavailable: "Unavailable"
-            default: "Unknown"
-            }
-        return "rpc error: code = \(name) desc = \(message)"
+        "rpc error: code = \(code.goName) desc = \(message)"
+    }
+}
+
+extension GRPCCode {
+    /// `NotFound` for NOT_FOUND: the names of grpc-go.
+    var goName: String {
+        if self == .ok { return "OK" }
+        if self == .cancelled { return "Canceled" }
+        return name.split(separator: "_").map { $0.prefix(1) + $0.dropFirst().lowercased() }.joined()
     }
 }

@@ -8,23 +8,22 @@ extension WatchHub {
     func makeWireStream(
         offer: (@Sendable ([ByteBuffer]) -> Bool)? = nil
     ) -> (WatchStream, StreamOutbox<ByteBuffer>) {
-        let reference = WatchStreamReference()
-        let outbox = StreamOutbox<ByteBuffer>(limitBytes: Self.streamBytes, offer: offer) { [self] in
-            eventLoop.execute { reference.stream.map(self.hasRoom) }
-        }
-        let stream = WatchStream(sink: .wire(outbox))
-        reference.stream = stream
-        eventLoop.execute { self.open(stream) }
-        return (stream, outbox)
+        makeStream(offer: offer, sink: WatchStream.Sink.wire)
     }
 
     /// A stream for a part of this server.
     func makeLocalStream() -> (WatchStream, StreamOutbox<Event>) {
+        makeStream(offer: nil, sink: WatchStream.Sink.local)
+    }
+
+    private func makeStream<Element: Sendable>(
+        offer: (@Sendable ([Element]) -> Bool)?, sink: (StreamOutbox<Element>) -> WatchStream.Sink
+    ) -> (WatchStream, StreamOutbox<Element>) {
         let reference = WatchStreamReference()
-        let outbox = StreamOutbox<Event>(limitBytes: Self.streamBytes) { [self] in
+        let outbox = StreamOutbox<Element>(limitBytes: Self.streamBytes, offer: offer) { [self] in
             eventLoop.execute { reference.stream.map(self.hasRoom) }
         }
-        let stream = WatchStream(sink: .local(outbox))
+        let stream = WatchStream(sink: sink(outbox))
         reference.stream = stream
         eventLoop.execute { self.open(stream) }
         return (stream, outbox)
