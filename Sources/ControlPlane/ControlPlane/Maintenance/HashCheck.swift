@@ -26,17 +26,9 @@ struct HashCheck: Hashable, Sendable {
         guard isOpen(for: report.member) else { return [] }
         reports.append(report)
         let comparable = reports.filter { $0.compacted == report.compacted }
-        var votes: [(hash: UInt32, count: Int)] = []
-        for other in comparable {
-            if let index = votes.firstIndex(where: { $0.hash == other.hash }) {
-                votes[index].count += 1
-            } else {
-                votes.append((other.hash, 1))
-            }
-        }
-        guard votes.count > 1 else { return [] }
-        var best = votes[0]
-        for vote in votes where vote.count > best.count { best = vote }
+        func votes(for candidate: Report) -> Int { comparable.count { $0.hash == candidate.hash } }
+        var best: Report = comparable[0]
+        for other in comparable where votes(for: other) > votes(for: best) { best = other }
         return comparable.filter { $0.hash != best.hash }.map(\.member)
     }
 
