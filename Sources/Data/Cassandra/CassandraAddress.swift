@@ -1,17 +1,9 @@
 import ApusPrimitives
 import Foundation
 
-/// Where one node listens for clients.
-struct CassandraEndpoint: Hashable, Sendable, CustomStringConvertible {
-    let host: String
-    let port: Int
-
-    var description: String { HostPort(host: host, port: port).description }
-}
-
 /// A URL of Cassandra; docs/guides/data/cassandra.md has its forms. No error quotes it, since it may hold a password.
 struct CassandraAddress: Sendable {
-    private(set) var seeds: [CassandraEndpoint] = []
+    private(set) var seeds: [HostPort] = []
     private(set) var login: (user: String, password: String)?
     private(set) var keyspace: String?
     private(set) var dataCenter: String?
@@ -67,12 +59,12 @@ struct CassandraAddress: Sendable {
         }
     }
 
-    private static func endpoint(_ item: Substring) throws(CassandraError) -> CassandraEndpoint {
+    private static func endpoint(_ item: Substring) throws(CassandraError) -> HostPort {
         guard let parts = URLComponents(string: "cassandra://\(item.trimmingCharacters(in: .whitespaces))"),
             let host = parts.host, !host.isEmpty, (1...65_535).contains(parts.port ?? 1),
             parts.port != nil || !item.contains(":") || item.hasSuffix("]")
         else { throw invalid("expected host:port, with a port of 1 to 65535") }
-        return CassandraEndpoint(host: host.trimmingCharacters(in: ["[", "]"]), port: parts.port ?? 9_042)
+        return HostPort(host: host.trimmingCharacters(in: ["[", "]"]), port: parts.port ?? 9_042)
     }
 
     private static func pair(_ text: Substring, around mark: Character) throws(CassandraError) -> (String, String)? {

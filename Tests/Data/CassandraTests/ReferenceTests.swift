@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 import NIOCore
 import TestSupport
@@ -101,7 +102,7 @@ import Testing
         for sample in try await samples("rings", 300, seeds: 67, as: Sample.self) {
             let members = sample.nodes.enumerated().map { index, node in
                 TokenRing.Member(
-                    endpoint: CassandraEndpoint(host: "", port: index), dataCenter: node.dataCenter, rack: node.rack,
+                    endpoint: HostPort(host: "", port: index), dataCenter: node.dataCenter, rack: node.rack,
                     tokens: node.tokens)
             }
             let strategy = try #require(TokenRing.Strategy(sample.replication))

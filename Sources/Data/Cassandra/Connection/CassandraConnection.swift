@@ -8,12 +8,12 @@ final class CassandraConnection: Sendable {
     typealias Listener = @Sendable (_ isOfSchema: Bool) -> Void
 
     /// By its IP address, also if it was dialled by a name.
-    let endpoint: CassandraEndpoint
+    let endpoint: HostPort
     let listener: Listener?
     let streams: Locked<CQLStreams>
     private let socket: any Channel
 
-    init(_ socket: any Channel, to endpoint: CassandraEndpoint, settings: CassandraSettings, listener: Listener?) {
+    init(_ socket: any Channel, to endpoint: HostPort, settings: CassandraSettings, listener: Listener?) {
         (self.socket, self.endpoint, self.listener) = (socket, endpoint, listener)
         streams = Locked(CQLStreams(settings, at: TimeSource.continuous.now()))
     }

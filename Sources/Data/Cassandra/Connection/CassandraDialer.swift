@@ -14,7 +14,7 @@ final class CassandraDialer: Sendable {
     private let group: any EventLoopGroup
     private let tls: NIOSSLContext?
     /// What the names among the seeds last stood for. The ring knows addresses only, and certificates often names only.
-    private let resolved = Locked<[CassandraEndpoint: CassandraEndpoint]>([:])
+    private let resolved = Locked<[HostPort: HostPort]>([:])
 
     init(_ address: CassandraAddress, settings: CassandraSettings, group: any EventLoopGroup) throws(CassandraError) {
         (self.address, self.settings, self.group) = (address, settings, group)
@@ -30,7 +30,7 @@ final class CassandraDialer: Sendable {
     }
 
     /// - Throws: `CassandraError`, `CancellationError`.
-    func connect(to endpoint: CassandraEndpoint, listener: CassandraConnection.Listener? = nil) async throws
+    func connect(to endpoint: HostPort, listener: CassandraConnection.Listener? = nil) async throws
         -> CassandraConnection
     {
         let connection = try await open(endpoint, listener: listener)
@@ -65,7 +65,7 @@ final class CassandraDialer: Sendable {
         }
     }
 
-    private func open(_ endpoint: CassandraEndpoint, listener: CassandraConnection.Listener?, isProbe: Bool = false)
+    private func open(_ endpoint: HostPort, listener: CassandraConnection.Listener?, isProbe: Bool = false)
         async throws
         -> CassandraConnection
     {
@@ -73,7 +73,7 @@ final class CassandraDialer: Sendable {
             .connectTimeout(.nanoseconds(max(settings.maxSilence.nanoseconds, 1_000_000)))
             .connect(host: endpoint.host, port: endpoint.port)
         let opening = socket.flatMapThrowing { [self] socket in
-            let reached = CassandraEndpoint(host: socket.remoteAddress?.ipAddress ?? endpoint.host, port: endpoint.port)
+            let reached = HostPort(host: socket.remoteAddress?.ipAddress ?? endpoint.host, port: endpoint.port)
             if let tls {
                 try socket.pipeline.syncOperations.addHandler(
                     NIOSSLClientHandler(context: tls, serverHostname: serverName(of: endpoint, at: reached)))
@@ -95,7 +95,7 @@ final class CassandraDialer: Sendable {
     }
 
     /// What the certificate must have; nil for the address.
-    private func serverName(of endpoint: CassandraEndpoint, at reached: CassandraEndpoint) -> String? {
+    private func serverName(of endpoint: HostPort, at reached: HostPort) -> String? {
         if let name = address.tls["ssl_server_name"] { return name }
         return resolved.withLock { resolved in
             guard (try? SocketAddress(ipAddress: endpoint.host, port: 0)) == nil else {

@@ -13,11 +13,11 @@ final class CassandraNode: Sendable {
     /// Between two dials for calls that have no other node, and between two that only look whether it is back.
     private static let (shortPause, longPause) = (Duration.milliseconds(50), Duration.seconds(1))
 
-    let endpoint: CassandraEndpoint
+    let endpoint: HostPort
     private let dialer: CassandraDialer
     private let state = Locked(State())
 
-    init(_ endpoint: CassandraEndpoint, dialer: CassandraDialer) { (self.endpoint, self.dialer) = (endpoint, dialer) }
+    init(_ endpoint: HostPort, dialer: CassandraDialer) { (self.endpoint, self.dialer) = (endpoint, dialer) }
 
     deinit { close(because: .closed) }
 

@@ -8,7 +8,7 @@ extension CassandraTopology {
     /// How many nodes are asked for the time, if the first has another.
     private static let maxWitnesses = 3
 
-    func setClock(by control: CassandraConnection, among nodes: [CassandraEndpoint]) async {
+    func setClock(by control: CassandraConnection, among nodes: [HostPort]) async {
         var leads: [Int64] = []
         if let lead = await lead(of: control) { leads.append(lead) }
         if let lead = leads.first, lead.magnitude > WriteClock.tolerance, nodes.count > 1 {

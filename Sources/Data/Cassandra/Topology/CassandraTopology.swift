@@ -144,7 +144,7 @@ final class CassandraTopology: Sendable {
         }
     }
 
-    private func adopt(_ ring: TokenRing, using wanted: [CassandraEndpoint], from control: CassandraConnection)
+    private func adopt(_ ring: TokenRing, using wanted: [HostPort], from control: CassandraConnection)
         throws(CassandraError)
     {
         let (before, after) = try state.withLock { state throws(CassandraError) in

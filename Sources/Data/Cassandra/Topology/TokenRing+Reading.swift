@@ -1,3 +1,4 @@
+import ApusPrimitives
 import NIOCore
 
 extension TokenRing {
@@ -39,7 +40,7 @@ extension TokenRing {
 
 extension CassandraConnection {
     /// The other nodes, but for the rows that gossip leaves half filled while one joins or after it has left.
-    func peers() async throws -> [(row: CQLRow, endpoint: CassandraEndpoint)] {
+    func peers() async throws -> [(row: CQLRow, endpoint: HostPort)] {
         let rows: [CQLRow]
         do {
             rows = try await self.rows("SELECT * FROM system.peers_v2")
@@ -55,7 +56,7 @@ extension CassandraConnection {
                 return nil
             }
             return (
-                row, CassandraEndpoint(host: host, port: (try? row.value("native_port", as: Int.self)) ?? endpoint.port)
+                row, HostPort(host: host, port: (try? row.value("native_port", as: Int.self)) ?? endpoint.port)
             )
         }
     }

@@ -1,7 +1,9 @@
+import ApusPrimitives
+
 /// The nodes of a cluster, and which of those in the local data center have a copy of what.
 struct TokenRing: Sendable {
     struct Member: Hashable, Sendable {
-        let endpoint: CassandraEndpoint
+        let endpoint: HostPort
         let dataCenter: String
         let rack: String
         /// None with another partitioner than Murmur3.
@@ -29,7 +31,7 @@ struct TokenRing: Sendable {
     /// Whether a node reports a version before Cassandra 4, as ScyllaDB also does.
     var hasOldNodes: Bool = false
     /// The endpoints of the members in `dataCenter`.
-    let local: [CassandraEndpoint]
+    let local: [HostPort]
     private let keyspaces: [String: Strategy]
     /// In the order of the tokens.
     private let points: [(token: Int64, member: Int)]
@@ -46,7 +48,7 @@ struct TokenRing: Sendable {
     }
 
     /// The local replicas, in the order of the ring.
-    func replicas(of token: Int64, in keyspace: String) -> [CassandraEndpoint] {
+    func replicas(of token: Int64, in keyspace: String) -> [HostPort] {
         let chosen: [Int]
         switch keyspaces[keyspace] {
         case nil: return []
