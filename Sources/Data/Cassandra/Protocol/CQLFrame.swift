@@ -10,8 +10,6 @@ struct CQLFrame: Sendable {
         case authChallenge, authResponse, authSuccess
     }
 
-    private static let headerBytes = 9
-
     let opcode: Opcode
     var body = ByteBuffer()
     var flags: UInt8 = 0
@@ -36,7 +34,7 @@ struct CQLFrame: Sendable {
         guard flags & 0x01 == 0 else { throw .unexpected("a frame is compressed") }
         guard length <= maxBytes else { throw .unexpected("a reply has \(length) bytes, more than \(maxBytes)") }
         guard let body = rest.readSlice(length: Int(length)) else { return nil }
-        input.moveReaderIndex(forwardBy: headerBytes + Int(length))
+        input = rest
         return (stream, Self(opcode: opcode, body: body, flags: flags))
     }
 }
