@@ -126,7 +126,10 @@ public struct KubernetesDeployment: Deployment {
             let number: String? = set.metadata.annotations?["deployment.kubernetes.io/revision"]
             return (set.metadata.controller, number.flatMap { Int($0) } ?? 0, set.spec.template)
         }
-        for revision in needsRevisions ? try await controllerRevisions() : [] {
+        // Only a rollback needs them.
+        let revisions: [ControllerRevisionObject] =
+            needsRevisions ? try await list("controllerrevisions", isOptional: true) : []
+        for revision in revisions {
             guard let template = revision.data?.spec?.template else { continue }
             templates.append((revision.metadata.controller, revision.revision, template))
         }
@@ -138,22 +141,15 @@ public struct KubernetesDeployment: Deployment {
         return (workloads, sets)
     }
 
-    private func controllerRevisions() async throws -> [ControllerRevisionObject] {
-        do {
-            return try await api.list(api.path(Self.apps, "controllerrevisions"))
-        } catch let error as DeploymentError where error.code == .permissionDenied {
-            // Only a rollback needs them.
-            return []
-        }
+    private func list(_ kind: KubernetesWorkload.Kind) async throws -> [WorkloadObject] {
+        // A role may cover Deployments only.
+        try await list(kind.resource, isOptional: kind == .statefulset || kind == .daemonset)
     }
 
-    private func list(_ kind: KubernetesWorkload.Kind) async throws -> [WorkloadObject] {
+    private func list<Item: Decodable>(_ resource: String, isOptional: Bool) async throws -> [Item] {
         do {
-            return try await api.list(api.path(Self.apps, kind.resource))
-        } catch let error as DeploymentError
-            where error.code == .permissionDenied && [.statefulset, .daemonset].contains(kind)
-        {
-            // A role may cover Deployments only.
+            return try await api.list(api.path(Self.apps, resource))
+        } catch let error as DeploymentError where error.code == .permissionDenied && isOptional {
             return []
         }
     }
