@@ -165,10 +165,11 @@ public struct Diagnosis: Sendable {
     private func cause(_ change: Change, of whole: Cause, onset: Int64, isLocal: Bool) -> Cause? {
         guard (onset - Self.changeWindow...onset + Self.clockSlack).contains(change.time) else { return nil }
         let lead = max(0, onset - change.time)
+        let serviceWords: [Substring] = Self.words(in: whole.service)
         let isRelated: Bool =
             change.kind == .deploy
             ? change.subject == whole.service
-            : Self.words(in: change.subject).containsInARow(Self.words(in: whole.service))
+            : !serviceWords.isEmpty && Self.words(in: change.subject).contains(serviceWords)
         // Any route may send calls where they fail. Settings and routes reach all instances alike.
         let reach = isRelated || change.kind == .route ? 1.5 : 0.65
         let fit = isLocal && (change.kind == .setting || change.kind == .route) ? 0.5 : 1
@@ -190,11 +191,5 @@ public struct Diagnosis: Sendable {
 
     private static func words(in name: String) -> [Substring] {
         name.lowercased().split { !$0.isLetter && !$0.isNumber }
-    }
-}
-
-extension [Substring] {
-    fileprivate func containsInARow(_ words: Self) -> Bool {
-        !words.isEmpty && indices.contains { self[$0...].starts(with: words) }
     }
 }
