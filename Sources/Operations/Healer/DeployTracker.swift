@@ -26,19 +26,16 @@ struct DeployTracker {
         records.compactMap { record in
             guard let time = record.deploy?.time else { return nil }
             let service: DeployedService = record.service
+            var change = Change(.deploy, of: service.name, by: "the deployment", at: time)
             if let label = breakingMigration(since: record) {
-                var change = Change(.deploy, of: service.name, by: "the deployment", at: time)
                 change.obstacle =
                     "the earlier revision of \(service.name) cannot start after the breaking migration \(label); "
                     + "deploy a fix, or restore a backup"
-                return change
+            } else if let previous = service.previousRevision {
+                let handle = Handle(service: service.name, revision: service.revision, previousRevision: previous)
+                change.handle = try? String(decoding: JSONCoding.encode(handle), as: UTF8.self)
             }
-            let handle: [UInt8]? = service.previousRevision.flatMap {
-                try? JSONCoding.encode(Handle(service: service.name, revision: service.revision, previousRevision: $0))
-            }
-            return Change(
-                .deploy, of: service.name, by: "the deployment", at: time,
-                handle: handle.map { String(decoding: $0, as: UTF8.self) })
+            return change
         }
     }
 
