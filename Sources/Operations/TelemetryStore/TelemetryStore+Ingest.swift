@@ -126,12 +126,10 @@ extension TelemetryStore {
         let changes = metrics.withLock { $0.table.takeChanges() }
         return files.withLock { files -> IngestReport? in
             guard var open = files.take() else { return nil }
-            if !spans.isEmpty { report.add(lost(open.spans.append(spans, now: now)), of: "spans", .disk) }
-            if !logs.isEmpty { report.add(lost(open.logs.append(logs, now: now)), of: "logs", .disk) }
-            if !changes.isEmpty {
-                // Queries still find them in memory.
-                report.add(lost(open.samples.append(changes, now: now)), of: "samples", .disk, rejects: false)
-            }
+            report.add(lost(open.spans.append(spans, now: now)), of: "spans", .disk)
+            report.add(lost(open.logs.append(logs, now: now)), of: "logs", .disk)
+            // Queries still find them in memory.
+            report.add(lost(open.samples.append(changes, now: now)), of: "samples", .disk, rejects: false)
             let bytes = open.bytes
             contents.withLock { $0.statistics.bytesOnDisk = bytes }
             files = open

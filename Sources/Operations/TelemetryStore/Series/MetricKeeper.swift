@@ -131,7 +131,7 @@ struct MetricKeeper: Sendable {
     /// Ends a series. The last point of a histogram need not repeat its bounds.
     private mutating func end(_ key: StreamKey, at time: Int64) throws(DropReason) {
         var keys: [StreamKey] = [key]
-        if key.bounds != nil, table.lastTime(of: key) == nil {
+        if key.bounds != nil, table.id(of: key) == nil {
             keys = table.streams(named: [key.labels.name]).map(\.key).filter { $0.labels == key.labels }
         }
         for key in keys { try table.append(SampleRow(time: time), to: key) }

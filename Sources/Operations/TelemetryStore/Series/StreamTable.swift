@@ -37,8 +37,6 @@ struct StreamTable: Sendable {
 
     var count: Int { streams.count }
 
-    func lastTime(of key: StreamKey) -> Int64? { ids[key].flatMap { streams[$0]?.lastTime } }
-
     /// Returns the end of a stream without its chunks, which the next append would otherwise have to copy.
     func tail(of key: StreamKey) -> (time: Int64, values: [Double], isEnded: Bool, deltas: [Int])? {
         ids[key].flatMap { streams[$0] }.map { ($0.lastTime, $0.latestValues, $0.isEnded, $0.deltas) }
