@@ -26,9 +26,6 @@ struct CallQueue: Sendable {
         (maxCalls, maxBytes) = (max(settings.maxPendingCalls, 1), settings.maxPendingBytes)
     }
 
-    /// When the oldest call is overdue.
-    var deadline: MonotonicTime? { calls.first?.deadline }
-
     /// - Returns: whether the caller must see to a write; otherwise one is coming, which takes these commands along.
     mutating func append(_ commands: [RedisCommand], for waiter: ReplyWaiter, deadline: MonotonicTime)
         throws(RedisError) -> Bool

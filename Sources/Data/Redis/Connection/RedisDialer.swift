@@ -84,10 +84,9 @@ final class RedisDialer: Sendable {
         -> Greeting
     {
         let login = isSentinel ? address.sentinelLogin : address.login
-        let user = login.user?.isEmpty == false ? login.user : nil
         var commands: [RedisCommand] = []
-        if let password = login.password, user != nil || !password.isEmpty {
-            commands.append(RedisCommand("AUTH", user, password))
+        if let password = login.password, login.user != nil || !password.isEmpty {
+            commands.append(RedisCommand("AUTH", login.user, password))
         }
         if !isSentinel, address.database != 0 { commands.append(RedisCommand("SELECT", address.database)) }
         if !isSentinel, let name = address.clientName { commands.append(RedisCommand("CLIENT", "SETNAME", name)) }

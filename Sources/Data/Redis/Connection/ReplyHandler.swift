@@ -20,7 +20,7 @@ final class ReplyHandler: ChannelInboundHandler {
     func handlerAdded(context: ChannelHandlerContext) {
         watchdog = context.eventLoop.scheduleRepeatedTask(initialDelay: .milliseconds(100), delay: .milliseconds(100)) {
             [connection] _ in
-            let (deadline, isRetired) = connection.queue.withLock { ($0.deadline, $0.isRetired) }
+            let (deadline, isRetired) = connection.queue.withLock { ($0.oldest?.deadline, $0.isRetired) }
             if isRetired, deadline == nil { return connection.close() }
             guard let deadline, TimeSource.continuous.now() >= deadline else { return }
             connection.fail(RedisError(.timeout, "\(connection.endpoint) does not respond", retry: .after(.zero)))
