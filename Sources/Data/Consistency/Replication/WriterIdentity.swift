@@ -22,10 +22,6 @@ struct WriterIdentity: Sendable {
     let time: TimeSource
     let milliseconds: @Sendable () -> Int64
 
-    init(time: TimeSource, milliseconds: @escaping @Sendable () -> Int64) {
-        (self.time, self.milliseconds) = (time, milliseconds)
-    }
-
     static func birthSeconds(of replica: ReplicaID) -> Int64 { Int64(replica.rawValue >> randomBits) }
 
     /// To be taken before a transaction begins, whose snapshot then has `committed`.
