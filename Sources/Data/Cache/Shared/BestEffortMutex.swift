@@ -27,7 +27,7 @@ public struct BestEffortMutex: ExclusiveLock {
         _ body: @escaping @Sendable (HeldLock) async throws -> Value
     ) async throws -> Value {
         let name = try LockName(name)
-        let owner = try LockOwner(holder: client.holder, announcement: announcement).uniqueValue()
+        let owner = try LockOwner.uniqueValue(holder: client.holder, announcement: announcement)
         let (token, sent) = try await acquire(name, for: owner, until: calls.limit(after: timeout))
         let lease = LockLease(for: name, ttl: calls.ttl, sent: sent, calls: calls) {
             let isOwn = try await client.translating {

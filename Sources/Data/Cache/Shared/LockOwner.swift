@@ -14,15 +14,13 @@ public struct LockOwner: Hashable, Sendable {
     /// What a candidate of an election announced.
     public let announcement: String?
 
-    init(holder: String, announcement: String?) { (self.holder, self.announcement) = (holder, announcement) }
-
     init(_ value: Bytes) {
         let stored = try? JSONDecoder().decode(Stored.self, from: Data(value.array))
         (holder, announcement) = (stored?.holder ?? value.text, stored?.announcement)
     }
 
     /// What one attempt stores as the lock's value.
-    func uniqueValue() throws -> Bytes {
+    static func uniqueValue(holder: String, announcement: String?) throws -> Bytes {
         Bytes(try JSONEncoder().encode(Stored(holder: holder, announcement: announcement, id: randomName())))
     }
 }

@@ -110,7 +110,11 @@ public final class Cache<Value: Codable & Sendable>: Service, Sendable {
             if current.version ?? .min > reading.version ?? .min { try? await self.invalidate(key) }
             return current
         }
-        return try check(repaired, key, version)
+        guard repaired.version ?? .min < version else { return repaired }
+        let found = repaired.version.map { "version \($0)" } ?? "no version"
+        throw CacheError(
+            .tooOld, "the origin of '\(name)' has \(found) of '\(key.prefix(100))', not \(version) or later",
+            retry: repaired.version == nil ? .never : .after(.milliseconds(100)))
     }
 
     /// The hot keys in the process, hottest first. Takes time in proportion to its entries.
@@ -173,14 +177,6 @@ public final class Cache<Value: Codable & Sendable>: Service, Sendable {
     func freshUntil(_ entry: AnyCacheEntry) -> MonotonicTime {
         let isWatched = entry.fetch.began.nanoseconds >= watchingSince.load(ordering: .acquiring)
         return isWatched ? entry.freshUntil : min(entry.freshUntil, entry.fetch.began + settings.ttlWithoutStore)
-    }
-
-    private func check(_ reading: CacheReading<Value>, _ key: String, _ version: Int64) throws -> CacheReading<Value> {
-        guard reading.version ?? .min < version else { return reading }
-        let found = reading.version.map { "version \($0)" } ?? "no version"
-        throw CacheError(
-            .tooOld, "the origin of '\(name)' has \(found) of '\(key.prefix(100))', not \(version) or later",
-            retry: reading.version == nil ? .never : .after(.milliseconds(100)))
     }
 
     func count(_ counter: WritableKeyPath<CacheStatistics, Int>) {
