@@ -1,5 +1,3 @@
-import ApusSQL
-
 /// Suspends triggers and foreign keys within a transaction, so that rows can be inserted unchanged and in any order.
 struct BulkLoad: Sendable {
     /// Each row has a statement for the beginning, which may be NULL, and one for the end.

@@ -1,4 +1,3 @@
-import ApusSQL
 import Foundation
 
 extension DataLayout {

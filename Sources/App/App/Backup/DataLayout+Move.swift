@@ -1,4 +1,3 @@
-import ApusSQL
 import ApusStorage
 public import Foundation
 

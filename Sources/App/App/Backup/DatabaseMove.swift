@@ -1,4 +1,3 @@
-import ApusSQL
 import Foundation
 
 /// Moves one database to another location. No transaction spans components, so each database moves by itself.

@@ -1,5 +1,3 @@
-import ApusSQL
-
 extension DatabaseSet {
     /// Calls `visit` with a snapshot of each database. All snapshots are of the same moment.
     ///

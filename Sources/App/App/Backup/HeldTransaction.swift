@@ -1,8 +1,6 @@
 import ApusChannels
 import ApusPostgres
 import ApusPrimitives
-import ApusResilience
-import ApusSQL
 import Foundation
 
 /// A transaction that stays open between calls, so that one task can work in several databases concurrently.

@@ -1,4 +1,3 @@
-import ApusSQL
 public import ArgumentParser
 
 /// The flags of a restore that put partitions at other locations than the first.

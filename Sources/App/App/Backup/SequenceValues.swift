@@ -1,5 +1,3 @@
-import ApusSQL
-
 /// The last values of a database's sequences or `AUTOINCREMENT` counters, so that a copy never reuses an ID.
 struct SequenceValues: Sendable {
     /// The table in which a SQLite file keeps the values of PostgreSQL's sequences.

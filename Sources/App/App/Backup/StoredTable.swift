@@ -1,4 +1,3 @@
-import ApusSQL
 import Foundation
 
 /// A table as its engine's catalog describes it, with the means to read and write all of its rows.

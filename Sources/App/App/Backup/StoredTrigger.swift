@@ -1,5 +1,3 @@
-import ApusSQL
-
 /// An enabled trigger of a table, with the statements that suspend it within a transaction.
 struct StoredTrigger: Sendable {
     private static let postgres: SQLQuery = """

@@ -1,4 +1,3 @@
-import ApusSQL
 import Foundation
 
 /// Copies the tables of one database between any two engines, and reads every row back.

@@ -1,6 +1,4 @@
 import ApusPostgres
-import ApusResilience
-import ApusSQL
 public import Logging
 public import ServiceLifecycle
 

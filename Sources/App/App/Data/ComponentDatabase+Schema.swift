@@ -1,9 +1,6 @@
 import ApusCoordination
 import ApusObservability
 import ApusPrimitives
-import ApusResilience
-import ApusSQL
-import Logging
 import ServiceLifecycle
 
 extension ComponentDatabase {

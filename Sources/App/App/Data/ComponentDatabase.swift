@@ -1,11 +1,8 @@
 import ApusChannels
 public import ApusObservability
 import ApusPrimitives
-import ApusRPC
-import ApusResilience
 public import ApusSQL
 import ApusStorage
-import Logging
 
 /// The database of a running component, which follows its data when a move takes it elsewhere.
 public final class ComponentDatabase: SQLDatabase {

@@ -1,5 +1,4 @@
 public import ApusPostgres
-import ApusSQL
 public import Foundation
 
 /// The location of an application's databases: a SQLite file each, or a schema each on PostgreSQL.

@@ -1,4 +1,3 @@
-import ApusSQL
 import ApusStorage
 import Foundation
 

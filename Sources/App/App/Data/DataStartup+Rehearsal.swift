@@ -1,6 +1,4 @@
 import ApusPrimitives
-import ApusSQL
-import Logging
 
 extension DataStartup {
     /// A database, and what its migration is going to apply.

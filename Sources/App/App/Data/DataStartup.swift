@@ -1,8 +1,6 @@
 import ApusPostgres
-import ApusSQL
 import ApusStorage
 import Foundation
-import Logging
 
 /// Finds, checks and migrates the databases of a process that starts.
 struct DataStartup {

@@ -1,7 +1,5 @@
 import ApusObservability
 import ApusPrimitives
-import ApusSQL
-import Logging
 
 /// Tracks whether recent calls found a database damaged or unable to write.
 final class DatabaseHealth: Sendable {

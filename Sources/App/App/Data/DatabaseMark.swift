@@ -1,5 +1,4 @@
 import ApusRuntime
-import ApusSQL
 import ApusStorage
 import Foundation
 

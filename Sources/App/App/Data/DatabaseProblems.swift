@@ -1,7 +1,6 @@
 public import ApusHosting
 import ApusJSON
 public import ApusRPC
-import ApusSQL
 public import Hummingbird
 public import Logging
 

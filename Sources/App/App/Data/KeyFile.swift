@@ -1,4 +1,3 @@
-import ApusSQL
 import ApusSecurity
 import ApusStorage
 import Foundation

@@ -1,5 +1,4 @@
 import ApusPlacement
-import ApusSQL
 
 /// The partition of each key, according to the stored states of the slots.
 ///

@@ -1,5 +1,3 @@
-import ApusSQL
-
 extension SQLQuery.StringInterpolation {
     /// Appends SQL that the database's own catalog has produced. It may contain question marks.
     mutating func appendInterpolation(verbatim text: String) {

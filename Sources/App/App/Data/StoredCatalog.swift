@@ -1,5 +1,3 @@
-import ApusSQL
-
 /// The open control database of the first partition, and the catalog that it had when it was opened.
 struct StoredCatalog: Sendable {
     let control: StoredDatabase

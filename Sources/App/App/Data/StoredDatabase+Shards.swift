@@ -1,5 +1,3 @@
-import ApusSQL
-
 extension StoredDatabase {
     /// Returns the state of the shards, or nil unless this database is the first of several.
     public func shards() async throws -> DatabaseSchema.Sharding.State? {

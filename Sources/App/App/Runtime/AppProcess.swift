@@ -1,4 +1,3 @@
-import ApusHosting
 import ApusNet
 import ApusOTLP
 public import ApusObservability

@@ -1,7 +1,5 @@
 import ApusCoordination
-import ApusMessaging
 import ApusRuntime
-import ApusTransactions
 import ServiceLifecycle
 
 /// Pauses work that any instance of a component can do, while this one is drained and another one is available.

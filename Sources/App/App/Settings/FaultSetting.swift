@@ -1,5 +1,3 @@
-import ApusRPC
-
 /// The value of a `FaultInjector`'s setting.
 struct FaultSetting: Sendable {
     /// The delay of each request, up to a minute.
