@@ -44,7 +44,6 @@ final class GatewayCore: Sendable {
         active = Gauge(label: "apus_gateway_active_connections", dimensions: direction ?? [], factory: factory)
     }
 
-    /// Where the metrics go.
     var factory: any MetricsFactory { registry ?? ApusObservability.lateBoundMetrics }
 
     /// Where those of routes go. A sidecar has `SidecarMetrics` instead, or its calls would count as the gateway's.

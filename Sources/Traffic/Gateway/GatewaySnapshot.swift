@@ -8,7 +8,6 @@ struct GatewaySnapshot: Sendable, Hashable {
     var idleUpstreams = 0
     var peakBuffered = 0
 
-    /// Returns these counts plus those of one event loop.
     func adding(_ worker: Worker) -> GatewaySnapshot {
         let sets = worker.pools.values.flatMap(\.allSets)
         var sum = self

@@ -195,7 +195,6 @@ final class Worker {
         parked?.close(of: nil)
     }
 
-    /// Ends everything that is left.
     func stop() {
         sweep?.cancel()
         healthChecker.take()?.stop()

@@ -4,7 +4,6 @@ import ApusApp
 ///
 /// Both engines order keys by their bytes, because `TEXT` has the collation "C" on PostgreSQL.
 struct AuditRange: Sendable {
-    /// A table and its key columns.
     typealias Index = (table: String, columns: [String])
 
     /// The first key of the range, or nil for no lower bound.

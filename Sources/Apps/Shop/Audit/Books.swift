@@ -94,7 +94,6 @@ struct Books: Sendable {
     var orderCounts: [Int: Int] = [:]
 }
 
-/// A finding of an audit.
 struct Discrepancy: Codable, Sendable, Hashable, CustomStringConvertible {
     /// `product nest-box`, `order 01J…`: what it is about.
     let subject: String

@@ -34,7 +34,6 @@ final class LiveAuditor: Sendable {
         }
     }
 
-    /// What the auditor asks of the other services.
     struct Peers: Sendable {
         let stock: @Sendable (_ settledBefore: String) async throws -> [Discrepancy]
         let reservations: @Sendable ([String]) async throws -> [Books.Reservation]
@@ -70,7 +69,6 @@ final class LiveAuditor: Sendable {
 
     var status: Status { state.withLock { $0.status } }
 
-    /// The time until the next round.
     var nextPause: Duration {
         stores[0].partition == nil || state.withLock { $0.isBehind || !$0.findings.isEmpty }
             ? Self.pause : Self.partitionPause

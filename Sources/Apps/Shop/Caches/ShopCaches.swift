@@ -14,7 +14,6 @@ struct ShopCaches: Sendable {
     private var isOn = false
     private var logger = Logger(label: "shop")
 
-    /// None.
     init() {}
 
     init(_ settings: RunSettings, coordination: any CoordinationStore, logger: Logger) throws {

@@ -213,7 +213,6 @@ final class CartService: Sendable {
         return response
     }
 
-    /// Returns the products for sale that have fewer units than the cart asks for.
     private static func lacking(_ products: [Product], for cart: Cart) -> [Product] {
         products.filter { product in
             product.withdrawn != true

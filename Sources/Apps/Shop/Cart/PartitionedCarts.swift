@@ -16,7 +16,6 @@ struct PartitionedCarts: Sendable {
         statements: ["CREATE TABLE cart_states (user_id TEXT PRIMARY KEY, state BLOB NOT NULL)"])
 
     let store: CRDTStore<Pieces>
-    /// The partition's own database.
     let database: any SQLDatabase
     /// Is called when a committed change has not reached the store.
     let onUnshared: @Sendable () -> Void

@@ -7,6 +7,5 @@ enum ShopTokens {
     static let issuer = "apus-shop"
     /// The client of those tokens: the shop itself.
     static let clientID = "shop-app"
-    /// The prefix of revoked sessions in the store.
     static let revocationPrefix: Bytes = "shop/revoked/"
 }

@@ -100,7 +100,6 @@ struct RecentOrders: Codable, Sendable {
 }
 
 extension [RecentOrder] {
-    /// Returns the orders that have been overdue for the longest time, beginning with the longest.
     func longestOverdue(limit: Int) -> [RecentOrder] {
         func since(_ order: RecentOrder) -> String { order.notes?.compactMap(\.overdueSince).min() ?? "" }
         return Array(sorted { since($0) < since($1) }.prefix(limit))

@@ -12,7 +12,6 @@ import NIOHTTP1
 struct DashboardSource: Sendable {
     /// How long an instance may take to say that it is well.
     static let healthTimeout = Duration.milliseconds(500)
-    /// Instances asked at the same time.
     static let maxConcurrent = 16
     /// Instances shown of one service.
     static let maxInstances = 64

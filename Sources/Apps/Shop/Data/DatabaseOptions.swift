@@ -67,7 +67,6 @@ struct DatabaseOptions: ParsableArguments {
     }
 }
 
-/// The flags of a command that works on the data of a shop.
 struct DataOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(

@@ -10,7 +10,6 @@ struct ServiceData: Sendable {
 
     var database: ComponentDatabase { databases[0] }
 
-    /// Opens the runtime of a process, and returns it with the data of each part.
     static func open(_ settings: RunSettings, logger: Logger) async throws -> (AppRuntime, [ShopPart: ServiceData]) {
         var shards: [String: OrderShards] = [:]
         let runtime = try await AppRuntime(

@@ -2,7 +2,6 @@ import ApusApp
 import ApusPostgres
 
 extension ShopPart {
-    /// The parts that have a database.
     static let stored = allCases.filter { !$0.migrations.isEmpty }
 
     /// The migrations, after `migrations`, that switch to formats which earlier releases cannot read. A new database gets them

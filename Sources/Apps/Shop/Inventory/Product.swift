@@ -17,7 +17,6 @@ struct Product: Codable, Hashable, Sendable {
     let description: String
     let price: Money
     let currency: String
-    /// The units that may still be reserved.
     var available: Int64
     /// True if the product is no longer for sale, and otherwise nil.
     var withdrawn: Bool?

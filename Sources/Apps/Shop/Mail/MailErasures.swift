@@ -27,7 +27,6 @@ struct MailErasures: Sendable {
         }
     }
 
-    /// Completes the requests for this instance.
     func apply(to mails: MailService) async throws {
         let prefix: Bytes = Bytes(Self.prefix(of: instance))
         let entries: [KeyValue] = try await store.list(prefix: prefix).kvs

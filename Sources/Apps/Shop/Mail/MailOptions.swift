@@ -40,14 +40,12 @@ struct MailSettings: Sendable, Equatable {
         return mailbox
     }
 
-    /// Returns the name that signs the mails: that of the sender, or else its domain.
     func shopName() throws -> String {
         var name: String = from.contains("<") ? from.prefix { $0 != "<" }.trimmed : ""
         if name.count > 1, name.first == "\"", name.last == "\"" { name = name.dropFirst().dropLast().trimmed }
         return name.isEmpty ? try sender().domain : name
     }
 
-    /// Returns the line of the opening message that says where mails go.
     func summary(data: URL) -> String {
         (try? server()).map { "Mails are sent through \($0), from \(from)." }
             ?? "Mails are written to \(data.appending(path: "mail").path)."

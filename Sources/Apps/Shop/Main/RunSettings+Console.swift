@@ -15,7 +15,6 @@ extension RunSettings {
         return port
     }
 
-    /// Opens the console, with its files in the data directory.
     func openConsole(
         port: Int, store: any CoordinationStore, additions: ConsoleAdditions = ConsoleAdditions(),
         deployment: (any Deployment)? = nil, logger: Logger

@@ -21,7 +21,6 @@ extension RunSettings {
         }
     }
 
-    /// All instances of this process.
     var names: [String] { ShopPart.allCases.flatMap { names(of: $0) } }
 
     /// Of the metrics of this process: its service if it has only one, and its first instance.

@@ -175,7 +175,6 @@ struct RunSettings: Sendable, Equatable {
         allowsFaults = try Self.isOn(false, "", environment, "SHOP_FAULTS", meaning: "allow fault injection")
     }
 
-    /// Returns whether a switch is on, by its flag or else by its variable.
     static func isOn(
         _ flag: Bool, _ flagName: String, _ environment: [String: String], _ variable: String, meaning: String
     ) throws -> Bool {

@@ -78,7 +78,6 @@ final class OpenOrders: Sendable {
         watched?.send(saga)
     }
 
-    /// Whether a request may wait for the end of an order.
     var allowsWaits: Bool { state.withLock { $0.allowsWaits } }
 
     /// Wakes all waiting requests, so that they return their orders as they are.

@@ -11,7 +11,6 @@ struct OrderPeers: Sendable {
         var operation = SagaOperation.action
     }
 
-    /// The cart as it is now.
     var cart: @Sendable (_ user: String) async throws -> CartSnapshot
     /// Exchanges a card number for a token that only the payment service understands.
     var tokenize: @Sendable (CardNumber) async throws -> String

@@ -11,7 +11,6 @@ enum OrderSaga {
         case create, reserve, charge, confirm
     }
 
-    /// The services that the steps call.
     static let peers = [ShopPart.cart, .inventory, .payment]
 
     static func definition(_ steps: OrderSteps) -> Saga<OrderSagaState> {

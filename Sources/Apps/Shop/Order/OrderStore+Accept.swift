@@ -64,7 +64,6 @@ extension OrderStore {
             .map { .exists($0.order, fingerprint: $0.fingerprint) }
     }
 
-    /// Writes orders with their lines, places, addresses and events.
     static func insert(_ orders: [NewOrder], in connection: any SQLConnection) throws {
         try connection.execute(each: orders, insertion)
         var lines: [(orderID: String, position: Int, line: OrderLine)] = []

@@ -21,7 +21,6 @@ extension OrderStore {
         return try await newest(where: "user_id = \(user) \(older)", limit: limit)
     }
 
-    /// Everybody's orders, newest first.
     func recent(limit: Int) async throws -> [Order] { try await newest(where: "1 = 1", limit: limit) }
 
     private func newest(where condition: SQLQuery, limit: Int) async throws -> [Order] {

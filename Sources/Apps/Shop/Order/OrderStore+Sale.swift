@@ -83,7 +83,6 @@ extension OrderStore {
         }
     }
 
-    /// Returns the units of each product in all of the user's orders but the cancelled ones.
     static func units(of purchases: [(user: String, product: String)], in connection: any SQLConnection) throws
         -> [Int64?]
     {

@@ -54,7 +54,6 @@ struct OrderStore: Sendable {
         let fingerprint: [UInt8]
     }
 
-    /// The end of an order.
     final class Ending: Sendable {
         let id: String
         /// Milliseconds since 1970.

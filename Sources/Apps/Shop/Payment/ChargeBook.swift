@@ -47,7 +47,6 @@ struct ChargeBook {
         }
     }
 
-    /// Returns the amount that the bank has taken for each of the orders that it has charged.
     func charged(_ orderIDs: [String]) throws -> [String: (amount: Money, currency: String)] {
         let rows = try connection.query(each: orderIDs) {
             "SELECT amount, currency FROM ledger WHERE order_id = \($0) AND kind = 'charge'"

@@ -4,7 +4,6 @@ import ApusSQL
 enum ChargeOutcome: Hashable, Sendable {
     /// The charge is in a state that answers the request.
     case settled(Charge)
-    /// The bank is to be asked with this card.
     case ask(PaymentStore.StoredCard)
     /// The bank took the money, and its answer was lost.
     case silent
@@ -19,7 +18,6 @@ enum ChargeOutcome: Hashable, Sendable {
 }
 
 extension PaymentStore {
-    /// What is asked of the bank.
     struct ChargeRequest: Hashable, Sendable {
         let orderID: String
         let amount: Money
@@ -28,7 +26,6 @@ extension PaymentStore {
         let fencingToken: Int64
     }
 
-    /// What the bank makes of a charge that was begun.
     enum Verdict: Hashable, Sendable {
         case approve
         case decline
@@ -42,7 +39,6 @@ extension PaymentStore {
         let now: Int64
     }
 
-    /// The input of `settle`.
     struct Settlement: Sendable {
         let request: ChargeRequest
         let verdict: Verdict
@@ -50,7 +46,6 @@ extension PaymentStore {
         let now: Int64
     }
 
-    /// The input of `refund`.
     struct Refund: Sendable {
         let orderID: String
         let token: Int64

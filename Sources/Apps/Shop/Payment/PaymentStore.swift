@@ -116,7 +116,6 @@ extension PaymentStore {
             """)
     }
 
-    /// Removes the last digits and the fingerprints of the cards from the charges of these orders.
     func forgetCards(ofOrders ids: [String]) async throws {
         try await database.transaction { connection in
             try connection.execute(each: ids) {

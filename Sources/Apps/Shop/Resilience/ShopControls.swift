@@ -43,7 +43,6 @@ struct ShopControls: Sendable {
     /// What has to run before the services do.
     var services: [any Service] { [policies] + (faults.map { [$0 as any Service] } ?? []) }
 
-    /// A policy that follows the setting of its name.
     func policy(_ name: String, _ configuration: ResiliencePolicy.Configuration) -> ResiliencePolicy {
         let policy = ResiliencePolicy(name, configuration, onEvent: PolicyMetrics(name, logger: logger).record)
         policies.add(policy, as: name)

@@ -62,7 +62,6 @@ struct OrderCopies: Sendable {
         try await publish(OrderCopy(found.order, key: found.key, home: site, restocks: restocks))
     }
 
-    /// Removes the personal data from the copies of a deleted user's orders.
     func forget(_ user: String) async throws {
         for copy in try await copies("user_id = \(user)") where copy != copy.anonymized {
             try await store.update(copy.order.id, .eventual) { value, change in
@@ -137,7 +136,6 @@ struct OrderCopies: Sendable {
         }
     }
 
-    /// The pieces of lost orders, by product.
     func lostPieces() async throws -> Books.Quantities {
         let rows = try await database.query(
             "SELECT product_id, CAST(SUM(quantity) AS BIGINT) FROM lost_lines GROUP BY product_id")

@@ -24,7 +24,6 @@ struct SiteBooks: Sendable {
         }
     }
 
-    /// A note for each order that this site has lost in a restore.
     var notes: [Discrepancy] {
         lost.compactMap { copies[$0] }.map {
             let state = $0.stage == .abandoned ? "of unknown outcome" : $0.order.status.rawValue

@@ -60,7 +60,6 @@ struct SiteMark: Decodable, Sendable, Equatable {
 }
 
 extension ShopPart {
-    /// What a database has in addition when the shop is a site.
     var siteMigrations: [SQLMigration] {
         let marks = [SiteMark.migration, SiteMark.tlsMigration]
         let copies = marks + SiteRecords.migrations

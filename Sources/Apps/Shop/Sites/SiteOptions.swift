@@ -17,7 +17,6 @@ struct SiteOptions: ParsableArguments {
     var sites: String?
 }
 
-/// Which of the sites a shop is.
 struct SiteChoice: Sendable, Equatable {
     let name: String
     let file: String

@@ -38,7 +38,6 @@ struct SiteSessions: Sendable {
             services: [sharing])
     }
 
-    /// The public keys of the other sites.
     func keys() async throws -> [JSONWebKeySet.Key] {
         var keys: [JSONWebKeySet.Key] = []
         for other in site.others {

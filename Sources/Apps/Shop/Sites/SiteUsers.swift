@@ -125,7 +125,6 @@ struct SiteUsers: Sendable {
         records.reduce(into: account) { $0.merge($1.account(account.id)) }
     }
 
-    /// Applies records to the stored account, and returns the result.
     private static func merge(_ records: [Record], into id: String, _ change: SiteRecords.Change) throws -> Account? {
         guard let old = try UserStore.accounts(ids: [id], on: change.connection).first else { return nil }
         let account: Account = merging(records, into: old)

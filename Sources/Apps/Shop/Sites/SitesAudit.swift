@@ -46,7 +46,6 @@ struct SitesAudit: Sendable {
         }
     }
 
-    /// The stock as a table.
     var text: String {
         let available: [Books.Quantities] = all.map {
             Dictionary($0.books.products.map { ($0.id, $0.available) }) { $1 }

@@ -11,7 +11,6 @@ extension StockLedger {
             "CREATE TABLE lost_stock (product_id TEXT PRIMARY KEY, pieces BIGINT NOT NULL)",
         ])
 
-    /// Returns the ledgers of all products, or only of `products`, by ID.
     static func read(_ connection: any SQLConnection, among products: [String]? = nil) throws -> [String: StockLedger] {
         let all: SQLQuery = "SELECT product_id, entry, pieces FROM stock_ledger"
         let queries: [SQLQuery] = products?.map { "\(all) WHERE product_id = \($0)" } ?? [all]

@@ -90,7 +90,6 @@ extension [SeriesAnalysis] {
         return ranked.prefix(limit).sorted().map { self[$0] }
     }
 
-    /// The times from the first to the last value of all series.
     var span: ClosedRange<Double> {
         let first: Double = compactMap { $0.points.first?.sample.seconds }.min() ?? 0
         let last: Double = compactMap { $0.points.last?.sample.seconds }.max() ?? 0

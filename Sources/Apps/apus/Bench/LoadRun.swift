@@ -69,7 +69,6 @@ struct LoadRun: Sendable {
     }
 }
 
-/// What clients saw.
 struct LoadReport: Sendable {
     /// Of the calls that went well, in nanoseconds; in order, when the run is over.
     var latencies: [Int64] = []

@@ -62,7 +62,6 @@ struct Workload: Sendable {
         }
     }
 
-    /// If the key is there, write it, else read it.
     private func txn(_ client: EtcdClient, _: Int, _ random: inout SeededRandom) async throws {
         let key = Self.key(Int.random(in: 0..<keys, using: &random))
         var compare = EtcdCompare()
@@ -86,7 +85,6 @@ struct Workload: Sendable {
         }
     }
 
-    /// Writes every key once.
     private func fill() async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             let writers = 64

@@ -24,7 +24,6 @@ struct CtlFailure: Error {
         self.message = message
     }
 
-    /// With the exit status of the program that the command ran.
     init(exitStatus: Int32) {
         status = exitStatus
         message = "exit status \(exitStatus)"

@@ -30,7 +30,6 @@ struct CtlSession: Sendable {
     let given: [String]
 }
 
-/// A command that talks to a control plane.
 protocol CtlLeaf: AsyncParsableCommand {
     var global: GlobalOptions { get }
 

@@ -62,7 +62,6 @@ struct ChangeOptions: ParsableArguments {
         }
     }
 
-    /// Prints the service after `change`, which returns its name.
     func run(_ change: (any Deployment) async throws -> String) async throws {
         let deployment = try deployment.open()
         let name = try await change(deployment)

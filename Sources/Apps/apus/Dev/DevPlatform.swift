@@ -72,7 +72,6 @@ struct DevPlatform: Sendable {
         environment = LocalConsole.environment(variables, port: console)
     }
 
-    /// The location of the application's databases.
     var location: DataLocation {
         get throws {
             let url: String? = try SecretSource(environment).text("DATABASE_URL")

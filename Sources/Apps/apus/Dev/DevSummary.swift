@@ -24,7 +24,6 @@ struct DevSummary {
             """
     }
 
-    /// Returns a curl line for the first route with an example, or else for a GET without parameters.
     private func example() async -> String {
         let routes = build.app.components.flatMap(\.routes)
         let plain = routes.first { $0.method == "GET" && !$0.path.contains(where: "{:*".contains) }

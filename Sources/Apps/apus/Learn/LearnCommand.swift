@@ -131,7 +131,6 @@ struct LearnCommand: ParsableCommand {
     }
 }
 
-/// A protocol of `apus learn`.
 protocol LessonCommand: ParsableCommand {
     var options: LearnOptions { get }
 

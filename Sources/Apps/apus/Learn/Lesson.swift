@@ -146,7 +146,6 @@ struct Lesson {
 }
 
 extension SimulatedRun {
-    /// The tick of the last incident or decision.
     fileprivate var lastChange: Int {
         trace.last {
             switch $0.event {

@@ -63,7 +63,6 @@ extension MeshCommand {
         }
     }
 
-    /// The number of a user who is given by name or by number.
     static func unixUser(_ text: String) throws -> UInt32 {
         guard let user = UInt32(text) ?? getpwnam(text)?.pointee.pw_uid else {
             throw ValidationError("there is no user '\(text)' on this machine; give the user's number")

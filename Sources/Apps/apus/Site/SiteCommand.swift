@@ -55,7 +55,6 @@ struct SiteCommand: AsyncParsableCommand {
     }
 }
 
-/// Where the site file is.
 struct SiteFileOption: ParsableArguments {
     @Option(help: ArgumentHelp("The site file.", discussion: "Environment: APUS_SITES.", valueName: "file"))
     var sites: String?

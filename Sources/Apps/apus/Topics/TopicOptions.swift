@@ -26,7 +26,6 @@ struct TopicOptions: ParsableArguments {
         case create
     }
 
-    /// Runs `body` on the broker, and prints what it returns.
     func run(_ access: Access, _ body: @Sendable (any MessageBroker) async throws -> TopicReport) async throws {
         let format = value(writeOut, "WRITE_OUT") ?? "table"
         guard ["simple", "table", "json"].contains(format) else {
@@ -74,7 +73,6 @@ struct TopicOptions: ParsableArguments {
     }
 }
 
-/// The two words that name a group.
 struct GroupArguments: ParsableArguments {
     @Argument(help: "The topic.") var topic: String
     @Argument(help: "A consumer group of it.") var group: String

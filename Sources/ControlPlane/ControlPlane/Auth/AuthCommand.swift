@@ -18,7 +18,6 @@ enum AuthCommand: Hashable, Sendable {
     case grantPermission(role: String, AuthPermission?)
     case revokePermission(role: String, key: Bytes, rangeEnd: Bytes)
 
-    /// Anybody may log in; the rest is for users with the root role.
     var needsRoot: Bool {
         if case .authenticate = self { false } else { true }
     }

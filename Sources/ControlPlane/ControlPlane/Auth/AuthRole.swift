@@ -28,7 +28,6 @@ struct AuthRole: Hashable, Sendable {
         merge()
     }
 
-    /// Returns whether the role had it.
     mutating func revoke(key: Bytes, rangeEnd: Bytes) -> Bool {
         let before = permissions.count
         permissions.removeAll { $0.isOn(key, rangeEnd) }

@@ -124,7 +124,6 @@ extension AuthState {
         publish()
     }
 
-    /// Lets the doors of this member know.
     func publish() {
         tokens.publish(isEnabled: isEnabled, revision: revision, logins: logins)
     }

@@ -20,7 +20,6 @@ struct AuthUser: Hashable, Sendable {
 
     var isRoot: Bool { roles.contains(AuthRole.root) }
 
-    /// Returns whether that was news.
     mutating func grant(_ role: String) -> Bool {
         guard !roles.contains(role) else { return false }
         roles.append(role)
@@ -28,7 +27,6 @@ struct AuthUser: Hashable, Sendable {
         return true
     }
 
-    /// Returns whether the user had it.
     mutating func revoke(_ role: String) -> Bool {
         guard let index = roles.firstIndex(of: role) else { return false }
         roles.remove(at: index)

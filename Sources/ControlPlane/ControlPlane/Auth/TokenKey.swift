@@ -5,7 +5,6 @@ import NIOSSL
 
 /// What tokens are signed with, and checked: one method and its key.
 struct TokenKey: Sendable {
-    /// Why a key is invalid.
     struct Flaw: Error, CustomStringConvertible {
         let description: String
 

@@ -25,12 +25,10 @@ struct ConcurrencyRecipes: Sendable {
         name + Bytes("/\(lease)")
     }
 
-    /// Everybody's keys.
     func keys(_ name: Bytes) -> KeyRange {
         .prefix(name + "/")
     }
 
-    /// Who came first.
     func first(of name: Bytes) -> RangeRequest {
         RangeRequest(keys(name), limit: 1, sortOrder: .ascend, sortTarget: .create)
     }

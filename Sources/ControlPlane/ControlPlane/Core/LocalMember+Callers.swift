@@ -53,7 +53,6 @@ extension LocalMember {
 }
 
 extension GRPCService {
-    /// An asynchronous unary method that gets the caller.
     mutating func unary<Request: Message, Reply: Message>(
         _ method: String, by member: LocalMember,
         _ handler: @escaping @Sendable (Request, Caller?) async throws(EtcdError) -> Reply

@@ -33,7 +33,6 @@ final class LocalMember: Sendable {
         self.logger = logger
     }
 
-    /// Its ID in the cluster.
     var id: UInt64 { identity.memberID }
 
     /// What this member has applied, for who needs no more than that; any thread.

@@ -28,7 +28,6 @@ struct LeaseClock: Sendable {
     /// Moments that wait, also those of leases that are gone.
     var queued: Int { queue.count }
 
-    /// Starts or restarts a lease.
     mutating func start(_ lease: LeaseID, ttlSeconds: Int64, at now: MonotonicTime) {
         let ends = now + .seconds(ttlSeconds)
         if let entry = entries[lease], entry.queued <= ends {

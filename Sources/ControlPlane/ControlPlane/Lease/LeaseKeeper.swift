@@ -77,7 +77,6 @@ final class LeaseKeeper: @unchecked Sendable {
         if leads, !isNew { promote(store) }
     }
 
-    /// It leads, and the timers run.
     var isCounting: Bool { leads && !isNew }
 
     private func promote(_ store: KVStore) {

@@ -29,7 +29,6 @@ struct GatheredEvents {
         if batch == nil { batch = more }
     }
 
-    /// Empties it.
     mutating func take() -> WatchBatch? {
         defer { self = GatheredEvents() }
         return batch

@@ -77,7 +77,6 @@ struct WatchEncoder {
     /// What is before the events.
     private static let headSize = WireHeader.maximumSize + 2 * ProtoSize.maximumNumber
 
-    /// A response with one event.
     mutating func response(_ event: Event, of watch: Int64, _ header: WireHeader) -> ByteBuffer {
         let part = encoded(event)
         return ProtoWriter.buffer(capacity: Self.headSize + part.count) { writer in
@@ -106,7 +105,6 @@ struct WatchEncoder {
         return bytes
     }
 
-    /// A response without events.
     static func control(
         _ header: WireHeader, watch: Int64, created: Bool = false, canceled: Bool = false,
         compactRevision: Revision = .zero, reason: String = ""

@@ -11,7 +11,6 @@ extension WatchHub {
         makeStream(offer: offer, sink: WatchStream.Sink.wire)
     }
 
-    /// A stream for a part of this server.
     func makeLocalStream() -> (WatchStream, StreamOutbox<Event>) {
         makeStream(offer: nil, sink: WatchStream.Sink.local)
     }

@@ -78,7 +78,6 @@ final class WatchStream: @unchecked Sendable {
         self.sink = sink
     }
 
-    /// The next free ID of those that the server chooses.
     func chooseID() -> Int64 {
         while watches[nextID] != nil { nextID += 1 }
         defer { nextID += 1 }

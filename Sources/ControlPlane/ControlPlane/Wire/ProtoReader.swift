@@ -16,7 +16,6 @@ struct ProtoReader {
 
     var isAtEnd: Bool { position >= bytes.count }
 
-    /// The number of the next field and how it is written.
     mutating func tag() throws(Unclear) -> (field: UInt64, wireType: UInt64) {
         let tag = try varint()
         return (tag >> 3, tag & 7)

@@ -84,7 +84,6 @@ struct ProtoWriter {
     }
 }
 
-/// How many bytes `ProtoWriter` writes.
 enum ProtoSize {
     /// A number with its tag, at most.
     static let maximumNumber = 11

@@ -9,7 +9,6 @@ final class ACMEChallenges: Sendable {
     /// Key authorizations by token.
     private let pending: Locked<[String: String]> = Locked([:])
 
-    /// Serves `keyAuthorization` while `body` runs.
     func serving(_ keyAuthorization: String, token: String, _ body: () async throws -> Void) async throws {
         pending.withLock { $0[token] = keyAuthorization }
         defer { pending.withLock { $0[token] = nil } }

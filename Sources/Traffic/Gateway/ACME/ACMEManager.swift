@@ -162,7 +162,6 @@ final class ACMEManager: Sendable {
         ).increment()
     }
 
-    /// Moves `entry.issued` into its file.
     private func store(_ entry: inout Entry, of host: String, _ acme: ACMESettings) async throws {
         guard let issued = entry.issued else { return }
         try await Self.files.run { try acme.store(issued.pem, for: host) }

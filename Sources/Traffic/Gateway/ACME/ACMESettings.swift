@@ -68,7 +68,6 @@ public struct ACMESettings: Sendable, Hashable {
 }
 
 extension GatewaySettings {
-    /// The names whose certificates come from ACME, sorted.
     var acmeHosts: [String] { Set(automaticCertificates.flatMap(\.hosts)).sorted() }
 
     private var automaticCertificates: [ServerTLS.Certificate] {

@@ -105,7 +105,6 @@ final class RouteExposure {
 }
 
 extension GatewayRulesHeader.Rule {
-    /// Creates a rule that denies the path.
     fileprivate init(_ path: TextMatch) {
         switch path.kind {
         case .exact: self.init(isAllowed: false, kind: .exact, path: path.bytes)

@@ -22,7 +22,6 @@ final class CacheFill: Sendable {
 
     var hasWaiters: Bool { waiters.withLock { $0 > 0 } }
 
-    /// Counts a waiting request, and returns false if there are too many.
     func admitWaiter() -> Bool {
         waiters.withLock { count in
             count += 1

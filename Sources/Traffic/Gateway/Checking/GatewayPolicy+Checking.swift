@@ -101,7 +101,6 @@ extension TrafficRoute {
     /// The start of a warning.
     package var title: String { "\(origin.map { "\($0): " } ?? "")route \(name)" }
 
-    /// The name, followed by the place of its definition.
     var label: String { name + (origin.map { " (\($0))" } ?? "") }
 }
 

@@ -7,7 +7,6 @@ import NIOCore
 import NIOSSL
 
 extension GatewayPolicy {
-    /// Returns warnings about the addresses, files and certificates of this machine.
     func environmentWarnings(_ settings: GatewaySettings) -> [String] {
         var warnings: [String] = []
         for listener in settings.listeners {

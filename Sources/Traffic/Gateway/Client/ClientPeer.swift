@@ -10,7 +10,6 @@ final class Peer {
     /// The two ends of the connection itself.
     var remoteSocket: SocketAddress?
     var localSocket: SocketAddress?
-    /// The name of the listener.
     let listener: String
     /// The port in the listener's settings.
     let port: Int

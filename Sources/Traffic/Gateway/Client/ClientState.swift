@@ -57,7 +57,6 @@ struct ClientState: Hashable {
         deadline = now + limits.header
     }
 
-    /// Whether requests are still taken from the connection.
     var takesRequests: Bool { phase == .idle || phase == .head }
 
     /// Whether nothing but the client's taking of the last response can still be under way.

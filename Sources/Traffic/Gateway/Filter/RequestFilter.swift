@@ -5,7 +5,6 @@ protocol RequestFilter {
     func inspect(_ request: Request) -> Verdict
 }
 
-/// What a filter makes of a request.
 enum Verdict {
     /// On to the next filter, or to the service.
     case pass

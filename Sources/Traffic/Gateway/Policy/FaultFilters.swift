@@ -23,7 +23,6 @@ struct DelayFilter: RequestFilter {
     }
 }
 
-/// Answers a share of the requests with a fixed response.
 struct AnswerFilter: RequestFilter {
     let response: OwnResponse
     var share = 1.0

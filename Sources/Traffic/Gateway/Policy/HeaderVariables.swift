@@ -110,7 +110,6 @@ struct HeaderVariables {
     }
 }
 
-/// Changes the headers of one response by edits that have variables.
 final class TemplatedResponseEditor: ExchangeObserver {
     private let edits: HeadEdits
     private let request: Request

@@ -19,7 +19,6 @@ struct RewriteFilter: RequestFilter {
     }
 }
 
-/// Changes the headers of responses.
 final class ResponseEditor: RequestFilter, ExchangeObserver {
     private let edits: HeadEdits
 

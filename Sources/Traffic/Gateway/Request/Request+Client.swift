@@ -6,7 +6,6 @@ import NIOCore
 extension Request {
     var clientAddress: String { forwarded?.address?.description ?? peer.address }
 
-    /// Whether the client used HTTPS.
     var isSecure: Bool { forwarded?.isSecure ?? (peer.isTLS || peer.proxied?.isTLS == true) }
 
     /// The host that the client asked for, with the port unless that is the default of the scheme.

@@ -58,7 +58,6 @@ final class Endpoint {
         return last
     }
 
-    /// Keeps a connection for the next request, or closes it.
     func keep(_ connection: UpstreamHandler, atMost limit: Int, at now: NIODeadline) {
         guard !isRemoved, idle.count < limit else { return connection.close() }
         connection.idleSince = now

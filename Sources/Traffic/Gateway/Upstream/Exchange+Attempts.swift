@@ -36,7 +36,6 @@ extension Exchange {
         proceed()
     }
 
-    /// A limit of the pool is reached.
     func overflowed() {
         act(on: state.overflowed())
     }

@@ -42,7 +42,6 @@ struct ExchangeState: Hashable {
         case connectionLost
         /// The instance's response is not HTTP/1.1.
         case badResponse
-        /// The deadline passed.
         case timedOut
         /// No connection could be made, and the budget allows no second attempt: nobody has seen the request.
         case retryRefused
@@ -92,7 +91,6 @@ struct ExchangeState: Hashable {
     /// Whether the body that arrives must be kept.
     var keepsReplay: Bool { phase == .placing || (phase == .sending && canReplay && (isRepeatable || mayBeRefused)) }
 
-    /// An instance has been chosen.
     mutating func placed() {
         guard phase == .placing else { return }
         attempts += 1

@@ -52,7 +52,6 @@ final class UpstreamPool {
             locator: EndpointLocator(plan, worker: worker), instances: instances)
     }
 
-    /// The instances of this pool, and those of each partition.
     var allSets: [EndpointSet] { [set] + (partitions?.pools.values.map(\.set) ?? []) }
 
     func usesHTTP2(for request: Request, isMultiplexed: Bool = false) -> Bool {
@@ -113,7 +112,6 @@ final class UpstreamPool {
         }
     }
 
-    /// Keeps a connection for the next request, or closes it.
     func keep(_ connection: UpstreamHandler, at now: NIODeadline) {
         guard connection.requests < plan.limits.maxRequestsPerConnection ?? .max else { return connection.close() }
         connection.endpoint.keep(connection, atMost: worker.settings.maxIdlePerInstance, at: now)

@@ -12,7 +12,6 @@ extension UpstreamTLS {
 
     var files: [String] { [trustRootsFile, certificateFile, keyFile].compactMap(\.self) }
 
-    /// Reads the files.
     func load() throws -> Contexts {
         guard (certificateFile == nil) == (keyFile == nil) else {
             throw GatewayError.invalid("TLS to a service needs both certificateFile and keyFile, or neither")

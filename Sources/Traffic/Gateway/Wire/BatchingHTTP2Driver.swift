@@ -27,7 +27,6 @@ class BatchingHTTP2Driver: HTTP2Driver, BatchWriter {
         perform {}
     }
 
-    /// Ends a stream, after `last`.
     final func end(_ stream: HTTP2Stream, last: ByteBuffer?, trailers: Trailers?) {
         willSend()
         http2.sendData(last ?? ByteBuffer(), on: stream, endStream: trailers == nil)

@@ -78,7 +78,6 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         return true
     }
 
-    /// Sends the waiting bytes now.
     func writeBatch() {
         guard !waiting.isEmpty else { return }
         let bytes = batch.bytes(in: waiting)

@@ -48,7 +48,6 @@ extension HTTP2Headers {
         lines { writeFields(to: &$0) }
     }
 
-    /// Returns what `body` writes, and the blank line.
     private func lines(_ body: (inout HeadWriter) -> Void) -> ByteBuffer {
         var buffer = ByteBufferAllocator().buffer(capacity: listBytes)
         HeadWriter.write(to: &buffer) { out in

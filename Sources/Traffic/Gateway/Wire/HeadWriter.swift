@@ -10,7 +10,6 @@ struct HeadWriter: ~Copyable {
     private let start: UnsafeMutableRawPointer
     private var count: Int = 0
 
-    /// Appends what `body` writes to `buffer`.
     @inline(__always)
     static func write(to buffer: inout ByteBuffer, _ body: (inout HeadWriter) -> Void) {
         withUnsafeTemporaryAllocation(byteCount: capacity, alignment: 1) { stack in

@@ -22,7 +22,6 @@ struct CatalogProduct: Codable, Hashable, Sendable {
     }
 }
 
-/// One page of the buyers' or the merchant's list of products.
 struct ProductPage<Item: Codable & Hashable & Sendable>: Codable, Hashable, Sendable {
     let products: [Item]
     /// Nil on the last page.

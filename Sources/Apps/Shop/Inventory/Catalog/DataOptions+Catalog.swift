@@ -3,7 +3,6 @@ import ApusText
 import Foundation
 
 extension DataOptions {
-    /// The behavior of a command at a location that has no shop yet.
     enum MissingShop {
         case fail
         case create

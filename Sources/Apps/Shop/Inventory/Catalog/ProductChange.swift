@@ -27,7 +27,6 @@ struct ProductDifference: Hashable, Sendable {
     var isChange: Bool { before != after }
 }
 
-/// The reason why a list of changes was rejected.
 struct ProductChangeError: Error, Hashable, CustomStringConvertible {
     /// The position of the invalid change, from 0.
     let index: Int

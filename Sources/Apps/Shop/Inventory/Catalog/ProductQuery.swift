@@ -38,7 +38,6 @@ struct ProductQuery: Hashable, Sendable {
         ).map(Product.init)
     }
 
-    /// Splits the result of `rows` into the page and its cursor.
     func page(of rows: [Product]) -> InventoryAPI.ProductList {
         let products = Array(rows.prefix(limit))
         return InventoryAPI.ProductList(products: products, nextCursor: rows.count > limit ? products.last?.id : nil)

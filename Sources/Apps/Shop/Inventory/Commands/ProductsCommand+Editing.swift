@@ -1,7 +1,6 @@
 import ArgumentParser
 
 extension ProductsCommand {
-    /// The product that a command changes.
     struct Target: ParsableArguments {
         @Argument(help: "The product's ID, such as blue-mug.") var id: String
         @OptionGroup var source: DataOptions

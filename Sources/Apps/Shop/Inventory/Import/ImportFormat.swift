@@ -83,7 +83,6 @@ enum ImportFormat: String {
         }
     }
 
-    /// Gives the headings of `header` the meanings that they have in this format.
     func interpret(_ headings: inout [ImportHeading], of header: CSVTable.Row) {
         let own: [ImportField: Set<Substring>] = ownHeadings.mapValues(ImportWords.set)
         // Plugins for WooCommerce add the price that results from these two.

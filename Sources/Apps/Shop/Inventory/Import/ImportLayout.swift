@@ -73,7 +73,6 @@ struct ImportLayout {
         guard questions.isEmpty else { throw ImportError(mistakes: questions.map { "line \(header.line): \($0)" }) }
     }
 
-    /// Returns the headings that the user has assigned to fields.
     static func choices(in settings: ImportSettings) throws(ImportError) -> [ImportField: String] {
         var choices: [ImportField: String] = [:]
         for entry in settings.columns {

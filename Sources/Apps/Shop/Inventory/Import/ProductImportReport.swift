@@ -41,7 +41,6 @@ struct ProductImportReport: Codable, Sendable {
         changes = (modified + new).prefix(applied ? Self.maxChanges : differences.count).map(\.summary)
     }
 
-    /// The report for people, in several lines.
     var text: String {
         let used = ImportField.allCases.compactMap { field in
             columns[field.rawValue].map { "\(field.rawValue) = \($0.excerpt)" }

@@ -32,7 +32,6 @@ struct WooCommerceColumns {
         self.weight = weight
     }
 
-    /// Gives the headings the meanings of their positions.
     func interpret(_ headings: inout [ImportHeading]) {
         let fields: [Int: ImportField] = [
             0: .id, 1: .type, 2: .sku, visibility - 3: .name, visibility - 2: .published, visibility: .visibility,

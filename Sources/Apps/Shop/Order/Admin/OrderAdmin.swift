@@ -15,7 +15,6 @@ struct OrderAdmin: Sendable {
     /// The database with the copies of all sites' orders; nil for a shop without sites.
     let copies: (any SQLDatabase)?
 
-    /// Returns the newest `filter.limit` orders that match.
     func page(_ filter: OrderFilter) async throws -> OrderBatch {
         var page: OrderBatch = try await batch(filter)
         while page.records.count < filter.limit, let more = try await batch(filter, after: page) {

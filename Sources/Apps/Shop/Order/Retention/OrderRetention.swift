@@ -23,7 +23,6 @@ struct OrderRetention: Sendable {
     let ledger: @Sendable (_ orderIDs: [String]) async throws -> [Books.LedgerEntry]
     let clock: WallClock
 
-    /// The time between two passes.
     var interval: Duration { min(max(period / 10, .seconds(1)), .seconds(60)) }
 
     func pass() async throws {

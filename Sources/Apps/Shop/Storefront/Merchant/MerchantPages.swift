@@ -2,7 +2,6 @@ import ApusConsole
 
 /// The merchant's part of the storefront.
 enum MerchantPages {
-    /// Returns the links to the two lists, with a mark on the one at `current`.
     static func tabs(_ current: String) -> HTML {
         let lists: KeyValuePairs<String, String> = [
             "Products": MerchantProductList.path, "Orders": MerchantOrderList.path,

@@ -123,7 +123,6 @@ enum MerchantProductPages {
 }
 
 extension StoreRequest {
-    /// The API's path of the product that a merchant's page shows.
     var productPath: String { "/admin/products/\(segment("id"))" }
 
     /// The same request as a GET, for the other forms of a page on which one form was rejected.

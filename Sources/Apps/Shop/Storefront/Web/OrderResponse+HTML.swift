@@ -29,7 +29,6 @@ extension OrderAPI.OrderResponse {
         }
     }
 
-    /// A heading with the status, and the steps of the saga.
     var progress: HTML {
         var shown: [(name: String, state: String, tone: HTML.Tone)] = (steps ?? []).map(\.shown).map {
             (Self.stepTitles[$0.name] ?? $0.name, $0.state.replacing("compensated", with: "rolled back"), $0.tone)
@@ -40,7 +39,6 @@ extension OrderAPI.OrderResponse {
         return "<div class='spread'><h2>Progress</h2>\(badge)</div>\(HTML.steps(shown))"
     }
 
-    /// The cards with the lines and the delivery address.
     var summary: HTML {
         let items: [CartAPI.Line] = lines.map {
             .init(

@@ -24,7 +24,6 @@ final class StoreClient: Sendable {
         set { current.withLock { $0 = newValue } }
     }
 
-    /// The API's path of the logged-in user.
     var userPath: String {
         get throws {
             guard let session else { throw LoginRequiredError() }

@@ -4,7 +4,6 @@ import Foundation
 struct StoreCookies: Sendable {
     static let sessionSeconds: Int = 30 * 86_400
 
-    /// Holds a `StoreSession`.
     let session: PageCookie
     /// Holds a random secret, which protects the forms that need no login.
     let csrf: PageCookie

@@ -28,7 +28,6 @@ extension StorePage {
 }
 
 extension HTML {
-    /// Returns a link that looks like the primary button.
     static func action(_ text: String, to target: String) -> HTML {
         "<a class='button primary' href='\(target)'>\(text)</a>"
     }

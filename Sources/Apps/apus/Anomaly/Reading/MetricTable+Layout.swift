@@ -36,7 +36,6 @@ extension MetricTable {
         return true
     }
 
-    /// Finds the header and the data below it.
     mutating func split(_ all: [MetricRow], headerLine: Int?) throws {
         var first: Int = 0
         if let headerLine, headerLine > 0 {
@@ -129,7 +128,6 @@ extension MetricTable {
             }
         }
 
-        /// Returns the index of the first row of data.
         func start(in all: [MetricRow]) -> Int? {
             let valued = all.firstIndex { row in fits(row) && numbers.contains { row.kind($0) == .number } }
             guard var first = valued ?? (times.isEmpty ? nil : all.firstIndex(where: fits)) else { return nil }

@@ -61,7 +61,6 @@ struct MetricTable {
         return found
     }
 
-    /// Returns the first cells of a column that are not missing.
     func sample(_ column: Int) -> [String] {
         var cells: [String] = []
         for row in rows where !WrittenQuantity.isMissing(row[column]) {

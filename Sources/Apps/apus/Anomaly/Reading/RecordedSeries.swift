@@ -22,7 +22,6 @@ struct RecordedSeries {
         /// The zone is that of `--timezone`.
         case dates(TimeZone?)
 
-        /// Returns the time of a sample as the output shows it.
         func text(_ sample: Sample) -> String {
             if self == .rows { return "line \(sample.line)" }
             let text: String = WrittenTime.text(seconds: sample.seconds + sample.offset)

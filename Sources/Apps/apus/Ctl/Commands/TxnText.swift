@@ -136,7 +136,6 @@ enum TxnText {
     }
 }
 
-/// One request of a transaction.
 private struct TxnOperation: ParsableArguments {
     @Argument var words: [String] = []
     @OptionGroup var write: WriteOptions

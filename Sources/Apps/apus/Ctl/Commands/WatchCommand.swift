@@ -50,7 +50,6 @@ struct WatchCommand: CtlLeaf {
         return request
     }
 
-    /// What a line of a conversation asks for.
     private enum Line {
         case watch(WatchCommand, EtcdWatchCreateRequest)
         case progress

@@ -23,7 +23,6 @@ struct ConfigCommand: ParsableCommand {
             Schema.self, Grant.self, Revoke.self, Grants.self, Open.self, Keygen.self,
         ])
 
-    /// What all of these commands take.
     struct Common: ParsableArguments {
         @Option(name: .shortAndLong, help: "The namespace.") var namespace = ConfigScope.standard
         @Option(help: "Act with this token's permissions, not as an administrator (APUSCTL_CONFIG_TOKEN).") var token:
@@ -52,7 +51,6 @@ struct ConfigCommand: ParsableCommand {
     }
 }
 
-/// A command that works with the config center.
 protocol ConfigLeaf: StoreLeaf {
     var common: ConfigCommand.Common { get }
 
@@ -106,7 +104,6 @@ extension ConfigLeaf {
     }
 }
 
-/// A command about one file.
 protocol ConfigFileLeaf: ConfigLeaf {
     var target: ConfigCommand.Target { get }
 }

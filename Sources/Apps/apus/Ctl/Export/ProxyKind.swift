@@ -14,7 +14,6 @@ enum ProxyKind: String, CaseIterable, ExpressibleByArgument {
             .map { String($0.dropFirst(keyword.count).prefix { !$0.isWhitespace }) }
     }
 
-    /// Those of them that have a server.
     func servedNames(in text: String) -> [String] {
         text.split(separator: "\n\n").filter { $0.contains(" weight") }.flatMap { names(in: String($0)) }
     }

@@ -24,7 +24,6 @@ struct CtlTable {
         return rule + head + rule + body + (rows.isEmpty ? "" : rule)
     }
 
-    /// A row as the lines that it takes.
     private static func lines(_ row: [String]) -> [[String]] {
         let cells: [[String]] = row.map { $0.count > cellWidth ? $0.wrapped(to: cellWidth) : [$0] }
         let height = cells.map(\.count).max() ?? 0

@@ -90,7 +90,6 @@ enum GoText {
         "\\x" + [byte].hexDigits
     }
 
-    /// The first scalar of UTF-8, and its length.
     private static func scalar(_ data: Data.SubSequence) -> (Unicode.Scalar, Int)? {
         var decoder = Unicode.UTF8()
         var bytes = data.prefix(4).makeIterator()

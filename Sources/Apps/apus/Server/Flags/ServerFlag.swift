@@ -2,7 +2,6 @@ import ApusPatterns
 
 /// One flag of `apus server`: etcd's name for it, its default, and what it does here.
 struct ServerFlag: Sendable {
-    /// The type of its values.
     enum Kind: Sendable, Equatable {
         case text
         /// `--flag` alone is true.
@@ -41,7 +40,6 @@ struct ServerFlag: Sendable {
         "ETCD_" + name.uppercased().replacing("-", with: "_")
     }
 
-    /// The flags that the help explains, under its headings.
     static let sections: [(heading: String, flags: [ServerFlag])] = [
         ("Member", member),
         ("Cluster", clustering),
@@ -55,7 +53,6 @@ struct ServerFlag: Sendable {
     /// All of them, in the order of the help.
     static let all: [ServerFlag] = sections.flatMap { $0.flags } + ignored + former
 
-    /// By name and alias.
     static let byName: [String: ServerFlag] = {
         var flags: [String: ServerFlag] = [:]
         for flag in all {

@@ -87,7 +87,6 @@ extension HostPort {
 }
 
 extension UpstreamCluster {
-    /// The DNS names among its fixed endpoints.
     var names: [String] {
         guard case .fixed(let endpoints) = source else { return [] }
         return endpoints.map(\.host).filter(HostPort.isName)
