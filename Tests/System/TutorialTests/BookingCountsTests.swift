@@ -7,10 +7,11 @@ import Testing
 /// Bounds the work of a booking in the built example, which tunes nothing. Alone, a booking takes at least five commits.
 struct BookingCountsTests {
     private static let buyers = 128
-    private static let maxCommits: Double = 1.5
-    private static let maxRoundTrips: Double = 12
+    /// The bounds leave room for a busy machine, whose batches are smaller. An idle one takes 0.3, 4.4 and 2,600.
+    private static let maxCommits: Double = 1
+    private static let maxRoundTrips: Double = 7
     /// The bound for the debug build.
-    private static let maxAllocations: Double = 100_000
+    private static let maxAllocations: Double = 4_000
 
     @Test func `concurrent bookings share their commits on SQLite`() async throws {
         let counts: SQLCounts = try await countsPerBooking(in: TicketsSystem(), on: "sqlite").sql
