@@ -475,6 +475,12 @@ house.adapter(
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
         .nioHTTP1, .nioPosix, .nioSSL,
     ])
+house.adapter(
+    "Cluster",
+    on: [
+        "App", "Console", "Coordination", "Deployment", "Etcd", "Gateway", "Healer", "Healing", "Identity", "Mesh",
+        "Observability", "Patterns", "Primitives", "Text", "Traffic",
+    ], using: [.argumentParser, .lifecycle, .nioCore, .nioPosix])
 house.clang("CSimulation")
 house.adapter(
     "Testing",
@@ -491,7 +497,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Etcd", "Postgres", "Messaging", "Security", "HTTP", "Cache", "Redis", "Console",
         "Deployment", "Healing", "Healer", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites",
-        "Runtime", "App", "Placement", "CSV", "Mail", "PromQL",
+        "Runtime", "App", "Cluster", "Placement", "CSV", "Mail", "PromQL",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
@@ -505,7 +511,7 @@ house.app(
         "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore", "Anomaly",
         "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh", "Sidecar",
         "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Edge", "Storage", "Documents",
-        "Net", "Runtime", "App", "Traffic", "CSV", "PromQL", "PostgresStore",
+        "Net", "Runtime", "App", "Cluster", "Traffic", "CSV", "PromQL", "PostgresStore",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,

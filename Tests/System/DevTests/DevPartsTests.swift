@@ -4,6 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ApusCluster
 @testable import apus
 
 struct DevPartsTests {
@@ -12,14 +13,14 @@ struct DevPartsTests {
         ["/{name}.png", "/a.png", "/a-png"], ["/v{number}", "/v1", "/1"], ["/c++/*.h", "/c++/a.h", "/cc/a.h"],
     ])
     func `a pattern matches the first path and not the second`(row: [String]) throws {
-        let regex = try LinearRegex(DevRoutePattern(row[0]).regex)
+        let regex = try LinearRegex(RoutePattern(row[0]).regex)
         let results = row.dropFirst().map { path in Array(path.utf8).withUnsafeBytes { regex.matches($0) } }
         #expect(results == [true, false])
     }
 
     @Test func `specific patterns come first`() {
         let patterns = ["/a/b", "/a/{name}.png", "/a/{id}", "/a/**", "/{any}/b"]
-        #expect(patterns.reversed().sorted { DevRoutePattern($0).precedes(DevRoutePattern($1)) } == patterns)
+        #expect(patterns.reversed().sorted { RoutePattern($0).precedes(RoutePattern($1)) } == patterns)
     }
 
     @Test func `a rename is a change, and an editor's temporary file is not`() async throws {

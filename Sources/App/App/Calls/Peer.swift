@@ -1,3 +1,4 @@
+public import ApusCoordination
 import ApusPrimitives
 
 /// A component as other components call it, in the same process or in another.
@@ -7,6 +8,7 @@ public struct Peer: Sendable {
     /// The name of the calling component.
     let origin: String
     let transport: (any PeerTransport)?
+    private let routing: ServiceClient?
     private let key: PartitionKey?
     private let isInPartition: Bool
 
@@ -15,6 +17,7 @@ public struct Peer: Sendable {
         self.key = key
         origin = environment.instance.component
         transport = environment.transport
+        routing = environment.routing
         isInPartition = environment.partition != nil
     }
 
@@ -48,6 +51,34 @@ public struct Peer: Sendable {
     public func call<Output>(_ method: RPCMethod<NoContent, Output>) async throws -> Output {
         try await call(method, NoContent())
     }
+
+    /// Calls a method at one partition, or at any instance of a component without partitions. It throws as `call(_:_:)`.
+    public func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, at route: PartitionRoute)
+        async throws -> Output
+    {
+        guard let routing else { return try await send(method, input) }
+        return try await routing.call(method, input, of: name, at: route)
+    }
+
+    /// Calls a method at all partitions concurrently, or at one instance of a component without partitions.
+    ///
+    /// - Returns: at least one response, and whether that of a partition is missing after `timeout`.
+    /// - Throws: the error of a call, if none has succeeded.
+    public func callEach<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, timeout: Duration)
+        async throws -> (responses: [Output], isPartial: Bool)
+    {
+        let (numbers, isComplete) = partitions
+        guard let routing, !numbers.isEmpty else { return ([try await call(method, input)], false) }
+        let responses: [Output] = try await routing.callEach(
+            method, input, of: name, partitions: numbers, timeout: timeout)
+        return (responses, responses.count < numbers.count || !isComplete)
+    }
+
+    /// The instances that take calls; none in `App.test`.
+    public var instances: [ServiceInstance] { routing?.directory.instances(of: name) ?? [] }
+
+    /// The partitions that run, in ascending order, and whether they have all keys.
+    public var partitions: (numbers: [Int], isComplete: Bool) { routing?.directory.partitions(of: name) ?? ([], false) }
 }
 
 /// Carries calls between components.
@@ -65,8 +96,14 @@ extension ServiceClient: PeerTransport {
 }
 
 extension ComponentContext {
-    /// Returns a client for another component of the application.
+    /// Returns a client for another component of the application. At a start, sagas and jobs wait up to 5 s for it.
     public func peer(_ component: any Component.Type) -> Peer {
+        declare { $0.requiredPeers.append(component.name) }
+        return optionalPeer(component)
+    }
+
+    /// Is like `peer`, for a component that sagas and jobs do not wait for.
+    public func optionalPeer(_ component: any Component.Type) -> Peer {
         declare { $0.peers.append(component.name) }
         return Peer(component.name, key: component.partitionKey, from: environment)
     }

@@ -23,7 +23,7 @@ public protocol AppCommand: AsyncParsableCommand, Sendable {
 extension AppCommand {
     public func run() async throws {
         guard let app = AppProcess.application else { throw AppError("list \(Self.self) in `App.commands`") }
-        let environment: AppEnvironment = try await AppEnvironment(of: app.name).resolvingInternalHost()
+        let environment: AppEnvironment = try await AppEnvironment(for: app).resolvingInternalHost()
         ApusObservability.bootstrap(service: app.name, logLevel: try environment.publicHost.logLevel)
         try await run(of: app, in: environment, logger: Logger(label: app.name))
     }
@@ -67,14 +67,23 @@ extension AppCommand {
         let directory = ServiceDirectory(store: store, logger: logger)
         var environment = ComponentEnvironment(
             instance: ComponentInstance(app.name), components: names, database: nil, store: store, logger: logger)
-        environment.transport = ServiceClient(directory: directory, logger: logger)
+        let mesh: ProcessMesh? = try app.cluster?.openMesh(for: settings, layout: app.layout, store: store, logger: logger)
+        var calls = ServiceClientSettings()
+        mesh?.own.joinClient(&calls)
+        environment.routing = ServiceClient(directory: directory, settings: calls, logger: logger)
+        environment.transport = environment.routing
+        environment.variables = settings.variables
         environment.secrets = settings.data.secrets
         try await app.layout.withStoredDatabases(settings.data) { databases, _ in
             for stored in databases { try await stored.checkIsMigrated() }
             let context = AppContext(environment) { wanted in
                 databases.first { $0.schema.name == wanted.name }?.database
             }
-            try await AppProcess.run([store, directory], logger: logger, during: { try await run(context) })
+            let body: @Sendable () async throws -> Void = {
+                try await mesh?.own.waitUntilReady()
+                try await run(context)
+            }
+            try await AppProcess.run([store, directory] + (mesh?.services ?? []), logger: logger, during: body)
         }
     }
 
@@ -90,7 +99,7 @@ extension AppCommand {
 }
 
 extension AppProcess {
-    @TaskLocal static var application: (any App.Type)?
+    @TaskLocal package static var application: (any App.Type)?
 
     /// Runs services until `body` has ended, and then shuts them down. The failure of one cancels `body`.
     package static func run(

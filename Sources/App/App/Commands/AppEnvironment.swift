@@ -1,8 +1,6 @@
-import ApusCoordination
 import ApusEtcd
 import ApusHTTP
 import ApusPostgres
-import ApusPrimitives
 import ApusSecurity
 import Foundation
 import NIOCore
@@ -15,26 +13,34 @@ struct AppEnvironment: Sendable {
     private static let defaultConnections: Int = 6
 
     private let application: String
-    private let variables: [String: String]
+    private var extensions: [any AppExtension] = []
+    private(set) var variables: AppVariables
 
-    init(of application: String, _ variables: [String: String] = ProcessInfo.processInfo.environment) {
+    init(of application: String, _ variables: [String: String] = AppVariables.current.values) {
         self.application = application
-        self.variables = ServiceLinks.removed(from: variables)
+        self.variables = AppVariables(variables)
+    }
+
+    init(for app: any App.Type) throws {
+        self.init(of: app.name)
+        extensions = app.extensions
+        for own in extensions { try own.configure(&variables) }
     }
 
     var data: DataSettings {
         get throws {
             var settings = DataSettings(
-                directory: URL(filePath: self["APUS_DATA"] ?? "data", directoryHint: .isDirectory))
+                directory: URL(filePath: variables["APUS_DATA"] ?? "data", directoryHint: .isDirectory))
             settings.secrets = secrets
             settings.database = try url("DATABASE_URL").map { try DataLocation.address($0, from: "DATABASE_URL") }
-            if settings.database == nil, try flag("APUS_STATELESS") == true {
+            if settings.database == nil, try variables.flag("APUS_STATELESS") == true {
                 throw AppError.invalid("set DATABASE_URL: APUS_STATELESS says that this process keeps no files")
             }
             settings.prefersPostgresEngines = true
-            settings.startEmptyTokens = self[SchemaRecord.setting]?.components(separatedBy: ",") ?? []
+            settings.startEmptyTokens = variables[SchemaRecord.setting]?.components(separatedBy: ",") ?? []
             settings.connections = Self.connections
             if try maxConnections != Self.connections.limit { settings.maxConnections = try maxConnections }
+            for own in extensions { try own.configure(&settings, from: variables) }
             return settings
         }
     }
@@ -42,14 +48,14 @@ struct AppEnvironment: Sendable {
     /// The settings of the public port, without its authentication.
     var publicHost: HostSettings {
         get throws {
-            var settings = HostSettings(environment: variables)
+            var settings = HostSettings(environment: variables.values)
             if let complaint = settings.complaints.first {
                 throw AppError.invalid(complaint.replacing(", using the default", with: ""))
             }
-            if self["APUS_PORT"] == nil, self["PORT"] == nil { settings.port = 8080 }
-            if self["APUS_MAX_WAITING_REQUESTS"] == nil { settings.maxWaitingRequests = 4_096 }
-            if self["APUS_MAX_CONNECTIONS"] == nil { settings.maxConnections = 10_000 }
-            if self["APUS_MAX_CONCURRENT_REQUESTS"] == nil {
+            if variables["APUS_PORT"] == nil, variables["PORT"] == nil { settings.port = 8080 }
+            if variables["APUS_MAX_WAITING_REQUESTS"] == nil { settings.maxWaitingRequests = 4_096 }
+            if variables["APUS_MAX_CONNECTIONS"] == nil { settings.maxConnections = 10_000 }
+            if variables["APUS_MAX_CONCURRENT_REQUESTS"] == nil {
                 settings.maxConcurrentRequests = HostSettings.applicationConcurrency
             }
             return settings
@@ -58,12 +64,12 @@ struct AppEnvironment: Sendable {
 
     var developmentTokens: DevelopmentTokens {
         get throws {
-            guard self["APUS_JWT_ISSUER"] == nil else {
+            guard variables["APUS_JWT_ISSUER"] == nil else {
                 throw AppError.invalid(
                     "APUS_JWT_ISSUER is set, so development tokens are not accepted; get one from that issuer")
             }
             let key: [UInt8]? = try secrets.key("APUS_DEV_KEY")
-            if key == nil, try flag("APUS_STATELESS") == true {
+            if key == nil, try variables.flag("APUS_STATELESS") == true {
                 throw AppError.invalid("APUS_STATELESS: development tokens need APUS_DEV_KEY")
             }
             return DevelopmentTokens(application: application, directory: try data.directory, givenKey: key)
@@ -73,32 +79,32 @@ struct AppEnvironment: Sendable {
     /// Whether development tokens depend on a file that the replicas on other hosts do not have.
     var lacksSharedDevelopmentKey: Bool {
         get throws {
-            guard self["APUS_JWT_ISSUER"] == nil, !SocketAddress.isLoopback(try publicHost.host) else { return false }
+            guard variables["APUS_JWT_ISSUER"] == nil, !SocketAddress.isLoopback(try publicHost.host) else { return false }
             return try acceptsDevelopmentTokens && data.database != nil && developmentTokens.givenKey == nil
         }
     }
 
-    var corsOrigins: [String] { CrossSiteGuard.list(self["APUS_CORS_ORIGINS"]) }
+    var corsOrigins: [String] { CrossSiteGuard.list(variables["APUS_CORS_ORIGINS"]) }
 
     /// The provider that the variables add to `App.login`, if any.
     var login: [LoginProvider] {
         get throws {
-            guard let issuer = self["APUS_JWT_ISSUER"] else {
-                if let name = ["APUS_JWKS", "APUS_JWT_AUDIENCE"].first(where: { self[$0] != nil }) {
+            guard let issuer = variables["APUS_JWT_ISSUER"] else {
+                if let name = ["APUS_JWKS", "APUS_JWT_AUDIENCE"].first(where: { variables[$0] != nil }) {
                     throw AppError.invalid("\(name) needs APUS_JWT_ISSUER")
                 }
                 return try acceptsDevelopmentTokens ? [developmentTokens.provider] : []
             }
             do {
-                try KeySetLocation(self["APUS_JWKS"], of: issuer).validate()
+                try KeySetLocation(variables["APUS_JWKS"], of: issuer).validate()
             } catch {
-                throw AppError.invalid("\(self["APUS_JWKS"] == nil ? "APUS_JWT_ISSUER" : "APUS_JWKS"): \(error)")
+                throw AppError.invalid("\(variables["APUS_JWKS"] == nil ? "APUS_JWT_ISSUER" : "APUS_JWKS"): \(error)")
             }
             // Version 0.2.0 takes the whole text as one audience, which may have spaces and commas.
-            let whole: String = self["APUS_JWT_AUDIENCE"] ?? application
+            let whole: String = variables["APUS_JWT_AUDIENCE"] ?? application
             let listed: [String] = whole.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
             let audiences: [String] = listed == [whole] ? listed : listed + [whole]
-            var provider: LoginProvider = .oidc(issuer: issuer, audiences: audiences, keys: self["APUS_JWKS"])
+            var provider: LoginProvider = .oidc(issuer: issuer, audiences: audiences, keys: variables["APUS_JWKS"])
             provider.issuer?.usesTokenVerifier = true
             return [provider]
         }
@@ -106,29 +112,35 @@ struct AppEnvironment: Sendable {
 
     /// Replaces `APUS_INTERNAL_HOST=auto` with this host's address on the route to the database.
     func resolvingInternalHost() async throws -> AppEnvironment {
-        guard self["APUS_INTERNAL_HOST"] == "auto" else { return self }
+        guard variables["APUS_INTERNAL_HOST"] == "auto" else { return self }
         // Connecting a UDP socket chooses the route, and sends nothing.
         let bootstrap = DatagramBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-        guard let server = try data.database?.firstHost ?? self["PGHOST"],
+        guard let server = try data.database?.firstHost ?? variables["PGHOST"],
             let socket = try? await bootstrap.connect(host: server, port: 5432).get()
         else { throw AppError("APUS_INTERNAL_HOST: auto needs a DATABASE_URL with a host to which there is a route") }
         defer { socket.close(promise: nil) }
-        var resolved: [String: String] = variables
-        resolved["APUS_INTERNAL_HOST"] = socket.localAddress?.ipAddress
-        return AppEnvironment(of: application, resolved)
+        var resolved: AppEnvironment = self
+        resolved.variables.values["APUS_INTERNAL_HOST"] = socket.localAddress?.ipAddress
+        return resolved
     }
 
     func runtime(for components: [String], idMark: String = "") throws -> RuntimeSettings {
         var settings = RuntimeSettings(instances: [], data: try data)
+        settings.variables = variables
+        // Ignoring one would leave ports unprotected, or closed, that the operator counts on.
+        for name in ["APUS_MESH", "APUS_GATEWAY"] where try variables.flag(name) == true {
+            guard !extensions.contains(where: { $0 is any ClusterExtension }) else { break }
+            throw AppError.invalid("\(name): add `Cluster()`, of the product ApusCluster, to `App.extensions`")
+        }
         settings.broker = try url("BROKER_URL").map { try RuntimeSettings.broker($0, from: "BROKER_URL") }
         do {
-            settings.controlPlane = try ControlPlaneAccess(environment: variables)
+            settings.controlPlane = try ControlPlaneAccess(environment: variables.values)
         } catch {
             throw AppError.invalid("\(error)")
         }
-        settings.hasTemporaryControlPlane = try flag("APUS_DEV_ENDPOINTS") == true
+        settings.hasTemporaryControlPlane = try variables.flag("APUS_DEV_ENDPOINTS") == true
         // Tools that use a control plane, such as the healer, know a process by its APUS_INSTANCE.
-        let isNamed: Bool = settings.controlPlane != nil && self["APUS_INSTANCE"] != nil && idMark.isEmpty
+        let isNamed: Bool = settings.controlPlane != nil && variables["APUS_INSTANCE"] != nil && idMark.isEmpty
         let run: String? = settings.usesPostgresEngines && !isNamed ? idMark + AppRuntime.newRunID() : nil
         let isAlone: Bool = settings.controlPlane == nil && run == nil
         settings.instances = try components.map { try instance(of: $0, isAlone: isAlone, run: run) }
@@ -140,13 +152,13 @@ struct AppEnvironment: Sendable {
         // The ports close one after the other, so a delay for a load balancer would be repeated for each component.
         settings.host.deregistrationDelay = min(settings.host.deregistrationDelay, HostSettings().deregistrationDelay)
         // Their addresses would be mistaken for that of the public port.
-        if self["APUS_LOG_LEVEL"] == nil { settings.hostLogLevel = .notice }
+        if variables["APUS_LOG_LEVEL"] == nil { settings.hostLogLevel = .notice }
         return settings
     }
 
     private var maxConnections: Int {
         get throws {
-            guard let text = self["APUS_DATABASE_CONNECTIONS"] else { return Self.defaultConnections }
+            guard let text = variables["APUS_DATABASE_CONNECTIONS"] else { return Self.defaultConnections }
             if let limit = Int(text), limit >= PostgresConnections.minLimit { return limit }
             throw AppError.invalid(
                 "APUS_DATABASE_CONNECTIONS: '\(text)' is not a number of at least \(PostgresConnections.minLimit)")
@@ -155,37 +167,29 @@ struct AppEnvironment: Sendable {
 
     private var acceptsDevelopmentTokens: Bool {
         get throws {
-            if let isOn = try flag("APUS_DEV_TOKENS") { return isOn }
-            if try flag("APUS_STATELESS") == true, try secrets.text("APUS_DEV_KEY") == nil { return false }
+            if let isOn = try variables.flag("APUS_DEV_TOKENS") { return isOn }
+            if try variables.flag("APUS_STATELESS") == true, try secrets.text("APUS_DEV_KEY") == nil { return false }
             return SocketAddress.isLoopback(try publicHost.host)
         }
     }
 
-    private var secrets: SecretSource { SecretSource(variables) }
+    private var secrets: SecretSource { SecretSource(variables.values) }
 
     private func url(_ name: String) throws -> String? {
         try secrets.text(name)?.trimmingCharacters(in: .whitespacesAndNewlines)
-    }
-
-    private func flag(_ name: String) throws -> Bool? {
-        guard let text = self[name] else { return nil }
-        guard case .bool(let isOn)? = SettingValue(text, like: false) else {
-            throw AppError.invalid("\(name): '\(text)' is neither 1 nor 0")
-        }
-        return isOn
     }
 
     /// The ID names the instance's event log, so it stays the same when a component moves to a process of its own.
     ///
     /// - Parameter run: makes the ID unique where replicas share no directory in which they could lock it.
     private func instance(of component: String, isAlone: Bool, run: String?) throws -> ComponentInstance {
-        let host = self["APUS_INTERNAL_HOST"] ?? "127.0.0.1"
+        let host = variables["APUS_INTERNAL_HOST"] ?? "127.0.0.1"
         guard host.wholeMatch(of: /[A-Za-z0-9_.:\-]{1,253}/) != nil, !["0.0.0.0", "::"].contains(host) else {
             throw AppError.invalid(
                 "APUS_INTERNAL_HOST: '\(host)' is not an address at which peers can reach this process")
         }
         // Two machines share no lock that would keep them from using the same name.
-        let process = self["APUS_INSTANCE"] ?? (SocketAddress.isLoopback(host) ? "1" : host.replacing(":", with: "."))
+        let process = variables["APUS_INSTANCE"] ?? (SocketAddress.isLoopback(host) ? "1" : host.replacing(":", with: "."))
         guard process.wholeMatch(of: /[A-Za-z0-9_.\-]{1,200}/) != nil else {
             throw AppError.invalid(
                 "APUS_INSTANCE: '\(process)' is not 1 to 200 letters, digits, dots, dashes and underscores")
@@ -195,9 +199,5 @@ struct AppEnvironment: Sendable {
         var instance = isAlone ? ComponentInstance(component) : ComponentInstance(component, suffix: unique)
         instance.host = host
         return instance
-    }
-
-    private subscript(name: String) -> String? {
-        variables[name].map { $0.trimmingCharacters(in: .whitespacesAndNewlines) }.flatMap { $0.isEmpty ? nil : $0 }
     }
 }

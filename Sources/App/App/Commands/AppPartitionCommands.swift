@@ -10,7 +10,7 @@ struct AppReshardCommand<A: App>: AsyncParsableCommand {
     @OptionGroup var options: ReshardOptions
 
     func run() async throws {
-        try await A.partitionedLayout().reshard(AppEnvironment(of: A.name).data, options) {
+        try await A.partitionedLayout().reshard(AppEnvironment(for: A.self).data, options) {
             StandardStream.output.print($0)
         }
     }
@@ -26,7 +26,7 @@ struct AppPartitionsCommand<A: App>: AsyncParsableCommand {
 
     func run() async throws {
         let layout: DataLayout = try A.partitionedLayout()
-        let settings: DataSettings = try AppEnvironment(of: A.name).data
+        let settings: DataSettings = try AppEnvironment(for: A.self).data
         try await layout.setPartitionLocations(settings, to: options.locations()) { print($0) }
         if options.setLocation.isEmpty { print(try await layout.describePartitions(settings)) }
     }

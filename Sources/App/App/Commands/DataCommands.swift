@@ -1,3 +1,4 @@
+import ApusText
 import ArgumentParser
 
 struct BackupCommand<A: App>: AsyncParsableCommand {
@@ -9,7 +10,7 @@ struct BackupCommand<A: App>: AsyncParsableCommand {
     @Option(help: ArgumentHelp("A new or empty directory.", valueName: "directory")) var to: String
 
     func run() async throws {
-        try await A.layout.backup(AppEnvironment(of: A.name).data, to: to) { print($0) }
+        try await A.layout.backup(AppEnvironment(for: A.self).data, to: to) { StandardStream.output.print($0) }
     }
 }
 
@@ -23,8 +24,8 @@ struct RestoreCommand<A: App>: AsyncParsableCommand {
     @OptionGroup var options: RestoreOptions
 
     func run() async throws {
-        try await A.layout.restore(AppEnvironment(of: A.name).data, from: from, partitions: options.locations()) {
-            print($0)
+        try await A.layout.restore(AppEnvironment(for: A.self).data, from: from, partitions: options.locations()) {
+            StandardStream.output.print($0)
         }
     }
 }
@@ -40,9 +41,10 @@ struct MoveCommand<A: App>: AsyncParsableCommand {
         String
 
     func run() async throws {
+        let data: DataSettings = try AppEnvironment(for: A.self).data
         try await A.layout.move(
-            from: DataLocation(from, from: "--from"), to: DataLocation(to, from: "--to"), keys: nil,
-            engines: AppEnvironment(of: A.name).data
-        ) { print($0) }
+            from: DataLocation(from, from: "--from"), to: DataLocation(to, from: "--to"), keys: data.keys,
+            engines: data.prefersPostgresEngines ? data : nil
+        ) { StandardStream.output.print($0) }
     }
 }

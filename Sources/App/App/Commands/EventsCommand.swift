@@ -23,7 +23,7 @@ struct EventsCommand<A: App>: AsyncParsableCommand {
 
         /// - Parameter body: returns a sentence for each part that it could not reach, which makes the command fail.
         func withInspector(_ body: (EventInspector) async throws -> [String]) async throws {
-            let gaps: [String] = try await EventInspector.open(A.self, in: AppEnvironment(of: A.name)) { opened, gaps in
+            let gaps: [String] = try await EventInspector.open(A.self, in: AppEnvironment(for: A.self)) { opened, gaps in
                 var inspector: EventInspector = opened
                 inspector.subscriber = component
                 return try await gaps + body(inspector)
@@ -32,7 +32,7 @@ struct EventsCommand<A: App>: AsyncParsableCommand {
         }
 
         func withOutboxes(_ body: (_ component: String, any SQLDatabase) async throws -> Void) async throws {
-            try await A.layout.withStoredDatabases(AppEnvironment(of: A.name).data) { databases, _ in
+            try await A.layout.withStoredDatabases(AppEnvironment(for: A.self).data) { databases, _ in
                 for stored in databases where component == nil || stored.schema.name == component {
                     // The data of an earlier release lacks the table until this version has started.
                     guard try await stored.database.read(Outbox.setAsideMigration.isApplied) else { continue }

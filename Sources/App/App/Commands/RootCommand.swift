@@ -24,13 +24,20 @@ struct RootCommand<A: App>: AsyncParsableCommand {
                   APUS_JWT_ISSUER     the issuer of access tokens
 
                 Exit status: 0 on success, 64 for an invalid argument or variable, and 1 for any other error.
-                """,
-            subcommands: [
-                AppRunCommand<A>.self, TokenCommand<A>.self, SagasCommand<AppSagaSource<A>>.self, BackupCommand<A>.self,
-                RestoreCommand<A>.self, AppReshardCommand<A>.self, AppPartitionsCommand<A>.self,
-                MoveCommand<A>.self, ManifestCommand<A>.self, HealthCommand<A>.self, DescribeCommand<A>.self,
-                EventsCommand<A>.self, ContractCommand<A>.self, OpenAPICommand<A>.self,
-            ] + AppClientSource<A>.commands + A.commands, defaultSubcommand: AppRunCommand<A>.self)
+                """, version: A.programVersion ?? "",
+            subcommands: commands, defaultSubcommand: commands.first)
+    }
+
+    private static var commands: [any ParsableCommand.Type] {
+        var commands: [any ParsableCommand.Type] = [
+            AppRunCommand<A>.self, TokenCommand<A>.self, SagasCommand<AppSagaSource<A>>.self, BackupCommand<A>.self,
+            RestoreCommand<A>.self, AppReshardCommand<A>.self, AppPartitionsCommand<A>.self, MoveCommand<A>.self,
+            ManifestCommand<A>.self, HealthCommand<A>.self, DescribeCommand<A>.self, EventsCommand<A>.self,
+            ContractCommand<A>.self, OpenAPICommand<A>.self,
+        ]
+        commands += AppClientSource<A>.commands
+        for own in A.extensions { own.configure(&commands) }
+        return commands + A.commands
     }
 
     func validate() throws { try A.validate() }
@@ -51,7 +58,7 @@ private struct TokenCommand<A: App>: ParsableCommand {
 
     func run() throws {
         guard !user.isEmpty else { throw AppError.invalid("the user is empty") }
-        let tokens = try AppEnvironment(of: A.name).developmentTokens
+        let tokens = try AppEnvironment(for: A.self).developmentTokens
         if tokens.givenKey == nil { try DataDirectory(A.layout, at: tokens.directory) }
         print(try tokens.issue(user: user, scopes: scope))
     }
@@ -63,7 +70,7 @@ private struct HealthCommand<A: App>: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let settings = try AppEnvironment(of: A.name).publicHost
+        let settings = try AppEnvironment(for: A.self).publicHost
         guard settings.port != 0 else { throw AppError.invalid("APUS_PORT: a health check needs a fixed port") }
         try await AppProcess.checkReadiness(at: settings.localURL(port: settings.port))
     }
@@ -81,5 +88,5 @@ private struct DescribeCommand<A: App>: AsyncParsableCommand {
 }
 
 extension HostSettings {
-    func localURL(port: Int) -> String { AppProcess.url(host: host, port: port, scheme: tls == nil ? "http" : "https") }
+    package func localURL(port: Int) -> String { AppProcess.url(host: host, port: port, scheme: tls == nil ? "http" : "https") }
 }

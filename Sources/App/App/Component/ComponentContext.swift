@@ -32,7 +32,10 @@ public final class ComponentContext: @unchecked Sendable {
         var internalMiddleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = []
         var settings: [any AnySetting] = []
         var secrets: [Secret] = []
+        var policies: [String] = []
         var peers: [String] = []
+        /// The peers for which sagas and jobs wait at the start.
+        var requiredPeers: [String] = []
         /// The descriptions of plain routes, by `RequestRules.key`.
         var documented: [String: OpenAPIRoute] = [:]
         /// The names that must be unique, each with its kind.
@@ -49,7 +52,7 @@ public final class ComponentContext: @unchecked Sendable {
 
     package let environment: ComponentEnvironment
     package private(set) var parts: Parts
-    /// Nil until the component is built, and for one without settings.
+    /// Nil for a component without settings, and usually until it is built.
     package private(set) var config: ConfigCenter?
     /// Runs the jobs and workflows, if there are any. Its handlers hold this context, and the host holds it.
     package internal(set) weak var worker: WorkflowWorker?
@@ -150,11 +153,19 @@ public final class ComponentContext: @unchecked Sendable {
         if let peer = parts.peers.first(where: { !environment.components.contains($0) }) {
             throw AppError("\(name) calls \(peer), which is missing from the `components` of the application")
         }
-        guard !parts.settings.isEmpty else { return }
+        if !parts.settings.isEmpty, config == nil { openSettings() }
+    }
+
+    /// Creates `config` with the settings that have been declared.
+    @discardableResult
+    func openSettings() -> ConfigCenter {
+        let name: String = instance.component
         let host = parts.hostSettings
         let scope = ConfigScope(namespace: host.configNamespace, application: name, environment: host.configEnvironment)
-        config = ConfigCenter(
+        let center = ConfigCenter(
             store: store, scope: scope, defaults: parts.settings.defaults, options: host.configOptions, time: time,
             logger: logger)
+        config = center
+        return center
     }
 }

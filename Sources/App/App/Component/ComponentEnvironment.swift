@@ -11,6 +11,11 @@ package struct ComponentEnvironment: Sendable {
     package let logger: Logger
     /// Nil while the component is only being described.
     package var transport: (any PeerTransport)?
+    /// The client for calls that choose their partition; nil in `App.test`.
+    var routing: ServiceClient?
+    /// Returns nil in `App.test`. It is a closure so that copying the environment stays cheap.
+    var runtime: @Sendable () -> AppRuntime? = { nil }
+    var variables: AppVariables = AppVariables()
     var partition: Partition?
     /// Whether the component is built as its front, which runs no handler, and sends requests and events to their owners.
     var isFront: Bool = false

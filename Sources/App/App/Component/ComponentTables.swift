@@ -42,3 +42,12 @@ enum ComponentTables {
         }
     }
 }
+
+extension ComponentContext {
+    /// The first declaration that needs `ComponentTables`, in the words of an error.
+    var userOfStandardTables: String? {
+        if partitionKey != nil { return "a `partitionKey`" }
+        if parts.handlers.contains(where: \.isTransactional) { return "a handler with an inbox" }
+        return parts.names.first { $0.hasPrefix("the job ") || $0.hasPrefix("the saga ") }
+    }
+}

@@ -25,7 +25,7 @@ public struct DataLayout: Sendable {
     /// The program's name. Stored names are derived from it, so it must not change once there is data.
     public let application: String
     /// The databases, in the order in which they are opened and copied.
-    public let schemas: [DatabaseSchema]
+    public var schemas: [DatabaseSchema]
     public var terms: Terms = Terms()
     /// Whether backups include the embedded message logs, which are in `messages/` in the data directory.
     public var backsUpMessages: Bool = true

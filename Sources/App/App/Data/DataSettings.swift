@@ -27,7 +27,7 @@ public struct DataSettings: Sendable, Equatable {
     }
 
     /// The value behind `RuntimeSettings.usesPostgresEngines`, which has no effect without a `database`.
-    var prefersPostgresEngines: Bool = false
+    public var prefersPostgresEngines: Bool = false
     /// The tokens by which the operator gives up data that the `SchemaRecord` misses.
     var startEmptyTokens: [String] = []
 

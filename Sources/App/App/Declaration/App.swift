@@ -18,6 +18,8 @@ public protocol App: SendableMetatype {
     static var name: String { get }
     /// The version in the OpenAPI document. The default is "1.0.0".
     static var apiVersion: String { get }
+    /// The text that `--version` prints. The default, nil, leaves that flag out.
+    static var programVersion: String? { get }
     /// The sources of the tokens that are accepted, besides `APUS_JWT_ISSUER` or development tokens. The default is none.
     static var login: [LoginProvider] { get }
     /// The web pages of other origins that may call the application. The default is none.
@@ -32,6 +34,8 @@ public protocol App: SendableMetatype {
     static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { get }
     /// Whether dates in responses have milliseconds; the default is false. Stored data and fingerprints do not change.
     static var hasMillisecondDates: Bool { get }
+    /// The additions to its commands and processes, such as `Cluster`. The default is none.
+    static var extensions: [any AppExtension] { get }
 }
 
 extension App {
@@ -39,14 +43,20 @@ extension App {
     public static var cors: CORSSettings { CORSSettings(origins: []) }
     public static var name: String { DeclaredName.standard(for: Self.self) }
     public static var apiVersion: String { "1.0.0" }
+    public static var programVersion: String? { nil }
     public static var commands: [any ParsableCommand.Type] { [] }
     public static func services(_ app: AppContext) throws -> [any Service] { [] }
     public static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { [] }
     public static var hasMillisecondDates: Bool { false }
+    public static var extensions: [any AppExtension] { [] }
+
+    /// The databases of the components, for a command that opens them by itself.
+    public static var dataLayout: DataLayout { layout }
 
     static var layout: DataLayout {
-        var layout = DataLayout(application: name, schemas: components.map { $0.schema })
+        var layout = DataLayout(application: name, schemas: components.filter { $0.hasDatabase }.map { $0.schema })
         layout.postgres.connections = AppEnvironment.connections
+        for own in extensions { own.configure(&layout) }
         return layout
     }
 

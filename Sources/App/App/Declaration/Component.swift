@@ -14,6 +14,15 @@ public protocol Component: SendableMetatype {
     static var partitionKey: PartitionKey? { get }
     /// The secrets that `build` reads. A start checks this list before it touches any data.
     static var secrets: [Secret] { get }
+    /// The kind of its database. The default is `.standard`.
+    static var storage: ComponentStorage { get }
+    /// The policy of the calls to this component, which all callers in a process share.
+    ///
+    /// The default, nil, has a deadline of 10 s, retries with a budget, and a bulkhead of 4,096 calls.
+    /// `apus ctl config set resilience COMPONENT JSON` changes it while the application runs.
+    static var callPolicy: ResiliencePolicy.Configuration? { get }
+    /// The names of the policies that `build` creates with `policy`, so that other processes can list them.
+    static var policies: [String] { get }
 
     /// Declares the methods, routes, sagas, event handlers and jobs.
     ///
@@ -27,15 +36,40 @@ public protocol Component: SendableMetatype {
     static func resetStaticState() async
 }
 
+/// The database of a component.
+public enum ComponentStorage: Sendable {
+    /// A database with the component's `migrations`, and with the tables of Apus for sagas, events, jobs and `once`.
+    case standard
+    /// A database with only the `migrations`, which a program without components can go on using. The closure completes its schema.
+    ///
+    /// Apus neither relays its outbox nor purges it, and the declarations that need the tables of Apus fail the start.
+    case adopted(@Sendable (inout DatabaseSchema) -> Void)
+    /// No database. `ComponentContext.database` traps.
+    case stateless
+}
+
 extension Component {
     public static var name: String { DeclaredName.standard(for: Self.self) }
     public static var migrations: [SQLMigration] { [] }
     public static var subscriptions: [any AnyEvent] { [] }
     public static var partitionKey: PartitionKey? { nil }
     public static var secrets: [Secret] { [] }
+    public static var storage: ComponentStorage { .standard }
+    public static var callPolicy: ResiliencePolicy.Configuration? { nil }
+    public static var policies: [String] { [] }
     public static func resetStaticState() async {}
 
-    package static var allMigrations: [SQLMigration] { ComponentTables.migrations + migrations }
+    /// The migrations of a test's database, which always has the tables of Apus.
+    package static var allMigrations: [SQLMigration] {
+        if hasStandardTables { return ComponentTables.migrations + migrations }
+        let own: [SQLMigration] = schema.migrations + schema.formatMigrations
+        return own + ComponentTables.migrations.filter { standard in !own.contains { $0.label == standard.label } }
+    }
+
+    static var hasStandardTables: Bool { if case .standard = storage { true } else { false } }
+    package static var hasDatabase: Bool { if case .stateless = storage { false } else { true } }
+    /// Whether it runs in partitions, by its key or by its adopted schema.
+    package static var isPartitionable: Bool { schema.partitioning != nil }
 
     static var hasAuthStore: Bool {
         let oauth: SQLMigration = AuthStore.oauthMigration
@@ -45,8 +79,9 @@ extension Component {
     static var hasBackgroundTables: Bool { migrations.contains { $0.label == BackgroundTables.keys.label } }
 
     static var schema: DatabaseSchema {
-        var schema = DatabaseSchema(name, migrations: allMigrations)
+        var schema = DatabaseSchema(name, migrations: hasStandardTables ? allMigrations : migrations)
         if hasAuthStore { schema.afterDataLoss = AuthStore.endAllSessions }
+        if case .adopted(let complete) = storage { complete(&schema) }
         guard let key = partitionKey else { return schema }
         schema.partitioning = hasBackgroundTables ? BackgroundTables.addingRuns(to: key.partitioning) : key.partitioning
         schema.check = { stored, connection in
@@ -82,19 +117,25 @@ extension Component {
         if let secret = app.parts.secrets.first(where: { !secrets.contains($0) }) {
             throw AppError("\(Self.self) reads the secret \(secret.name); add it to `static let secrets: [Secret]`")
         }
+        if let name = app.parts.policies.first(where: { !policies.contains($0) }) {
+            throw AppError("\(Self.self) has the policy '\(name)'; add it to `static let policies: [String]`")
+        }
+        if !hasStandardTables, let user = app.userOfStandardTables {
+            throw AppError("\(Self.self) has \(user), which needs the `storage` `.standard`")
+        }
         if app.worker != nil, !hasBackgroundTables {
             throw AppError(
                 "\(Self.self) has a job, schedule or workflow; add `BackgroundTables.migrations` to its `migrations`")
         }
         app.checkKeysOfRoutes()
-        if app.partition != nil {
+        if app.partition != nil, partitionKey != nil {
             app.serveForwardedEvents()
             app.serveForwardedRoutes()
         }
         try app.installStreams(migrations: migrations)
         try app.applyRequestRules()
         try app.checkDocumentedRoutes()
-        ComponentTables.schedulePurge(in: app, subscriptions: eventSubscriptions)
+        if hasStandardTables { ComponentTables.schedulePurge(in: app, subscriptions: eventSubscriptions) }
         try app.finishBuilding()
         let listed = Set(subscriptions.flatMap(\.topics))
         let handled = Set(app.parts.handlers.map(\.subscription.topic.name))

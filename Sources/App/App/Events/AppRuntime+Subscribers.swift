@@ -18,6 +18,35 @@ extension AppRuntime {
             try await subscriber.run()
         }
     }
+
+    func subscribers(of context: ComponentContext) throws -> [any Service] {
+        try context.parts.handlers.map { handler in
+            let broker: any MessageBroker = try broker(of: context.instance)
+            let subscriber: Subscriber = subscriber(for: handler, of: context, on: broker)
+            let service: any Service = handler.subscription.service(on: broker, logger: logger) {
+                try await run(subscriber, of: context.instance)
+            }
+            // A whole batch would fail for a peer that starts a moment later.
+            return handler.batch == nil ? service : context.afterPeers(service)
+        }
+    }
+
+    private func subscriber(for handler: EventHandler, of context: ComponentContext, on broker: any MessageBroker)
+        -> Subscriber
+    {
+        let group: ConsumerGroup = handler.subscription.group
+        guard let batch = handler.batch else {
+            let handle: @Sendable (Delivery) async throws -> Void = context.countingCrashes(of: handler)
+            return Subscriber(group, on: broker, concurrency: handler.concurrency, logger: logger, handler: handle)
+                .probing(with: handler.probe)
+        }
+        let crashes: CrashLog? = context.crashLog
+        return Subscriber(group, on: broker, maxBatchSize: batch.maxSize, logger: logger) { deliveries in
+            let messages: [Message] = deliveries.map(\.message)
+            guard let crashes else { return try await batch.handle(messages) }
+            return try await crashes.guarding(deliveries, of: group) { try await batch.handle(messages) }
+        }
+    }
 }
 
 extension RegisteredLogs {

@@ -7,6 +7,8 @@ package struct EventHandler: Sendable {
     var probe: Subscriber.Probe?
     /// Whether it only writes to the database, where concurrent events share a commit.
     var isTransactional: Bool = false
+    /// Takes the place of `handle` in a real process.
+    var batch: (maxSize: Int, handle: @Sendable ([Message]) async throws -> [Int: any Error])?
 
     /// The most events that are handled at a time. With fewer than there are running requests, a busy process falls behind.
     var concurrency: Int { isTransactional ? HostSettings.applicationConcurrency : 32 }
@@ -52,6 +54,26 @@ extension ComponentContext {
         _ event: Event<Payload>, _ handler: @escaping @Sendable (Payload, Message) async throws -> Void
     ) {
         for topic in event.topics { subscribe(to: topic, of: event, isTransactional: false, handler) }
+    }
+
+    /// Handles events like `onMessage`, with one call for all that are ready, and leaves their decoding to the handler.
+    ///
+    /// A component with a `partitionKey` cannot use it.
+    ///
+    /// - Parameter handler: gets 1 to `maxBatchSize` messages, and returns the errors of those that have failed, by index.
+    public func onMessages(
+        _ event: any AnyEvent, maxBatchSize: Int,
+        _ handler: @escaping @Sendable ([Message]) async throws -> [Int: any Error]
+    ) {
+        if partitionKey != nil { reportMissingKey(of: "the batch of '\(event.name)'", advice: "use `on(each:)`") }
+        let noun: String = "the handler of \(instance.component) for"
+        let handle = observed(as: .handler, noun, event.name, subject: { (all: [Message]) in all.first?.id }, handler)
+        for topic in event.topics {
+            let declared = EventHandler(
+                subscription: EventSubscription(of: instance.component, to: topic),
+                handle: { if let error = try await handle([$0])[0] { throw error } }, batch: (maxBatchSize, handle))
+            declare("a handler of the event '\(topic)'") { $0.handlers.append(declared) }
+        }
     }
 
     private func handleOnce<Payload>(

@@ -41,6 +41,9 @@ extension ComponentContext {
 }
 
 extension App {
+    /// Returns the document of all components, wherever they run.
+    package static func openAPIDocument() async throws -> [UInt8] { try await withBuiltComponents(openAPIDocument) }
+
     /// Returns the JSON that `openapi` writes, and that the public port serves.
     static func openAPIDocument(of built: [ComponentContext]) -> [UInt8] {
         let issuers: [String] = login.compactMap { $0.issuer?.names.first }.filter { $0.contains("://") }

@@ -21,6 +21,7 @@ package struct DependencyValues: Sendable {
     package let values: Locked<[String: any Sendable]>
     /// Replaces the transport of a first user that the values may outlive: a partition, or a component in a test.
     package var transport: (any PeerTransport)?
+    var routing: ServiceClient?
 
     package init(_ values: [String: any Sendable] = fakes) { self.values = Locked(values) }
 }
@@ -32,6 +33,8 @@ extension AppContext {
         if let known = values.withLock({ $0[dependency.key] }), let value = known as? Value { return value }
         var process: ComponentEnvironment = environment
         process.transport = environment.dependencies.transport ?? environment.transport
+        process.routing = environment.dependencies.routing ?? environment.routing
+        process.runtime = { nil }
         process.partition = nil
         // It is created outside the lock, because it may use other dependencies. The first of two racing values wins.
         let made: Value = try dependency.make(AppContext(process))

@@ -45,3 +45,12 @@ public struct AfterPeers: Service {
         return label.number == partition.number && label.epoch == partition.epoch
     }
 }
+
+extension ComponentContext {
+    /// Returns a service that starts `work` like a saga, after the components of the earlier calls of `peer`.
+    public func afterPeers(_ work: any Service) -> any Service {
+        let peers: [String] = parts.requiredPeers.filter { $0 != instance.component }
+        guard !peers.isEmpty, environment.routing != nil else { return work }
+        return AfterPeers(peers: peers, directory: directory, partition: partition, work: work)
+    }
+}

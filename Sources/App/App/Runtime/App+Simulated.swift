@@ -30,28 +30,29 @@ extension App {
             data: DataSettings(directory: directory))
         settings.host.authenticate = authenticate
         settings.data.secrets = .placeholders
+        settings.data.isPartitioned = chosen.contains { $0.isPartitionable }
         let providers: [LoginProvider] = login.isEmpty ? [] : [.verifier { try? await authenticate($0) }] + login
         let app: AppAssembly = try await AppAssembly(
             Self.self, running: chosen, settings: settings, login: providers, logger: logger)
-        let host: ServiceHost = try PublicPort.host(
-            Self.self, id: "\(name)-\(settings.instances[0].id)", of: app.contexts, settings: app.runtime.settings.host,
-            health: app.health)
+        // Adopted partitions have no front, and so no public port.
+        let host: ServiceHost? = try app.contexts.first.map { _ in
+            try PublicPort.host(
+                Self.self, id: "\(name)-\(settings.instances[0].id)", of: app.contexts,
+                settings: app.runtime.settings.host, health: app.health)
+        }
         for context in app.contexts {
             for route in context.publicRoutes.dropFirst(context.parts.exposedRoutes.count) {
                 (Simulation.world as? any PartSimulator)?.declare(route.partName)
             }
         }
         let announcer: ClosureService = ClosureService {
-            try await host.waitUntilReady()
-            isReady(try await host.boundAddress.port, app.contexts.flatMap(\.publicRoutes))
+            if let host { try await host.waitUntilReady() } else { try await app.runtime.waitUntilReady() }
+            isReady(try await host?.boundAddress.port ?? 0, app.contexts.flatMap(\.publicRoutes))
             try await gracefulShutdown()
         }
-        let all: [any Service] = app.services + [app.runtime.whenReady(host), announcer]
+        let all: [any Service] = app.services + (host.map { [app.runtime.whenReady($0)] } ?? []) + [announcer]
         try await ServiceGroup(configuration: .init(services: all.named, logger: logger)).run()
     }
-
-    /// The databases of the components.
-    package static var dataLayout: DataLayout { layout }
 }
 
 extension AppDescription.Route {

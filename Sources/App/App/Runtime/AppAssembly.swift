@@ -1,15 +1,16 @@
 import ApusObservability
 import ApusPrimitives
+import ArgumentParser
 import ServiceLifecycle
 
 /// The components of an `App` in one process.
 ///
 /// The instances of a partitioned component come and go with their partitions. Its front stays: it has the component's part of
 /// the public port and its subscriptions, and sends all work to the owners.
-struct AppAssembly: Sendable {
-    private(set) var runtime: AppRuntime
+package struct AppAssembly: Sendable {
+    package private(set) var runtime: AppRuntime
     /// The components of the public port.
-    private(set) var contexts: [ComponentContext] = []
+    package private(set) var contexts: [ComponentContext] = []
     /// Everything but the public port, in the order of the start.
     private(set) var services: [any Service] = []
     /// The checks of the instances in the partitions that run here.
@@ -17,32 +18,43 @@ struct AppAssembly: Sendable {
     /// The check of each front, which is not ready after a breaking migration even if no partition runs here.
     private var fronts: [String: HealthRegistry] = [:]
 
-    /// Opens the data, and builds `chosen`, which are in the order of the instances in `settings`. The caller closes `runtime`.
+    /// Opens the data, and builds the instances in `settings`, which are of `chosen`. The caller closes `runtime`.
     init(
-        _ app: any App.Type, running chosen: [any Component.Type], settings: RuntimeSettings,
+        _ app: any App.Type, running chosen: [any Component.Type], layout: DataLayout? = nil, settings: RuntimeSettings,
         login: [LoginProvider] = [], logger: Logger
     ) async throws {
         var settings = settings
         try settings.data.secrets.load(chosen.flatMap { $0.secrets })
-        settings.data.isPartitioned = chosen.contains { $0.partitionKey != nil }
+        if chosen.contains(where: { $0.partitionKey != nil }) { settings.data.isPartitioned = true }
         settings.host.hasMillisecondDates = app.hasMillisecondDates
+        settings.components = app.components
         runtime = try await AppRuntime(
-            app.layout, subscriptions: app.components.flatMap { $0.eventSubscriptions }, settings: settings,
+            layout ?? app.layout, subscriptions: app.components.flatMap { $0.eventSubscriptions }, settings: settings,
             logger: logger)
         do {
+            let store = runtime.store
+            runtime.connect(
+                through: try app.cluster?.openMesh(for: settings, layout: runtime.layout, store: store, logger: logger))
             services = try runtime.sharedServices + runtime.accept(login)
+            var process = ProcessContext(runtime: runtime)
+            for own in app.extensions { try await own.attach(to: &process) }
             var own = try await build(chosen)
             own = try app.services(runtime.context()) + own
             let isPrivate: Bool = settings.controlPlane == nil && !settings.usesPostgresEngines
-            if !app.commands.isEmpty, Simulation.world == nil, isPrivate || settings.hasTemporaryControlPlane {
+            let hasCommands: Bool = app.commands.contains(where: Self.usesComponents)
+            if hasCommands, Simulation.world == nil, isPrivate || settings.hasTemporaryControlPlane {
                 own.insert(RegistryCopy(runtime: runtime), at: 0)
             }
-            let store = runtime.store
-            services += own.map { $0.starting { try await app.reserveNames(in: store) } }
+            services += process.services + own.map { $0.starting { try await app.reserveNames(in: store) } }
+            services += process.frontServices
         } catch {
             await runtime.close()
             throw error
         }
+    }
+
+    private static func usesComponents(_ command: any ParsableCommand.Type) -> Bool {
+        command is any AppCommand.Type || command.configuration.subcommands.contains(where: usesComponents)
     }
 
     /// Returns the checks of the instances that run a component in this process now.
@@ -55,8 +67,10 @@ struct AppAssembly: Sendable {
     private mutating func build(_ chosen: [any Component.Type]) async throws -> [any Service] {
         var services: [any Service] = []
         var subscribers: [any Service] = []
-        for (component, instance) in zip(chosen, runtime.settings.instances) {
+        for instance in runtime.settings.instances {
+            guard let component = chosen.first(where: { $0.name == instance.component }) else { continue }
             if component.partitionKey == nil {
+                guard !runtime.isPartitioned(component.name) else { continue }
                 services.append(try await runtime.add(component, as: instance))
                 contexts += runtime.contexts.suffix(1)
             } else {
@@ -73,7 +87,7 @@ struct AppAssembly: Sendable {
             }
         }
         let owner = runtime.partitionOwner { [owned] runtime, instances in
-            for (component, instance) in zip(chosen.filter { $0.partitionKey != nil }, instances) {
+            for (component, instance) in zip(chosen.filter { $0.isPartitionable }, instances) {
                 try await runtime.add(component, as: instance) { app in
                     let registration = ClosureService { [health = app.health] in
                         owned.withLock { $0[instance] = health }
@@ -95,9 +109,8 @@ extension AppRuntime {
     fileprivate mutating func add(
         _ component: any Component.Type, as instance: ComponentInstance, prepare: (ComponentContext) -> Void = { _ in }
     ) async throws -> ServiceHost {
-        let runtime: AppRuntime = self
-        return try await add(instance) { app in
-            app.run([runtime.outboxRelay(from: app.database, of: instance.component, logger: app.logger)])
+        try await add(instance, clock: settings.clock) { app in
+            if component.hasStandardTables { app.relayOutbox(of: app.database) }
             prepare(app)
             try await component.install(in: app)
         }
@@ -112,6 +125,7 @@ extension AppRuntime {
         calls.policy.bulkhead = nil
         calls.policy.deadline = nil
         calls.maxResponseBytes = 1 << 30
+        mesh?.own.joinClient(&calls)
         let database: ComponentDatabase? = data.databases(of: instance.component).first
         var environment: ComponentEnvironment = makeEnvironment(for: instance, database: database)
         environment.transport = ServiceClient(directory: directory, settings: calls, logger: logger)

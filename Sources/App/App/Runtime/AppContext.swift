@@ -1,4 +1,5 @@
 import ApusChannels
+public import ApusCoordination
 import ApusPrimitives
 public import ApusRuntime
 import ApusText
@@ -22,6 +23,14 @@ public struct AppContext: Sendable {
     public var time: TimeSource { environment.time }
     /// The wall clock, which a test controls.
     public var clock: WallClock { environment.clock }
+    /// The store that all components share, for locks and elections.
+    public var store: any CoordinationStore { environment.store }
+    /// The variables of the process; none in tests, and while the application is only described.
+    public var variables: AppVariables { environment.variables }
+    /// A client for the private ports of all components. In `App.test` it finds no instance, so prefer `peer`.
+    public var client: ServiceClient {
+        environment.routing ?? ServiceClient(directory: ServiceDirectory(store: store, logger: logger), logger: logger)
+    }
     /// The client for servers outside the application.
     public var http: OutboundClient { OutboundClient(app: self) }
 
@@ -68,6 +77,8 @@ extension AppRuntime {
             return try await runtime.client.call(method, input, at: component)
         }
     }
+
+    package var immediateContext: AppContext { AppContext(makeEnvironment(for: ComponentInstance(layout.application))) }
 
     func context(firstCall: Signal<Void> = Signal()) -> AppContext {
         var environment: ComponentEnvironment = makeEnvironment(for: ComponentInstance(layout.application))

@@ -27,11 +27,11 @@ public struct AppRuntime: Sendable {
     /// The client with which a partition calls the others during a resharding, if that needs credentials. The calls go from and
     /// to the partitioned component whose name is first in the alphabet. Set it before adding that.
     public var moverClient: ServiceClient?
-    private(set) var contexts: [ComponentContext] = []
+    package private(set) var contexts: [ComponentContext] = []
     /// The partition whose instances this runtime has; nil for the runtime of the process.
     public private(set) var partition: Partition?
     let layout: DataLayout
-    var settings: RuntimeSettings
+    package internal(set) var settings: RuntimeSettings
     let subscriptions: [EventSubscription]
     /// The one registry of all hosts if `usesPostgresEngines`, so that the renewals of leases do not grow with them.
     let registry: ServiceRegistry?
@@ -39,8 +39,15 @@ public struct AppRuntime: Sendable {
     let transfer: EngineTransfer?
     private(set) var dependencies: DependencyValues = DependencyValues()
     private let resources: Resources
-    private(set) var client: ServiceClient
-    let logger: Logger
+    private(set) var clients: Clients
+    /// Those of the process, or those of the partition, so that they end with it.
+    private(set) var policies: LivePolicies?
+    let faults: FaultInjector?
+    /// Nil without `APUS_MESH`.
+    package private(set) var mesh: ProcessMesh?
+    package let logger: Logger
+
+    var client: ServiceClient { clients.calls }
 
     /// Locks the data directory, checks that no data is missing, and opens and migrates the databases of the instances.
     ///
@@ -110,7 +117,10 @@ public struct AppRuntime: Sendable {
             isOnPostgres
             ? ServiceRegistry(store: store, leaseTTLSeconds: settings.host.leaseTTLSeconds, logger: logger) : nil
         directory = ServiceDirectory(store: store, selfPreservation: settings.selfPreservation, logger: logger)
-        client = Self.client(on: directory, of: nil, logger: logger)
+        clients = Clients(on: directory, in: nil, as: nil, of: [], policies: nil, logger: logger)
+        let names: [String] = settings.components.map { $0.name }
+        let allowsFaults: Bool = try settings.variables.flag("APUS_FAULTS") == true
+        faults = allowsFaults ? FaultInjector(store: store, services: names, logger: logger) : nil
 
         let certificate = try settings.eventLogCertificate()
         for instance in logOwners {
@@ -144,7 +154,9 @@ public struct AppRuntime: Sendable {
 
     /// The services that the hosts depend on, in the order of their start. The first is the store.
     public var sharedServices: [any Service] {
-        let common: [any Service] = [store, directory, data.maintenance, events] + schemaWatchers
+        let controls: [(any Service)?] = [policies, faults]
+        var common: [any Service] = [store, directory, data.maintenance, events] + schemaWatchers
+        common += controls.compactMap(\.self) + (mesh?.services ?? [])
         guard let registry, let poll = layout.poll, let transfer else { return common }
         return common + [registry, poll.service(logger: logger), reachabilityReport, transfer]
     }
@@ -179,9 +191,17 @@ public struct AppRuntime: Sendable {
         environment.hostSettings.host = instance.host
         environment.hostSettings.port = instance.port
         environment.hostSettings.rpcPort = instance.port(at: 1)
+        var own: Clients = clients
+        if let identity = mesh?.member(instance.component) {
+            identity.joinHost(&environment.hostSettings)
+            own = makeClients(as: identity)
+            environment.transport = own.calls
+            environment.routing = own.routing
+        }
         let context = ComponentContext(environment, health: .checking(databases))
         if let partition, instance.component == partition.set.catalog.components.first {
-            PartitionMover.install(for: partition, client: moverClient ?? client, in: context)
+            PartitionMover.install(for: partition, client: moverClient ?? own.routing, in: context)
+            if let policies { context.run([policies]) }
         }
         try await build(context)
         try context.finishBuilding()
@@ -195,19 +215,24 @@ public struct AppRuntime: Sendable {
         let runs: RunRoutes? = RunRoutes(context)
         let eventRoutes: EventRoutes? = EventRoutes(context, brokers: events, subscriptions: subscriptions)
         let announcements: [(any Service)?] = [runs?.announcement, eventRoutes?.announcement]
-        let own: [any Service] = try services(of: context) + announcements.compactMap(\.self)
+        let work: [any Service] = try services(of: context) + announcements.compactMap(\.self)
+        // The path of the settings is exempt, so that a fault can be switched off.
+        let injected: FaultMiddleware? = faults?.middleware(for: instance.component, except: "/internal/settings")
+        let methods: [RPCService] = context.parts.methods.map { service in injected.map(service.within) ?? service }
         let host = try ServiceHost(
             instance.component, id: instance.id, store: store, settings: hostSettings, health: context.health,
             logger: hostLogger,
-            services: own, rpc: RPCService.merged(context.parts.methods).map(\.internalOnly)
+            services: work, rpc: RPCService.merged(methods).map(\.internalOnly)
         ) { router in
             // The application's middleware, which may require a user, applies only to later routes.
             runs?.add(to: router)
             eventRoutes?.add(to: router)
             for middleware in context.parts.internalMiddleware { router.add(middleware: middleware) }
+            if let injected { router.add(middleware: injected) }
             router.add(middleware: DatabaseProblems(logger: logger))
             for add in context.parts.internalRoutes { try add(router) }
         }
+        policies?.add(host.policy, as: LivePolicies.host(of: instance.component))
         if partition != nil { context.releaseHandlers() }
         hosts.append(host)
         contexts.append(context)
@@ -251,13 +276,24 @@ public struct AppRuntime: Sendable {
     static func newRunID() -> String { String(UInt64.random(in: 1 << 44..<1 << 48), radix: 16) }
 
     func makeEnvironment(for instance: ComponentInstance, database: (any SQLDatabase)? = nil) -> ComponentEnvironment {
+        let names: [String] = settings.components.map { $0.name } + layout.schemas.map(\.name)
         var environment = ComponentEnvironment(
-            instance: instance, components: layout.schemas.map(\.name), database: database, store: store, logger: logger
-        )
+            instance: instance, components: names, database: database, store: store, logger: logger)
         environment.transport = client
+        environment.routing = clients.routing
+        environment.runtime = { [self] in self }
+        environment.variables = settings.variables
+        environment.clock = settings.clock
         environment.dependencies = dependencies
         environment.secrets = settings.data.secrets
         return environment
+    }
+
+    /// Gives the calls of an `App` their policies, and in the mesh their identity. Call it before anything uses a client.
+    mutating func connect(through mesh: ProcessMesh?) {
+        self.mesh = mesh
+        policies = .of(settings.components, in: store, logger: logger)
+        clients = makeClients(as: mesh?.own)
     }
 
     /// Returns a runtime without instances for a partition, which shares all else with this one.
@@ -267,39 +303,19 @@ public struct AppRuntime: Sendable {
         runtime.hosts = []
         runtime.contexts = []
         runtime.dependencies.transport = client
-        runtime.client = Self.client(on: directory, of: partition, logger: logger)
+        runtime.dependencies.routing = clients.routing
+        runtime.connect(through: mesh)
         return runtime
     }
 
-    private static func client(on directory: ServiceDirectory, of partition: Partition?, logger: Logger)
-        -> ServiceClient
-    {
-        var calls = ServiceClientSettings()
-        calls.forwardsCaller = true
-        calls.partition = partition?.announcement
-        // Every running request and saga may be calling one peer, and none of them should fail for that.
-        calls.policy.bulkhead = Bulkhead.Configuration(maxConcurrent: 4_096, maxWaiting: 4_096, maxWait: .seconds(5))
-        return ServiceClient(directory: directory, settings: calls, logger: logger)
-    }
-
-    func subscribers(of context: ComponentContext) throws -> [any Service] {
-        try context.parts.handlers.map { handler in
-            let broker = try broker(of: context.instance)
-            let subscriber = Subscriber(
-                handler.subscription.group, on: broker, concurrency: handler.concurrency, logger: logger,
-                handler: context.countingCrashes(of: handler))
-            return handler.subscription.service(on: broker, logger: logger) {
-                try await run(subscriber.probing(with: handler.probe), of: context.instance)
-            }
-        }
+    private func makeClients(as identity: (any MeshIdentity)?) -> Clients {
+        Clients(on: directory, in: partition, as: identity, of: settings.components, policies: policies, logger: logger)
     }
 
     private func services(of context: ComponentContext) throws -> [any Service] {
-        let peers = context.parts.peers.filter { $0 != context.instance.component }
         // An overdue step of a saga, and a job, get only one attempt.
         var services: [any Service] = context.parts.services.map { service in
-            guard !peers.isEmpty, service is SagaCoordinator || service is PeriodicWork else { return service }
-            return AfterPeers(peers: peers, directory: directory, partition: partition, work: service)
+            service is SagaCoordinator || service is PeriodicWork ? context.afterPeers(service) : service
         }
         // Only its owner can do the work of a partition.
         for (index, work) in services.enumerated() where partition == nil && PausedWhileDrained.applies(to: work) {

@@ -14,13 +14,13 @@ package enum PublicPort {
     ///   - innermost: runs inside `App.middleware`.
     ///   - checks: returns the checks of the instances that run a component now.
     package static func host(
-        _ app: any App.Type, id: String, of components: [ComponentContext], settings: HostSettings,
+        _ app: any App.Type, name: String? = nil, id: String, of components: [ComponentContext], settings: HostSettings,
         corsOrigins: [String] = [], innermost: [any MiddlewareProtocol<Request, Response, ServiceContext>] = [],
         health checks: @escaping @Sendable (ComponentContext) -> [HealthRegistry] = { [$0.health] }
     ) throws -> ServiceHost {
         try checkDistinctRoutes(of: components)
         var settings: HostSettings = settings
-        settings.openAPIDocument = app.openAPIDocument(of: components)
+        settings.openAPIDocument = settings.openAPIDocument ?? app.openAPIDocument(of: components)
         // A route with an entry has the address of its client, by which the streams of anonymous callers are counted.
         for stream in components.flatMap(\.parts.streams) {
             settings.routeLimits[RequestRules.key("GET", stream.path)] = (nil, nil)
@@ -58,7 +58,7 @@ package enum PublicPort {
         let peerProblems = PeerProblems(detail: "A part of the application is unavailable.", logger: logger)
         let methods = RPCService.merged(components.flatMap(\.parts.exposed)).map(peerProblems.around)
         return try ServiceHost(
-            app.name, id: id, store: components[0].store, settings: settings, health: health, logger: logger,
+            name ?? app.name, id: id, store: components[0].store, settings: settings, health: health, logger: logger,
             rpc: methods
         ) { router in
             if !cors.origins.isEmpty { router.add(middleware: try CORSHandler(cors)) }

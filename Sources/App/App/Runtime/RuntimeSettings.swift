@@ -2,6 +2,7 @@ public import ApusCoordination
 public import ApusEtcd
 public import ApusHTTP
 import ApusRabbitMQ
+import ApusRuntime
 
 /// The instances that an `AppRuntime` runs, and the engines that it uses.
 public struct RuntimeSettings: Sendable {
@@ -38,6 +39,11 @@ public struct RuntimeSettings: Sendable {
 
     /// The log level of the private ports, if it differs from that of the components.
     var hostLogLevel: Logger.Level?
+    /// The components of the `App`, wherever they run; none for a program that has its own command line.
+    var components: [any Component.Type] = []
+    package internal(set) var variables: AppVariables = AppVariables()
+    /// The wall clock of an `App`'s components.
+    var clock: WallClock = .system
     /// Whether `controlPlane` is that of `apus dev`, which must not replace the store on PostgreSQL for later starts.
     var hasTemporaryControlPlane: Bool = false
 

@@ -71,7 +71,7 @@ struct AppSagaSource<A: App>: SagaDatabaseSource {
     @Option(help: "Only the sagas and workflows of this component.") var component: [String] = []
 
     func withSagaDatabases(_ body: ([SagaDatabase]) async throws -> Void) async throws {
-        try await withSagaDatabases(in: AppEnvironment(of: A.name).data, body)
+        try await withSagaDatabases(in: AppEnvironment(for: A.self).data, body)
     }
 
     func withSagaDatabases(in data: DataSettings, _ body: ([SagaDatabase]) async throws -> Void) async throws {

@@ -1,7 +1,11 @@
+import Foundation
 import ApusObservability
 
 extension ComponentContext {
-    var crashLog: CrashLog? { environment.database == nil ? nil : CrashLog(database: database) }
+    var crashLog: CrashLog? {
+        guard environment.database == nil else { return CrashLog(database: database) }
+        return dataDirectory.map { CrashLog(file: $0.appending(path: "\(instance.component)-crashes").path) }
+    }
 
     /// Serves a step, and has the saga parked if its call keeps crashing this process, where the coordinator cannot see that.
     func serveCountingCrashes<Input>(

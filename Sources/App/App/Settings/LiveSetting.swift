@@ -1,4 +1,4 @@
-import ApusCoordination
+public import ApusCoordination
 import ApusKV
 
 /// The current value of a `Setting`.
@@ -13,8 +13,24 @@ public struct LiveSetting<Value: SettingType>: Sendable {
 extension ComponentContext {
     /// Declares a setting, which `apus ctl config set COMPONENT KEY VALUE` changes.
     public func setting<Value>(_ setting: Setting<Value>) -> LiveSetting<Value> {
-        declare("the setting '\(setting.key)'") { $0.settings.append(setting) }
+        declareSetting(setting)
         return LiveSetting(setting: setting, context: self)
+    }
+
+    /// Declares the last of the component's settings, and returns their center, for code that follows its `changes`.
+    ///
+    /// Read the values with `SettingValues`. A later declaration of a setting fails the start.
+    public func settings(_ settings: [any AnySetting]) -> ConfigCenter {
+        for setting in settings { declareSetting(setting) }
+        return openSettings()
+    }
+
+    private func declareSetting(_ setting: any AnySetting) {
+        let late: AppError? = config.map { _ in AppError("declare the setting '\(setting.key)' before `app.settings`") }
+        declare("the setting '\(setting.key)'") { parts in
+            parts.settings.append(setting)
+            parts.error = parts.error ?? late
+        }
     }
 
     /// Stores the types and ranges of the settings, against which the console and `apus ctl` check a new value.

@@ -35,15 +35,16 @@ extension App {
 
     static func simulatedSystem(partitions: Int, options: ExplorationOptions = .init()) throws -> SimulatedSystem {
         // The components of a partition always run together.
-        let keyed: [any Component.Type] = components.filter { $0.partitionKey != nil }
+        let keyed: [any Component.Type] = components.filter { $0.isPartitionable }
         guard partitions == 1 || !keyed.isEmpty else {
             throw AppError("\(partitions) partitions need a component with a `partitionKey`")
         }
-        var programs: [SimulatedSystem.Program] = components.filter { $0.partitionKey == nil }.map {
+        var programs: [SimulatedSystem.Program] = components.filter { !$0.isPartitionable }.map {
             program(of: [$0], instances: 1, options: options)
         }
         if !keyed.isEmpty { programs.append(program(of: keyed, instances: partitions, options: options)) }
         var system: SimulatedSystem = SimulatedSystem(programs, layout: dataLayout)
+        system.setUp = options.setUp
         for component in keyed { system.keyColumns[component.name] = component.partitionKey?.tables }
         return system
     }

@@ -14,6 +14,6 @@ struct AppClientSource<A: App>: OAuthClientSource {
 
     func withClientDatabase(_ body: (StoredDatabase) async throws -> Void) async throws {
         guard let component = Self.component else { throw AppError("no component has `AuthStore.migrations`") }
-        try await body(StoredDatabase(component.schema, of: A.layout, at: AppEnvironment(of: A.name).data.location))
+        try await body(StoredDatabase(component.schema, of: A.layout, at: AppEnvironment(for: A.self).data.location))
     }
 }

@@ -1,7 +1,7 @@
 import Foundation
 
 /// A path pattern of Hummingbird, such as `/files/{name}.png`, translated for the gateway.
-struct DevRoutePattern {
+struct RoutePattern {
     /// The kinds of path segments, from the most specific to the least.
     private enum Kind: Comparable { case literal, partial, whole, remainder }
 
@@ -25,7 +25,7 @@ struct DevRoutePattern {
     var regex: String { segments.map(\.regex).joined() + "/?" }
 
     /// Returns whether this pattern wins for a path that both match.
-    func precedes(_ other: DevRoutePattern) -> Bool {
+    func precedes(_ other: RoutePattern) -> Bool {
         segments.map(\.kind).lexicographicallyPrecedes(other.segments.map(\.kind))
     }
 

@@ -1,0 +1,45 @@
+public import ApusCoordination
+public import Foundation
+
+/// The resources of the process, for a component that does by itself what `Component` would do for it.
+extension ComponentContext {
+    /// The variables of the process; none in tests, and while the application is only described.
+    public var variables: AppVariables { environment.variables }
+    /// A client for the private ports of all components. In `App.test` it finds no instance, so prefer `peer`.
+    public var client: ServiceClient { AppContext(environment).client }
+    /// The registered instances of all processes; none in `App.test`.
+    public var directory: ServiceDirectory { client.directory }
+    /// The 32 bytes of `DatabaseSchema.hasKey`, which are zeros in `App.test`.
+    public var key: [UInt8] { environment.runtime()?.data.key(of: instance.component) ?? Array(repeating: 0, count: 32) }
+    /// The main database and its further shards; those of the first partition in all partitions. None in `App.test`.
+    public var storedDatabases: [ComponentDatabase] { environment.runtime()?.data.databases(of: instance.component) ?? [] }
+    /// The brokers of the application's events; nil in `App.test`.
+    public var brokers: (any EventBrokers)? { environment.runtime()?.events }
+    /// The policies that an operator can change; nil in tests.
+    public var policies: LivePolicies? { environment.runtime()?.policies }
+    /// The faults that an operator can inject; nil without `APUS_FAULTS`.
+    public var faults: FaultInjector? { environment.runtime()?.faults }
+
+    /// The data directory; nil in `App.test`, and with the store and the broker on PostgreSQL, where a process keeps no files.
+    public var dataDirectory: URL? {
+        environment.runtime().flatMap { $0.settings.usesPostgresEngines ? nil : $0.settings.data.directory }
+    }
+
+    /// Publishes the outbox of a database, for a component with `ComponentStorage.adopted`.
+    ///
+    /// - Parameter interval: how long the relay waits once the outbox is empty.
+    public func relayOutbox(of database: any SQLDatabase, every interval: Duration = .milliseconds(100)) {
+        guard let runtime = environment.runtime() else { return }
+        run([runtime.outboxRelay(from: database, of: instance.component, interval: interval, logger: logger)])
+    }
+
+    /// Returns a policy that reports metrics, and that `apus ctl config set resilience NAME JSON` changes.
+    ///
+    /// - Parameter name: must be in `Component.policies`.
+    public func policy(_ name: String, _ configuration: ResiliencePolicy.Configuration) -> ResiliencePolicy {
+        let policy = ResiliencePolicy(name, configuration, onEvent: PolicyMetrics(name, logger: logger).record)
+        declare("the policy '\(name)'") { $0.policies.append(name) }
+        policies?.add(policy, as: name)
+        return policy
+    }
+}

@@ -1,0 +1,49 @@
+import ApusCoordination
+import ApusPrimitives
+
+extension AppRuntime {
+    /// The clients of a process, of a partition, or of an instance in the mesh.
+    struct Clients: Sendable {
+        /// Applies the policy of each peer.
+        let calls: ServiceClient
+        /// For calls that choose their partition. It has no breaker for a whole peer, which one partition could open.
+        let routing: ServiceClient
+
+        init(
+            on directory: ServiceDirectory, in partition: Partition?, as identity: (any MeshIdentity)?,
+            of components: [any Component.Type], policies: LivePolicies?, logger: Logger
+        ) {
+            var settings = ServiceClientSettings()
+            settings.forwardsCaller = true
+            settings.partition = partition?.announcement
+            // Every running request and saga may be calling one peer, and none of them should fail for that.
+            settings.policy.bulkhead = .init(maxConcurrent: 4_096, maxWaiting: 4_096, maxWait: .seconds(5))
+            identity?.joinClient(&settings)
+            calls = ServiceClient(directory: directory, settings: settings, logger: logger)
+            routing = ServiceClient(directory: directory, settings: settings, logger: logger)
+            for component in components {
+                let name: String = component.name
+                if let own = component.callPolicy { calls.update(own, of: name) }
+                policies?.add(name, over: LivePolicies.allCalls, builtIn: component.callPolicy ?? settings.policy) {
+                    [calls] in calls.update($0, of: name)
+                }
+            }
+        }
+    }
+}
+
+extension LivePolicies {
+    /// The setting for the calls to all components.
+    static let allCalls: String = "service-client"
+
+    /// Returns the setting for the admission of a component's private ports.
+    static func host(of component: String) -> String { "\(component)-host" }
+
+    /// Returns nil for a runtime without an `App`, and in an exploration, where nobody changes them.
+    static func of(_ components: [any Component.Type], in store: any CoordinationStore, logger: Logger) -> LivePolicies?
+    {
+        guard !components.isEmpty, Simulation.world == nil else { return nil }
+        let names: [String] = components.flatMap { [$0.name, host(of: $0.name)] + $0.policies }
+        return LivePolicies(store: store, names: names + [allCalls], logger: logger)
+    }
+}

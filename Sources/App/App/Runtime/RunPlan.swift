@@ -1,0 +1,75 @@
+/// The settings of a process that runs components, as its variables give them.
+public struct RunPlan: Sendable {
+    /// The name of the part that is an application's gateway.
+    public static let gateway: String = "gateway"
+
+    /// The databases, with the hooks that run at the start.
+    public var layout: DataLayout
+    /// The instances and the engines.
+    public var runtime: RuntimeSettings
+    /// The settings of the public port.
+    public var port: HostSettings
+    /// The variables of the process.
+    public var variables: AppVariables { runtime.variables }
+
+    package let app: any App.Type
+    /// The names of the components and of the gateway that this process runs.
+    package let parts: [String]
+    /// Whether clients reach the application through a gateway, in this process or another.
+    package let hasGateway: Bool
+    let environment: AppEnvironment
+
+    /// - Parameter names: the parts to run, in any case. The default is `APUS_COMPONENTS`, or all.
+    package init(_ app: any App.Type, running names: [String] = []) async throws {
+        self.app = app
+        environment = try await AppEnvironment(for: app).resolvingInternalHost()
+        let variables: AppVariables = environment.variables
+        hasGateway = try app.cluster?.hasGateway(in: variables) == true
+        let known: [String] = app.components.map { $0.name } + (hasGateway ? [Self.gateway] : [])
+        try DeclaredName.checkDistinct(known) { "the component '\($0)' has the name of the gateway; rename it" }
+        parts = try Self.choose(names.isEmpty ? variables.list("APUS_COMPONENTS") : names, among: known)
+        layout = app.layout
+        runtime = try environment.runtime(for: parts)
+        port = try environment.publicHost
+        for own in app.extensions { try own.configure(&self) }
+    }
+
+    /// Returns those of `known` that are named, or all of them for no names.
+    static func choose(_ names: [String], among known: [String]) throws -> [String] {
+        let names: [String] = names.map { $0.lowercased() }
+        if let name = names.first(where: { !known.contains($0) }) {
+            throw AppError.invalid(
+                "there is no component '\(name)'; use \(known.joined(separator: ", ")), or see --help")
+        }
+        return known.filter { names.isEmpty || names.contains($0) }
+    }
+
+    /// Returns the settings that a public port would have with other variables.
+    package func publicHost(with variables: AppVariables) throws -> HostSettings {
+        try AppEnvironment(of: app.name, variables.values).publicHost
+    }
+
+    /// Checks and migrates the databases as a start would, and closes them again. Returns whether they are partitioned.
+    package func migrate(logger: Logger) async throws -> Bool {
+        var settings: DataSettings = runtime.data
+        if app.components.contains(where: { $0.partitionKey != nil }) { settings.isPartitioned = true }
+        let data = try await AppData(layout, settings: settings, opening: parts, logger: logger)
+        await data.close()
+        return data.isPartitioned
+    }
+
+    /// The name of the process in logs and metrics.
+    var id: String {
+        let first: ComponentInstance = runtime.instances[0]
+        let isWhole: Bool = app.components.allSatisfy { parts.contains($0.name) }
+        return "\(app.name)-" + first.id.trimmingPrefix(isWhole ? "\(first.component)-" : "")
+    }
+
+    /// Checks that the ports are free, so that a process fails before it touches any data.
+    func checkAddresses() async throws {
+        if !hasGateway || parts.contains(Self.gateway) {
+            try await AppProcess.checkAddress(port.host, port.port, names: ("APUS_HOST", "APUS_PORT"))
+        }
+        try await AppProcess.checkAddress(runtime.instances[0].host, 0, names: ("APUS_INTERNAL_HOST", ""))
+    }
+}

@@ -1,0 +1,71 @@
+import ApusObservability
+package import ServiceLifecycle
+
+/// The components of one process with their public port, as the `run` command runs them.
+package struct RunningProcess: Sendable {
+    package let plan: RunPlan
+    package let assembly: AppAssembly
+    /// All services, in the order of their start.
+    package var services: [any Service]
+    /// Each waits until its part is ready, and returns a text for the operator.
+    package var announcements: [@Sendable () async throws -> String] = []
+
+    /// Opens the data, and builds everything. The caller closes the runtime of `assembly`.
+    package init(_ plan: RunPlan, logger: Logger) async throws {
+        self.plan = plan
+        let login: [LoginProvider] = try plan.app.login + plan.environment.login
+        let chosen: [any Component.Type] = plan.app.components.filter { plan.parts.contains($0.name) }
+        assembly = try await AppAssembly(
+            plan.app, running: chosen, layout: plan.layout, settings: plan.runtime, login: login, logger: logger)
+        services = assembly.services
+        do {
+            try check(login: login, logger: logger)
+            if !plan.hasGateway { try addPublicPort() }
+            try await plan.app.cluster?.serve(&self)
+        } catch {
+            await assembly.runtime.close()
+            throw error
+        }
+    }
+
+    /// Returns a host with the exposed methods and the routes of some components, which starts when they are ready.
+    package func publicHost(_ name: String, id: String, of contexts: [ComponentContext], settings: HostSettings) throws
+        -> ServiceHost
+    {
+        var settings: HostSettings = settings
+        settings.sharedRegistry = assembly.runtime.registry
+        settings.authenticate = assembly.runtime.settings.host.authenticate
+        return try PublicPort.host(
+            plan.app, name: name, id: id, of: contexts, settings: settings, corsOrigins: plan.environment.corsOrigins,
+            health: assembly.health)
+    }
+
+    private func check(login: [LoginProvider], logger: Logger) throws {
+        if login.isEmpty, assembly.contexts.flatMap(\.publicRoutes).contains(where: \.needsToken) {
+            throw AppError.invalid(
+                "some methods need tokens; set APUS_JWT_ISSUER or `App.login`, or APUS_DEV_TOKENS=1 for development")
+        }
+        let isAlone: Bool = plan.runtime.controlPlane == nil && !plan.runtime.usesPostgresEngines
+        if isAlone, !plan.app.components.allSatisfy({ plan.parts.contains($0.name) }) {
+            let variable: String = plan.layout.terms.controlPlaneSetting
+            logger.warning("the other components cannot be reached, because \(variable) is not set")
+        }
+        if try plan.environment.lacksSharedDevelopmentKey {
+            logger.warning("replicas need the same APUS_DEV_KEY to accept the same development tokens")
+        }
+    }
+
+    private mutating func addPublicPort() throws {
+        let served: [String] = assembly.contexts.map(\.instance.component)
+        if let name = plan.parts.first(where: { !served.contains($0) }) {
+            throw AppError("\(name) has partitions but no `partitionKey`, so only the routes of a `Cluster` reach it")
+        }
+        let host: ServiceHost = try publicHost(plan.app.name, id: plan.id, of: assembly.contexts, settings: plan.port)
+        services.append(assembly.runtime.whenReady(host))
+        announcements.append { [plan] in
+            try await host.waitUntilReady()
+            let url: String = host.settings.localURL(port: try await host.boundAddress.port)
+            return "\(plan.app.name) (\(plan.parts.joined(separator: ", "))) is ready at \(url)"
+        }
+    }
+}

@@ -1,0 +1,45 @@
+public import ApusApp
+public import ApusConsole
+public import ApusMesh
+import ApusPrimitives
+
+/// The facts about the gateway, the console and the mesh that a component may need. Tests get the defaults.
+public struct ClusterContext: Sendable {
+    static let dependency: Dependency<ClusterContext> = Dependency("apus.cluster") { _ in
+        ClusterContext(port: HostSettings(), origin: "http://localhost")
+    }
+
+    /// The port of the console in this process, or in the `cluster` that has started it.
+    public internal(set) var consolePort: Int?
+    /// The secrets of the mesh; nil without `APUS_MESH`.
+    public internal(set) var credentials: MeshCredentials?
+
+    let port: HostSettings
+    let origin: String?
+    /// Returns the port that the gateway of this process has bound.
+    let boundPort: Locked<@Sendable () async throws -> Int?> = Locked({ nil })
+    let additions: Locked<ConsoleAdditions> = Locked(ConsoleAdditions())
+
+    init(port: HostSettings, origin: String?) {
+        self.port = port
+        self.origin = origin
+    }
+
+    /// `APUS_PUBLIC_URL`, or else the address of the gateway.
+    public var publicURL: PublicURL {
+        origin.map(PublicURL.init) ?? PublicURL(host: port.host, port: port.port) { try await boundPort.withLock { $0 }() }
+    }
+
+    /// Adds pages or settings to the console, if this process has one. Call it in `Component.build`.
+    public func changeConsole(_ change: (inout ConsoleAdditions) -> Void) { additions.withLock { change(&$0) } }
+}
+
+extension AppContext {
+    /// The gateway, the console and the mesh of this process.
+    public var cluster: ClusterContext { get throws { try dependency(ClusterContext.dependency) } }
+}
+
+extension ComponentContext {
+    /// The gateway, the console and the mesh of this process.
+    public var cluster: ClusterContext { get throws { try dependency(ClusterContext.dependency) } }
+}

@@ -1,0 +1,57 @@
+package import ApusApp
+package import ApusGateway
+import ApusPatterns
+package import ApusTraffic
+
+extension GatewaySettings {
+    /// The settings of a gateway behind which the application decides what it accepts, as it does without one.
+    package static var passingAll: GatewaySettings {
+        var settings = GatewaySettings()
+        settings.hiddenPrefixes = []
+        settings.maxBodyBytes = 1 << 30
+        settings.via = HostSettings.developmentGateway
+        return settings
+    }
+}
+
+extension GatewayPolicy {
+    /// The name of the one listener.
+    package static let listener: String = "default"
+
+    package init(_ rules: [(match: RequestMatch, route: TrafficRoute)]) {
+        self.init()
+        routes = rules.map { GatewayPolicy.Route($0.route, options: RouteOptions()) }
+        tables[Self.listener] = RuleTable([.any: rules.enumerated().map { RuleTable.Rule($1.match, route: $0) }])
+    }
+
+    /// Sends each route to its upstream.
+    ///
+    /// - Parameters:
+    ///   - passesAll: whether the first upstream also gets all other requests, such as `/rpc`.
+    ///   - hasDocument: whether its `/openapi.json` describes all upstreams.
+    package init(
+        forwarding upstreams: [(routes: [AppDescription.Route], upstream: UpstreamCluster)], passesAll: Bool = false,
+        hasDocument: Bool = false
+    ) throws {
+        func forward(_ name: String, to upstream: UpstreamCluster) -> TrafficRoute {
+            var route = TrafficRoute(name: name)
+            route.destinations = [.init(upstream)]
+            return route
+        }
+        let declared = upstreams.flatMap { routes, upstream in
+            routes.map { (route: $0, pattern: RoutePattern($0.path), upstream: upstream) }
+        }
+        var rules = try declared.sorted { $0.pattern.precedes($1.pattern) }.map { route, pattern, upstream in
+            var match = RequestMatch(path: .regex(try LinearRegex(pattern.regex)))
+            // Any process can respond to a CORS preflight.
+            match.methods = [route.method, "OPTIONS"]
+            return (match, forward(route.path, to: upstream))
+        }
+        // A host hides these from the clients of a catch-all route.
+        for path in passesAll ? ["/openapi.json", "/metrics", "/readyz"] : hasDocument ? ["/openapi.json"] : [] {
+            rules.append((RequestMatch(path: .exact(path)), forward(path, to: upstreams[0].upstream)))
+        }
+        if passesAll { rules.append((RequestMatch(), forward("/*", to: upstreams[0].upstream))) }
+        self.init(rules)
+    }
+}

@@ -1,0 +1,66 @@
+public import ApusApp
+import ApusCoordination
+import ApusGateway
+import ApusText
+import Foundation
+import NIOCore
+
+/// A process behind a gateway, or a whole cluster, that has become ready.
+public struct Opening: Sendable {
+    /// The settings of the process, or those that the processes of the cluster share.
+    public let settings: RuntimeSettings
+    /// The addresses of the gateways. There are none if this process lacks the gateway, or a component that has a route.
+    public internal(set) var urls: [String] = []
+    /// The instances with the addresses of their private ports.
+    public internal(set) var instances: [(id: String, url: String)] = []
+
+    /// The lists of the instances, under their headings.
+    var lists: [String] = []
+    var notes: [String] = []
+    private let noun: String
+
+    init(_ plan: RunPlan, isPartitioned: Bool, logs: [ServiceInstance]) {
+        settings = plan.runtime
+        noun = plan.layout.terms.deployment
+        notes = logs.map { "The queue of \($0.id): apus ctl topic lag --broker \(HostPort(host: $0.host, port: $0.port))" }
+        guard isPartitioned else { return }
+        let name: String = plan.app.name
+        notes.append(
+            "The data is partitioned: `\(name) partitions` lists the partitions, and `\(name) reshard` adds or removes some.")
+    }
+
+    /// Waits until the components of a process and its gateway are ready.
+    init(_ plan: RunPlan, runtime: AppRuntime, gateway: Gateway?, routes: [GatewayRoute]?) async throws {
+        try await runtime.waitUntilReady()
+        var logs: [ServiceInstance] = []
+        for log in runtime.eventLogs { logs.append(try await log.registration) }
+        self.init(plan, isPartitioned: runtime.data.isPartitioned, logs: logs)
+        for host in runtime.hosts { instances.append((host.id, try await host.boundAddress.url)) }
+        for own in settings.instances {
+            instances += runtime.directory.instances(of: own.component)
+                .filter { instance in instance.partition.map { "\(own.id)-p\($0.number)" } == instance.id }
+                .map { ($0.id, AppProcess.url(host: $0.host, port: $0.port)) }
+        }
+        if let port = try await gateway?.boundAddress.port, let own = settings.instances.last {
+            let url: String = plan.port.localURL(port: port)
+            let routed: [String] = routes?.map(\.service) ?? plan.app.components.map { $0.name }
+            if routed.allSatisfy(plan.parts.contains) { urls = [url] } else { instances.append((own.id, url)) }
+        }
+        add(urls.isEmpty ? "Part of the \(noun) is running" : "Services", instances.map { [$0.id, $0.url] })
+    }
+
+    /// Adds a list whose rows begin with a name.
+    mutating func add(_ heading: String, _ rows: [[String]]) {
+        let width: Int = rows.map { $0[0].count }.max() ?? 0
+        let lines: [String] = rows.map { row in
+            (["", row[0].padding(toLength: width, withPad: " ", startingAt: 0)] + row.dropFirst()).joined(separator: "  ")
+        }
+        lists.append((["\(heading):"] + lines).joined(separator: "\n"))
+    }
+
+    func text(greeting: (Opening) -> String?) -> String {
+        let open: String? = urls.isEmpty ? nil : "The \(noun) is open at \(urls.joined(separator: " and "))"
+        let paragraphs: [String?] = lists + [notes.isEmpty ? nil : notes.joined(separator: "\n"), open, greeting(self)]
+        return paragraphs.compactMap(\.self).joined(separator: "\n\n")
+    }
+}
