@@ -103,6 +103,16 @@ struct House {
         systems.insert(name)
     }
 
+    /// A module that only apps use. It has no product, and sees only public API.
+    mutating func library(_ name: String, on modules: [String], using libraries: [Library] = []) {
+        check(name, in: .apps, on: modules)
+        layers[name] = .apps
+        targets.append(
+            .target(
+                name: "Apus\(name)", dependencies: dependencies(modules, libraries), path: "\(directory)/\(name)",
+                packageAccess: false, swiftSettings: settings))
+    }
+
     /// An app: a module, and the executable `product` that starts it. Without `packageAccess`, it sees only public API.
     mutating func app(
         _ name: String, product: String, packageAccess: Bool = true, on modules: [String],
@@ -491,13 +501,16 @@ house.adapter(
     using: [.argumentParser, .httpTypes, .lifecycle, .nioCore, .nioEmbedded, .nioPosix])
 
 house.enter("Sources/Apps")
+house.library(
+    "ShopLoad", on: ["Primitives", "Channels", "Resilience", "Text", "HTTP", "Security", "RPC", "Deployment", "App"],
+    using: [.argumentParser, .nioCore, .nioPosix])
 house.app(
     "Shop", product: "shop", packageAccess: false,
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Etcd", "Postgres", "Messaging", "Security", "HTTP", "Cache", "Redis", "Console",
         "Deployment", "Healing", "Healer", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites",
-        "Runtime", "App", "Cluster", "Placement", "CSV", "Mail", "PromQL",
+        "Runtime", "App", "Cluster", "Placement", "CSV", "Mail", "PromQL", "ShopLoad",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
@@ -801,7 +814,7 @@ house.tests(
     "Tutorial", on: ["tickets", "apus", "Testing", "App", "Coordination", "Primitives"],
     support: ["TestSupport", "TestTiers"],
     using: [.argumentParser, .lifecycle])
-house.tests("Dev", on: ["tickets", "apus", "Patterns", "Storage"], support: ["TestSupport", "TestTiers"])
+house.tests("Dev", on: ["tickets", "apus", "Cluster", "Patterns", "Storage"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "Etcd", on: ["apus", "Primitives", "KV", "GRPC", "EtcdAPI", "Coordination", "Etcd"],
     support: ["CoordinationConformance", "TestSupport", "TestTiers"], using: [.logging, .protobuf])
@@ -816,7 +829,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
-        "Storage", "Postgres", "Runtime", "App", "Etcd", "Placement", "Mail", "Testing",
+        "Storage", "Postgres", "Runtime", "App", "Cluster", "Etcd", "Placement", "Mail", "Testing", "ShopLoad",
     ], support: ["TestSupport", "TestTiers"],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1,

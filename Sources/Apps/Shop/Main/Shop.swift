@@ -1,5 +1,6 @@
 import ApusApp
 import ApusObservability
+import ApusShopLoad
 import ArgumentParser
 
 /// The reference order platform on Apus.

@@ -9,6 +9,7 @@ import TestTiers
 import Testing
 
 @testable import ApusDeployment
+@testable import ApusShopLoad
 @testable import shop
 
 extension LiveTests {

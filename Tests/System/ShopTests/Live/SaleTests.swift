@@ -7,6 +7,7 @@ import TestSupport
 import TestTiers
 import Testing
 
+@testable import ApusShopLoad
 @testable import shop
 
 extension LiveTests {

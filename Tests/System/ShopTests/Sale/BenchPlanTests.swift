@@ -1,6 +1,7 @@
 import ArgumentParser
 import Testing
 
+@testable import ApusShopLoad
 @testable import shop
 
 struct BenchPlanTests {
@@ -20,8 +21,23 @@ struct BenchPlanTests {
         }
     }
 
+    @Test func `the products, the stock and the cards are those of the shop`() throws {
+        #expect(try BenchPlan.parse(["boutique"]).products == Catalogue.entries.prefix(9).map(\.id))
+        #expect(try BenchPlan.parse(["--product", "Nest-Box, star-map"]).products == ["nest-box", "star-map"])
+        #expect(BenchPlan.maxStock == InventoryService.maxStock)
+        #expect(BenchBuyer.Card.approves.rawValue == TestCard.approves.rawValue)
+        #expect(BenchBuyer.Card.declines.rawValue == TestCard.declines.rawValue)
+    }
+
+    @Test func `the inconsistencies of an audit are faults, and its notes are not`() {
+        let notes = "Audit of data\n\n1 note:\n  order A: is open\n"
+        let findings = BenchShop.findings(in: notes + "2 inconsistencies:\n  order B: unpaid\n  order C: lost\n")
+        #expect(findings == ["order B: unpaid", "order C: lost"])
+        #expect(BenchShop.findings(in: notes).isEmpty)
+    }
+
     @Test(arguments: [
-        ["--buyers", "0"], ["--rate", "nan"], ["--declined", "10"], ["--product", "a,,b"],
+        ["--buyers", "0"], ["--rate", "nan"], ["--declined", "10"], ["--product", "a,,b"], ["--product", "a/b"],
         ["--url", "https://shop.example"],
         ["--dashboard", "127.0.0.1:1"],
     ])

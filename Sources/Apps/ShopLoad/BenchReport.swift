@@ -43,7 +43,7 @@ struct BenchReport: Codable, Sendable {
     /// The 10th, 50th and 90th percentile of the time that a queued order took, divided by the shop's estimate.
     let estimates: [Double]?
     var sale: Sale?
-    var audit: LiveAuditor.Status?
+    var audit: BenchAudit?
     /// Whether the audit after the run passed. It runs only on a shop that the benchmark started itself.
     var booksAgree: Bool?
     /// The violated guarantees.
@@ -83,9 +83,9 @@ struct BenchReport: Codable, Sendable {
         }
     }
 
-    mutating func add(_ audit: LiveAuditor.Status?) {
+    mutating func add(_ audit: BenchAudit?) {
         self.audit = audit
-        faults += audit?.breaches.map(\.description) ?? []
+        faults += (audit?.breaches ?? []).map { "\($0.subject): \($0.text)" }
     }
 
     var text: String {

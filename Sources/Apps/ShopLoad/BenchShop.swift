@@ -6,6 +6,7 @@ import Foundation
 /// A shop that the benchmark starts for itself, in a temporary directory.
 struct BenchShop {
     private static let startLimit = Duration.seconds(60)
+    private static let maxFindings: Int = 100
 
     let url: String
     let dashboard: String
@@ -15,17 +16,14 @@ struct BenchShop {
     /// Starts the shop, and returns once it accepts requests.
     init(port: Int) async throws {
         folder = FileManager.default.temporaryDirectory.appending(path: "shop-bench-\(UUID().uuidString)")
-        try DataDirectory(.shop, at: folder)
+        try FileManager.default.createDirectory(
+            at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: NSNumber(value: 0o700)])
         let log = folder.appending(path: "shop.log").path
-        let command = ProcessCommand(
-            ProcessCommand.ownProgram, ["run", "--port", "\(port)", "--data", folder.path],
-            // Inherited `SHOP_` variables might name a database that is in use.
-            environment: ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("SHOP_") })
-        process = try await ChildProcess.start(command, log: log)
+        process = try await Self.start(["run", "--port", "\(port)", "--data", folder.path], log: log)
         let end = ContinuousClock.now + Self.startLimit
         while true {
             let (isRunning, text) = (process.isRunning, try String(contentsOfFile: log, encoding: .utf8))
-            if let found = text.firstMatch(of: /(?s)dashboard-1 +(\S+).*The shop is open at (\S+)\n/) {
+            if let found = text.firstMatch(of: /(?ms)^  dashboard-1 +(\S+).*The shop is open at (\S+)\n/) {
                 (dashboard, url) = (String(found.1), String(found.2))
                 return
             }
@@ -53,10 +51,37 @@ struct BenchShop {
             }
         }
         var report = try outcome.get()
-        let findings = try await ShopAudit.run(at: [.directory(folder)]).reports[0].findings.listed
-        report.faults += findings.prefix(LiveAuditor.maxFindings).map(\.description)
+        let findings: [String] = try await audit()
+        report.faults += findings
         report.booksAgree = findings.isEmpty
         isKept = !report.faults.isEmpty
         return report
+    }
+
+    /// Returns the first `maxFindings` inconsistencies that the output of `shop audit` lists.
+    static func findings(in output: String) -> [String] {
+        let lines: [Substring] = output.split(separator: "\n")
+        let list: ArraySlice<Substring> = lines.drop { $0.wholeMatch(of: /\d+ inconsistenc(?:y|ies):/) == nil }
+        return list.filter { $0.hasPrefix("  ") }.prefix(maxFindings).map { String($0.dropFirst(2)) }
+    }
+
+    private func audit() async throws -> [String] {
+        let log: String = folder.appending(path: "audit.log").path
+        let end: ChildProcess.End = try await Self.start(["audit", "--data", folder.path], log: log).end()
+        guard end.exitStatus != 0 else { return [] }
+        let output = try String(contentsOfFile: log, encoding: .utf8)
+        let findings: [String] = Self.findings(in: output)
+        guard !findings.isEmpty else {
+            throw AppError("the audit \(end): \(output.split(separator: "\n").last ?? "no output")")
+        }
+        return findings
+    }
+
+    private static func start(_ arguments: [String], log: String) async throws -> ChildProcess {
+        let command = ProcessCommand(
+            ProcessCommand.ownProgram, arguments,
+            // Inherited `SHOP_` variables might name a database that is in use.
+            environment: ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("SHOP_") })
+        return try await ChildProcess.start(command, log: log)
     }
 }

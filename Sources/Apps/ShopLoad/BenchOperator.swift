@@ -1,24 +1,36 @@
 import ApusChannels
-import ApusConsole
 
 /// The benchmark's requests to the dashboard's own port.
 struct BenchOperator: Sendable {
+    /// A response of which only the status matters.
+    private struct Acknowledgement: Decodable {}
+
+    private struct SaleStatus: Decodable {
+        struct Orders: Decodable {
+            let audit: BenchAudit
+        }
+
+        let orders: Orders?
+    }
+
+    /// The interval between two rounds of the shop's auditor.
+    private static let auditInterval: Duration = .milliseconds(200)
+
     let client: BenchClient
 
     /// Thousands of sign-ups at the usual cost of a password hash would take an hour.
     func makeSignUpCheap() async throws {
         for (key, value) in [("scrypt_log2_n", 10), ("scrypt_p", 1)] {
-            _ = try await call(
-                "PUT", "/internal/settings/user/\(key)", #"{"value":\#(value)}"#, OperatorSettings.Setting.self)
+            _ = try await call("PUT", "/internal/settings/user/\(key)", #"{"value":\#(value)}"#, Acknowledgement.self)
         }
     }
 
     func restock(_ product: String, available: Int64) async throws {
-        _ = try await call("PUT", "/internal/stock/\(product)", #"{"available":\#(available)}"#, Product.self)
+        _ = try await call("PUT", "/internal/stock/\(product)", #"{"available":\#(available)}"#, Acknowledgement.self)
     }
 
     /// Returns the auditor's status once it has caught up, or nil if it is not running.
-    func audit() async throws -> LiveAuditor.Status? {
+    func audit() async throws -> BenchAudit? {
         var seen: Set<Int> = []
         for _ in 0..<50 {
             if let audit = try await call("GET", "/internal/sale", "", SaleStatus.self).orders?.audit {
@@ -26,7 +38,7 @@ struct BenchOperator: Sendable {
                 seen.insert(audit.rounds)
                 if seen.count > 4 { return audit }
             }
-            try await TimeSource.continuous.sleep(for: LiveAuditor.pause)
+            try await TimeSource.continuous.sleep(for: Self.auditInterval)
         }
         return nil
     }

@@ -1,12 +1,13 @@
 import ApusHTTP
 import ApusRPC
 import ApusText
-import ArgumentParser
+public import ArgumentParser
 import NIOCore
 import NIOPosix
 
-struct LoadCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+/// The command `shop bench`. Without `--url`, it runs the subcommands `run` and `audit` of its own executable.
+public struct LoadCommand: AsyncParsableCommand {
+    public static let configuration = CommandConfiguration(
         commandName: "bench",
         abstract: "Put a shop under load, and report its rate and latencies.",
         discussion: """
@@ -40,7 +41,9 @@ struct LoadCommand: AsyncParsableCommand {
     @Flag(help: "Print only the JSON.")
     var json = false
 
-    func validate() throws {
+    public init() {}
+
+    public func validate() throws {
         _ = try (
             url.map { try BenchClient.Address($0, from: "--url") },
             dashboard.map { try BenchClient.Address($0, from: "--dashboard") }
@@ -48,15 +51,22 @@ struct LoadCommand: AsyncParsableCommand {
         guard dashboard.isEmpty || !url.isEmpty else { throw ValidationError("--dashboard: needs --url") }
     }
 
-    func run() async throws {
-        let report = try await reportingFailure {
-            guard url.isEmpty else { return try await measure(url, dashboard) }
-            let shop = try await BenchShop(port: Int(port))
-            return try await shop.audited { try await measure([shop.url], [shop.dashboard], isOwn: true) }
+    public func run() async throws {
+        let report: BenchReport
+        do {
+            report = try await url.isEmpty ? measureOwnShop() : measure(url, dashboard)
+        } catch {
+            StandardStream.error.print("shop bench: \(error)")
+            throw ExitCode(1)
         }
         if !json { print(report.text) }
         print(String(decoding: try JSONCoding.encode(report), as: UTF8.self))
         if !report.faults.isEmpty { throw ExitCode(1) }
+    }
+
+    private func measureOwnShop() async throws -> BenchReport {
+        let shop = try await BenchShop(port: Int(port))
+        return try await shop.audited { try await measure([shop.url], [shop.dashboard], isOwn: true) }
     }
 
     private func measure(_ gateways: [String], _ dashboards: [String], isOwn: Bool = false) async throws -> BenchReport

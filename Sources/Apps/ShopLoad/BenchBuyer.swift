@@ -2,17 +2,31 @@ import ApusApp
 import ApusChannels
 import ApusHTTP
 import ApusPrimitives
-import ApusSecurity
+import Foundation
 
 /// A simulated customer. Latencies count from the scheduled time of a visit, which avoids coordinated omission.
 struct BenchBuyer: Sendable {
     /// The long poll and the longest sleep on an estimate, both in milliseconds, and the timeout of an order.
     private static let wait = (request: 1_000, longestSleep: 15_000, order: Duration.seconds(600))
 
+    /// The numbers of two cards of the shop's test bank.
+    enum Card: String {
+        case approves = "4242424242424242"
+        case declines = "4000000000000002"
+    }
+
+    private struct Step: Decodable {
+        let endedAt: String?
+
+        enum CodingKeys: String, CodingKey {
+            case endedAt = "ended_at"
+        }
+    }
+
     /// Gives an order's duration by the shop's clock. The buyer sleeps for the estimate, so its own timing is biased.
     private struct Ended: Decodable {
         let createdAt: String
-        let steps: [OrderStep]
+        let steps: [Step]
 
         enum CodingKeys: String, CodingKey {
             case steps
@@ -20,8 +34,11 @@ struct BenchBuyer: Sendable {
         }
 
         var milliseconds: Double? {
-            steps.compactMap(\.endedAt).max().flatMap { WallClock.milliseconds(from: createdAt, to: $0) }.map(
-                Double.init)
+            let style = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
+            guard let endedAt = steps.compactMap(\.endedAt).max(), let start = try? style.parse(createdAt),
+                let end = try? style.parse(endedAt), end >= start
+            else { return nil }
+            return (end.timeIntervalSince(start) * 1000).rounded()
         }
     }
 
@@ -60,7 +77,7 @@ struct BenchBuyer: Sendable {
     }
 
     /// Orders the cart, and waits until the order has finished.
-    mutating func order(with card: TestCard, due: MonotonicTime) async throws {
+    mutating func order(with card: Card, due: MonotonicTime) async throws {
         orderCount += 1
         var answer = try await call(
             "POST", "/orders", headers: "Idempotency-Key: \(orderCount)\r\n",

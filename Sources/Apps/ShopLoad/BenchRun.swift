@@ -6,6 +6,10 @@ import ApusSecurity
 import ApusText
 
 struct BenchRun: Sendable {
+    private struct Product: Decodable {
+        let available: Int64
+    }
+
     /// Enough to keep a shop's password hashing busy, and too few to overflow its queue.
     private static let signUpsAtOnce = 16
     private static let browsePause = Duration.milliseconds(50)
@@ -33,7 +37,7 @@ struct BenchRun: Sendable {
                 throw error as? AppError ?? AppError("cannot reach the shop: \(error)")
             }
             try await keeper?.restock(
-                product, available: plan.scenario == .flashSale ? plan.pieces : InventoryService.maxStock)
+                product, available: plan.scenario == .flashSale ? plan.pieces : BenchPlan.maxStock)
         }
         let (pieces, buyers) = (try await available(), try await signUp())
         StandardStream.error.print("\(buyers.count) buyers are logged in.")
@@ -69,7 +73,9 @@ struct BenchRun: Sendable {
     }
 
     private func signUp() async throws -> [BenchBuyer] {
-        let (run, buyers) = (Identifiers.next(at: .system).lowercased(), Locked([BenchBuyer]()))
+        var random = SecureRandom()
+        let id = ULID(unixMilliseconds: UInt64(WallClock.system.milliseconds), using: &random)
+        let (run, buyers) = (id.description.lowercased(), Locked([BenchBuyer]()))
         try await withWaitGroup(atMost: Self.signUpsAtOnce) { group in
             for number in 0..<plan.buyers {
                 if number > 0, number % 1_000 == 0 {

@@ -1,3 +1,4 @@
+import ApusText
 import ArgumentParser
 
 /// The load that `shop bench` generates.
@@ -7,6 +8,14 @@ struct BenchPlan: ParsableArguments, Sendable {
         case flashSale = "flash-sale"
         case boutique
     }
+
+    /// The most units of a product that the shop accepts as its stock.
+    static let maxStock: Int64 = 1_000_000_000
+    /// As many of the shop's sample products as Online Boutique has.
+    private static let boutiqueProducts: [String] = [
+        "nest-box", "binoculars", "field-guide", "sky-notebook", "call-player", "enamel-mug", "wind-vane",
+        "window-film", "rescue-kit",
+    ]
 
     @Argument(help: "The scenario to run.")
     var scenario = Scenario.orders
@@ -53,11 +62,9 @@ struct BenchPlan: ParsableArguments, Sendable {
     var buyers: Int { givenBuyers ?? (scenario == .flashSale ? 10_000 : 64) }
 
     var products: [String] {
-        givenProducts?.split(separator: ",", omittingEmptySubsequences: false).map {
-            Identifiers.productID(String($0)) ?? ""
-        }
+        givenProducts?.split(separator: ",", omittingEmptySubsequences: false).map { String($0).plainCode.lowercased() }
             ?? (scenario == .boutique
-                ? Catalogue.entries.prefix(9).map(\.id) : [scenario == .orders ? "sky-notebook" : "first-light-print"])
+                ? Self.boutiqueProducts : [scenario == .orders ? "sky-notebook" : "first-light-print"])
     }
 
     func validate() throws {
@@ -69,10 +76,10 @@ struct BenchPlan: ParsableArguments, Sendable {
         try check(rate, "--rate", 0.1...1_000_000)
         try check(seconds, "--seconds", 0.1...86_400)
         try check(ramp, "--ramp", 0...3_600)
-        try check(pieces, "--pieces", 0...InventoryService.maxStock)
+        try check(pieces, "--pieces", 0...Self.maxStock)
         try check(declined, "--declined", 0...1)
         try check(connections, "--connections", 1...4_000)
-        guard !products.contains("") else {
+        guard products.allSatisfy({ $0.wholeMatch(of: /[a-z0-9_\-][a-z0-9_.\-]{0,254}/) != nil }) else {
             throw ValidationError(
                 "--product: '\(givenProducts ?? "")' is not a list of product IDs, such as nest-box,star-map")
         }
@@ -88,7 +95,7 @@ struct BenchPlan: ParsableArguments, Sendable {
     }
 
     /// Spreads the declined cards evenly over the buyers.
-    func card(ofBuyer number: Int) -> TestCard {
+    func card(ofBuyer number: Int) -> BenchBuyer.Card {
         Int(Double(number + 1) * declined) > Int(Double(number) * declined) ? .declines : .approves
     }
 }
