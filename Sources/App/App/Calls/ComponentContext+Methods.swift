@@ -8,7 +8,7 @@ extension ComponentContext {
         addInternal(service(for: method, hasCaller: true, handler))
     }
 
-    /// Serves the methods of a service to peers, such as those with batch handlers or streams.
+    /// Serves the methods of a service to peers, such as those with streams.
     ///
     /// A component with a `partitionKey` cannot use it, nor expose a whole service.
     public func serve(_ service: RPCService) {
@@ -31,6 +31,12 @@ extension ComponentContext {
         _ handler: @escaping @Sendable (Input) async throws -> Output
     ) {
         let service = service(for: method, hasCaller: audience.needsToken, handler)
+        addExposed(service, of: method, to: audience, example: example)
+    }
+
+    func addExposed<Input, Output>(
+        _ service: RPCService, of method: RPCMethod<Input, Output>, to audience: Audience, example: Input?
+    ) {
         addInternal(service)
         addPublic(service, for: audience)
         guard let example, let request = try? method.exampleRequest(example) else { return }

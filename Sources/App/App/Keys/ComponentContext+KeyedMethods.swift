@@ -1,13 +1,15 @@
 extension ComponentContext {
     /// Returns the service for a method. With a `partitionKey`, the handler runs at the owner of each call's key.
     func service<Input, Output>(
-        for method: RPCMethod<Input, Output>, hasCaller: Bool,
+        for method: RPCMethod<Input, Output>, hasCaller: Bool, batchQueue: (any BatchHolding)? = nil,
         _ body: @escaping @Sendable (Input) async throws -> Output
     ) -> RPCService {
         let signature = method.signature
         let handler: @Sendable (Input) async throws -> Output = observed(
             as: .handler, "the handler of", signature.name, subject: { _ in nil }, body)
-        guard let partitionKey else { return RPCService(signature.service) { $0.on(method, handler) } }
+        guard let partitionKey else {
+            return RPCService(signature.service) { $0.on(method, batchQueue: batchQueue, handler) }
+        }
         requireKey(in: Input.self, of: "the method '\(signature.name)'", hasCaller: hasCaller)
         let owner = owner
         if environment.isFront {
@@ -29,8 +31,9 @@ extension ComponentContext {
         let keyed: PartitionedMethod<Input, Output> = PartitionedMethod(forwarded: forwarded, run: run) {
             try await owner.call(forwarded, $0, by: $1)
         }
-        addInternal(RPCService(signature.service) { $0.on(forwarded) { try await keyed.receive($0) } })
-        return RPCService(signature.service) { $0.on(method) { try await keyed($0) } }
+        addInternal(
+            RPCService(signature.service) { $0.on(forwarded, batchQueue: batchQueue) { try await keyed.receive($0) } })
+        return RPCService(signature.service) { $0.on(method, batchQueue: batchQueue) { try await keyed($0) } }
     }
 
     /// This component, at the owner of a key.

@@ -4,7 +4,7 @@ import ApusPrimitives
 import ApusResilience
 
 /// Keeps calls in one batch while they arrive.
-protocol BatchHolding: Sendable {
+package protocol BatchHolding: Sendable {
     /// Schedules no batch until `release`, which must follow without a suspension.
     func hold()
     func release()
@@ -22,8 +22,8 @@ struct BatchCountError: Error, CustomStringConvertible {
 
 /// Collects the calls of a batch handler. The first call schedules a task, which takes all that have arrived when it
 /// starts: no timer is involved, and batches grow only when the executor is busy.
-final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding {
-    typealias Handler = @Sendable ([RPCCall<Input>]) async throws -> [Result<Output, any Error>]
+package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding {
+    package typealias Handler = @Sendable ([RPCCall<Input>]) async throws -> [Result<Output, any Error>]
 
     private struct Entry {
         let call: RPCCall<Input>
@@ -48,10 +48,10 @@ final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding {
     private let handler: Handler
     private let state = Locked(State())
 
-    init(_ handler: @escaping Handler) { self.handler = handler }
+    package init(_ handler: @escaping Handler) { self.handler = handler }
 
     /// - Throws: the handler's error for this input, `CancellationError`.
-    func output(for input: Input) async throws -> Output {
+    package func output(for input: Input) async throws -> Output {
         let call = RPCCall(input)
         var batch: Batch?
         do {
@@ -62,9 +62,9 @@ final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding {
         }
     }
 
-    func hold() { state.withLock { $0.holds += 1 } }
+    package func hold() { state.withLock { $0.holds += 1 } }
 
-    func release() {
+    package func release() {
         state.withLock { state in
             state.holds -= 1
             // Schedule even if other holds remain, because overlapping holds could delay the batch indefinitely.

@@ -41,7 +41,7 @@ public struct RPCService: Sendable {
         on(method, batchQueue: nil, handler)
     }
 
-    mutating func on<Input, Output>(
+    package mutating func on<Input, Output>(
         _ method: RPCMethod<Input, Output>, batchQueue: (any BatchHolding)?,
         _ handler: @escaping @Sendable (Input) async throws -> Output
     ) {
