@@ -11,9 +11,8 @@ import Testing
 
 @Suite struct MoneyTests {
     @Test func `sums and products that do not fit are errors`() throws {
-        #expect(try Money(2).adding(Money(3)) == Money(5))
+        #expect(try Money.sum(of: [Money(2), Money(3)]) == Money(5))
         #expect(try Money(250).multiplied(by: 4) == Money(1000))
-        #expect(throws: MoneyOverflow.self) { try Money(.max).adding(Money(1)) }
         #expect(throws: MoneyOverflow.self) { try Money(.max / 2 + 1).multiplied(by: 2) }
         #expect(throws: MoneyOverflow.self) { try Money.sum(of: [Money(.max), Money(1)]) }
     }

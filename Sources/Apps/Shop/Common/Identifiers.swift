@@ -45,20 +45,13 @@ enum Identifiers {
     /// Returns whether `text` has 1 to 255 lowercase letters, digits, hyphens, underscores and dots, and no leading dot.
     static func isProductID(_ text: String) -> Bool {
         (1...maxProductIDLength).contains(text.utf8.count) && text.utf8.first != UInt8(ascii: ".")
-            && text.utf8.allSatisfy { byte in
-                (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte)
-                    || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) || byte == UInt8(ascii: "-")
-                    || byte == UInt8(ascii: "_") || byte == UInt8(ascii: ".")
-            }
+            && text.utf8.allSatisfy { $0.isLowercaseLetter || $0.isDigit || "-_.".utf8.contains($0) }
     }
 
     /// Returns the normal form of a user, order or session ID, or nil if the text is not one.
     static func recordID(_ typed: String) -> String? {
         // Capitals and digits are already the normal form.
-        let isNormal = typed.utf8.allSatisfy { byte in
-            (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte)
-                || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
-        }
+        let isNormal = typed.utf8.allSatisfy { $0.isUppercaseLetter || $0.isDigit }
         if isNormal { return isRecordID(typed) ? typed : nil }
         let text = typed.plainCode
         // A ULID, as `next` generates, is case-insensitive.
@@ -79,11 +72,14 @@ enum Identifiers {
     /// Whether `text` may name a user, an order or a session: 1 to 64 letters, digits, hyphens and underscores.
     static func isRecordID(_ text: String) -> Bool {
         (1...maxLength).contains(text.utf8.count)
-            && text.utf8.allSatisfy { byte in
-                (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte)
-                    || (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte)
-                    || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
-                    || byte == UInt8(ascii: "-") || byte == UInt8(ascii: "_")
+            && text.utf8.allSatisfy {
+                $0.isUppercaseLetter || $0.isDigit || $0.isLowercaseLetter || "-_".utf8.contains($0)
             }
     }
+}
+
+extension UInt8 {
+    fileprivate var isLowercaseLetter: Bool { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(self) }
+    fileprivate var isUppercaseLetter: Bool { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(self) }
+    fileprivate var isDigit: Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) }
 }

@@ -25,12 +25,6 @@ struct Money: Hashable, Sendable {
         return "\(minorUnits < 0 ? "−" : "")\(minorUnits.magnitude / 100).\(cents < 10 ? "0" : "")\(cents)"
     }
 
-    func adding(_ other: Money) throws(MoneyOverflow) -> Money {
-        let (sum, overflow) = minorUnits.addingReportingOverflow(other.minorUnits)
-        guard !overflow else { throw MoneyOverflow() }
-        return Money(sum)
-    }
-
     func multiplied(by quantity: Int64) throws(MoneyOverflow) -> Money {
         let (product, overflow) = minorUnits.multipliedReportingOverflow(by: quantity)
         guard !overflow else { throw MoneyOverflow() }
@@ -38,8 +32,12 @@ struct Money: Hashable, Sendable {
     }
 
     static func sum(of amounts: some Sequence<Money>) throws(MoneyOverflow) -> Money {
-        var total = Money.zero
-        for amount in amounts { total = try total.adding(amount) }
+        var total: Money = .zero
+        for amount in amounts {
+            let (sum, overflow) = total.minorUnits.addingReportingOverflow(amount.minorUnits)
+            guard !overflow else { throw MoneyOverflow() }
+            total = Money(sum)
+        }
         return total
     }
 }
