@@ -54,9 +54,7 @@ extension UserService {
 
     /// Returns the account if the password is right. A wrong one counts as a failed login.
     private func confirm(_ password: String, of id: String, field: String) async throws -> Account {
-        guard let account = try await store.accounts(ids: [id]).first, !account.state.isDeleted else {
-            throw Self.accountGone
-        }
+        guard let account = try await store.user(id: id) else { throw Self.accountGone }
         guard try await check(password, of: account, email: account.email) != nil else {
             // A 401 would tell the client that its token is invalid.
             throw Problem(

@@ -36,8 +36,7 @@ struct UserService: Sendable {
         errors.check(email != nil, "email", Self.emailRule)
         errors.check(
             Self.isText(request.password.plain, of: Self.passwordLength), "password", Self.passwordRule)
-        try errors.throwIfAny()
-        guard let email else { throw errors.problem }
+        guard let email, errors.isEmpty else { throw errors.problem }
         // This early check only saves the expensive hash; the unique constraint decides.
         guard try await store.account(email: email.text) == nil else { throw Self.emailTaken }
         let hash = try await hashing { try await hasher.hash(request.password) }
@@ -90,10 +89,7 @@ struct UserService: Sendable {
         }
     }
 
-    private static var emailTaken: Problem {
-        Problem(
-            "email-taken", status: 409, title: "Email Taken",
-            detail: "An account with this e-mail address already exists.",
-            extensions: ["field": "email"])
-    }
+    private static let emailTaken: Problem = Problem(
+        "email-taken", status: 409, title: "Email Taken", detail: "An account with this e-mail address already exists.",
+        extensions: ["field": "email"])
 }

@@ -1,5 +1,4 @@
 import ApusSQL
-import Foundation
 
 extension UserStore {
     static let accountsMigration: SQLMigration = SQLMigration(
@@ -57,11 +56,10 @@ extension UserStore {
     /// Stores a change with the jobs that it needs in the other services.
     static func save(_ account: Account, over old: Account, now: Int64, on connection: any SQLConnection) throws {
         guard account != old else { return }
-        let state: String = String(decoding: try JSONEncoder().encode(account.state), as: UTF8.self)
         try connection.execute(
             """
             UPDATE users SET name = \(account.name), email = \(account.email), password_hash = \(account.encodedHash),
-                state = \(state) WHERE id = \(account.id)
+                state = \(json: account.state) WHERE id = \(account.id)
             """)
         if account.state.isDeleted {
             try connection.execute(
@@ -85,12 +83,9 @@ extension UserStore {
     }
 
     private static func decode(_ row: SQLRow) throws -> Account {
-        let state: Account.State? = try row.decode("state", as: String?.self).map {
-            try JSONDecoder().decode(Account.State.self, from: Data($0.utf8))
-        }
-        return Account(
+        Account(
             id: try row.decode("id"), name: try row.decode("name"), email: try row.decode("email"),
             encodedHash: try row.decode("password_hash"), createdAt: try row.decode("created_at"),
-            state: state ?? Account.State())
+            state: try row.decode("state", as: Account.State?.self) ?? Account.State())
     }
 }

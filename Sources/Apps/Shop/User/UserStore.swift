@@ -23,14 +23,12 @@ struct UserStore: Sendable {
 
     /// False when another user has the address.
     func insert(_ user: Account) async throws -> Bool {
-        try await database.transaction { connection in
-            try connection.execute(
-                """
-                INSERT INTO users (id, name, email, password_hash, created_at)
-                VALUES (\(user.id), \(user.name), \(user.email), \(user.encodedHash), \(user.createdAt))
-                ON CONFLICT (email) DO NOTHING
-                """) == 1
-        }
+        try await database.execute(
+            """
+            INSERT INTO users (id, name, email, password_hash, created_at)
+            VALUES (\(user.id), \(user.name), \(user.email), \(user.encodedHash), \(user.createdAt))
+            ON CONFLICT (email) DO NOTHING
+            """) == 1
     }
 
     func user(id: String) async throws -> Account? { try await users(ids: [id]).first }
