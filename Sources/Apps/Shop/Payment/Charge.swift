@@ -15,11 +15,11 @@ struct Charge: Hashable, Sendable {
     }
 
     let orderID: String
-    let state: State
+    var state: State
     let amount: Money
     let currency: String
     let lastFour: String
     let cardFingerprint: String
     /// How often the bank's response was lost after it had taken the money.
-    let silences: Int
+    var silences: Int
 }

@@ -58,17 +58,17 @@ final class PaymentService: Sendable {
             cardTokenDigest: Secrets.digest(request.cardToken), fencingToken: token.value)
         let begun = try await store.begin(.init(request: order, now: clock.milliseconds))
         guard case .ask(let card) = begun else { return try Self.charge(order, begun) }
-        return try await askingBank {
-            let start = time.now()
-            let verdict = try await verdict(on: card)
-            if case let took = time.now() - start, took > Self.slowBank {
-                logger.warning(
-                    "the bank was slow to respond", metadata: ["milliseconds": "\(Int(took / .milliseconds(1)))"])
-            }
-            let settlement = PaymentStore.Settlement(
-                request: order, verdict: verdict, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds)
-            return try Self.charge(order, try await store.settle(settlement))
+        try admitToBank()
+        defer { inFlight.withLock { $0 -= 1 } }
+        let start = time.now()
+        let verdict = try await verdict(on: card)
+        if case let took = time.now() - start, took > Self.slowBank {
+            logger.warning(
+                "the bank was slow to respond", metadata: ["milliseconds": "\(Int(took / .milliseconds(1)))"])
         }
+        let settlement = PaymentStore.Settlement(
+            request: order, verdict: verdict, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds)
+        return try Self.charge(order, try await store.settle(settlement))
     }
 
     /// - Throws: `Problem`: 422, 409 `stale-fencing-token`.
@@ -110,19 +110,16 @@ final class PaymentService: Sendable {
         }
     }
 
-    private func askingBank<Value>(_ body: () async throws -> Value) async throws -> Value {
+    /// Counts a charge in `inFlight`, which the caller must decrement again.
+    private func admitToBank() throws {
         let limit = tunables[PaymentTunable.bankMaxInFlight]
-        let isAdmitted = inFlight.withLock { count in
-            guard count < limit else { return false }
+        try inFlight.withLock { count in
+            guard count < limit else {
+                throw Problem.unavailable(
+                    "Too many charges are waiting for the bank.", policy: "bank-bulkhead", retryAfter: .seconds(1))
+            }
             count += 1
-            return true
         }
-        guard isAdmitted else {
-            throw Problem.unavailable(
-                "Too many charges are waiting for the bank.", policy: "bank-bulkhead", retryAfter: .seconds(1))
-        }
-        defer { inFlight.withLock { $0 -= 1 } }
-        return try await body()
     }
 
     private static func check(_ request: PaymentAPI.ChargeRequest) throws {

@@ -61,10 +61,12 @@ extension PaymentStore {
             if let charge = record?.charge, charge.state != .pending { return .settled(charge) }
             guard let card = found.card, card.expiresAt > input.now else {
                 // The bank may have taken the money before the card expired, with only its response lost.
-                guard let record, try !book.charged([request.orderID]).isEmpty else { return .unknownCard }
-                let approved = record.charge.with(state: .approved)
-                book.save(approved, token: request.fencingToken, isNew: false, now: input.now)
-                return .settled(approved)
+                guard var charge = record?.charge, try !book.charged([request.orderID]).isEmpty else {
+                    return .unknownCard
+                }
+                charge.state = .approved
+                book.save(charge, token: request.fencingToken, isNew: false, now: input.now)
+                return .settled(charge)
             }
             let pending = Charge(
                 orderID: request.orderID, state: .pending, amount: request.amount, currency: request.currency,
@@ -82,21 +84,22 @@ extension PaymentStore {
         let records = try book.find(inputs.map(\.request.orderID))
         let outcomes = zip(inputs, records).map { input, record -> ChargeOutcome in
             guard let record else { return .calledOff }
-            let (request, charge) = (input.request, record.charge)
+            let request: ChargeRequest = input.request
+            var charge: Charge = record.charge
             if let rejection = record.rejection(of: request) { return rejection }
             guard charge.state == .pending else { return .settled(charge) }
             if input.verdict != .decline {
                 book.enter(charge.amount, charge.currency, of: charge.orderID, ledgerID: input.ledgerID, now: input.now)
             }
             if case .loseAnswer(let times) = input.verdict, charge.silences < times {
-                let silent = charge.with(state: .pending, silences: charge.silences + 1)
-                book.save(silent, token: request.fencingToken, isNew: false, now: input.now)
+                charge.silences += 1
+                book.save(charge, token: request.fencingToken, isNew: false, now: input.now)
                 return .silent
             }
-            let settled = charge.with(state: input.verdict == .decline ? .declined : .approved)
-            book.save(settled, token: request.fencingToken, isNew: false, now: input.now)
+            charge.state = input.verdict == .decline ? .declined : .approved
+            book.save(charge, token: request.fencingToken, isNew: false, now: input.now)
             book.forgetCard(request.cardTokenDigest)
-            return .settled(settled)
+            return .settled(charge)
         }
         try book.write()
         return outcomes
@@ -120,9 +123,9 @@ extension PaymentStore {
             if let taken = charged[input.orderID] {
                 let amount = Money(-taken.amount.minorUnits)
                 book.enter(amount, taken.currency, of: input.orderID, ledgerID: input.ledgerID, now: input.now)
-                charge = charge.with(state: .refunded)
+                charge.state = .refunded
             } else if charge.mayHoldMoney {
-                charge = charge.with(state: .cancelled)
+                charge.state = .cancelled
             }
             book.save(charge, token: input.token, isNew: false, now: input.now)
             return .settled(charge)
@@ -134,10 +137,4 @@ extension PaymentStore {
 
 extension Charge {
     fileprivate var mayHoldMoney: Bool { state == .pending || state == .approved }
-
-    func with(state: State, silences: Int? = nil) -> Charge {
-        Charge(
-            orderID: orderID, state: state, amount: amount, currency: currency, lastFour: lastFour,
-            cardFingerprint: cardFingerprint, silences: silences ?? self.silences)
-    }
 }

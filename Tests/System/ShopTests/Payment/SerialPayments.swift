@@ -28,7 +28,8 @@ struct SerialPayments {
         guard let card = try self.card(request.cardTokenDigest) else {
             // The bank may have taken the money before the card expired, with only its response lost.
             guard let found, try hasCharged(request.orderID) else { return .unknownCard }
-            let approved = found.charge.with(state: .approved)
+            var approved = found.charge
+            approved.state = .approved
             try save(approved, token: request.fencingToken, isNew: false)
             return .settled(approved)
         }
@@ -48,12 +49,13 @@ struct SerialPayments {
         guard found.charge.state == .pending else { return .settled(found.charge) }
         if verdict != .decline { try enterCharge(found.charge, ledgerID: ledgerID) }
         if case .loseAnswer(let times) = verdict, found.charge.silences < times {
-            try save(
-                found.charge.with(state: .pending, silences: found.charge.silences + 1),
-                token: request.fencingToken, isNew: false)
+            var silent = found.charge
+            silent.silences += 1
+            try save(silent, token: request.fencingToken, isNew: false)
             return .silent
         }
-        let settled = found.charge.with(state: verdict == .decline ? .declined : .approved)
+        var settled = found.charge
+        settled.state = verdict == .decline ? .declined : .approved
         try save(settled, token: request.fencingToken, isNew: false)
         try forgetCard(request.cardTokenDigest)
         return .settled(settled)
@@ -72,7 +74,7 @@ struct SerialPayments {
         switch charge.state {
         case .pending, .approved:
             let given = try enterRefund(orderID: orderID, ledgerID: ledgerID)
-            charge = charge.with(state: given ? .refunded : .cancelled)
+            charge.state = given ? .refunded : .cancelled
         case .declined, .refunded, .cancelled: break
         }
         try save(charge, token: token, isNew: false)
