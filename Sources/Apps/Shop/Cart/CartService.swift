@@ -76,7 +76,9 @@ final class CartService: Sendable {
         guard let productID, errors.isEmpty else { throw errors.problem }
         let found = try await prices.shown([productID])
         guard found.value.products.contains(where: { $0.id == productID && $0.withdrawn != true }) else {
-            throw Self.unknownProduct(productID)
+            throw Problem(
+                "unknown-product", status: 422, title: "Unknown Product", detail: "There is no product “\(productID)”.",
+                extensions: ["field": "product_id", "product_id": .string(productID)])
         }
         let addition = CartStore.Addition(
             userID: userID, productID: productID, quantity: request.quantity, replaces: replacing,
@@ -238,15 +240,7 @@ final class CartService: Sendable {
             version: cart.version)
     }
 
-    private static func unknownProduct(_ id: String) -> Problem {
-        Problem(
-            "unknown-product", status: 422, title: "Unknown Product", detail: "There is no product “\(id)”.",
-            extensions: ["field": "product_id", "product_id": .string(id)])
-    }
-
-    private static var foreignOrder: Problem {
-        Problem(
-            "order-of-another-user", status: 409, title: "Order of Another User",
-            detail: "The order with this identifier belongs to another user.")
-    }
+    private static let foreignOrder: Problem = Problem(
+        "order-of-another-user", status: 409, title: "Order of Another User",
+        detail: "The order with this identifier belongs to another user.")
 }

@@ -36,6 +36,4 @@ final class KnownProducts: Sendable {
         guard found.count == ids.count, let oldest = found.map(\.heardAt).min() else { return nil }
         return Found(products: found.map(\.product), asOf: oldest)
     }
-
-    var count: Int { entries.withLock { $0.count } }
 }

@@ -58,7 +58,8 @@ import Testing
         for number in (0...KnownProducts.maxKnown).reversed() {
             known.remember([product("p\(number)", 1)], at: 2 - Int64(number))
         }
-        #expect(known.count == KnownProducts.maxKnown / 2 + 1)
+        let remaining = (0...KnownProducts.maxKnown).filter { known.find(["p\($0)"]) != nil }
+        #expect(remaining.count == KnownProducts.maxKnown / 2 + 1)
         #expect(known.find(["p\(KnownProducts.maxKnown)"]) == nil)
         known.remember([product("p0", 2)], at: 5)
         #expect(known.find(["p0"])?.products.first?.price == Money(2))

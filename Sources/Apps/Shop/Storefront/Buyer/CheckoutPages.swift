@@ -12,11 +12,7 @@ struct CheckoutPages: Sendable {
     let traces: TraceLinks
 
     func add(to routes: StoreRoutes) {
-        routes.form(Self.path, for: .buyer) {
-            try await show($0)
-        } submit: {
-            try await place($0)
-        }
+        routes.form(Self.path, for: .buyer, show: show, submit: place)
     }
 
     private func place(_ request: StoreRequest) async throws -> StoreRoutes.Outcome {
