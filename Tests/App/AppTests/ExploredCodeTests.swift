@@ -121,12 +121,14 @@ import Testing
     }
 
     @Test func `a timer is skipped after its process's clock was set back`() async throws {
-        // The clock jumps at the first commit to `numbers`.
-        try await Workshop.explore(ExplorationOptions(replay: "0-13bk7P1")) { app in
+        // The seed is one of 0.2.0, and must keep its meaning.
+        let report = try await Workshop.explore(ExplorationOptions(replay: "0-13bk7P1")) { app in
             try await app.call(Craft.perform, "timer")
         } check: { app throws in
             #expect(try await app.sagas(of: Craft.self).map(\.phase) == [.succeeded])
         }
+        let fault: String = "craft commits INSERT numbers: its clock jumps an hour back"
+        #expect(report.timeline.contains { $0.hasSuffix(fault) }, "\(report.timeline)")
     }
 
     @Test func `a call of a method that is not exposed fails despite try?`() async throws {

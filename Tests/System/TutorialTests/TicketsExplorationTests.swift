@@ -26,6 +26,17 @@ struct TicketsExplorationTests {
         #expect(report.singleFaults >= Search.count(1, of: 7) * report.points)
     }
 
+    /// The first is the seed in the tutorial of 0.2.0. The second has its fault and another order of tasks.
+    @Test(.tags(.prove), arguments: ["0-srnbrF1", "1-srnbrF1"])
+    func `a released seed has the same fault at the same point`(seed: String) async throws {
+        let report = try await Tickets.explore(ExplorationOptions(replay: seed)) { app in
+            try await app.call(Bookings.book, BookingRequest(id: "1", seat: "A1"), as: "ada")
+        } check: { _ in
+        }
+        let fault: String = "bookings publishes 'booked': the response is lost"
+        #expect(report.timeline.contains { $0.hasSuffix(fault) }, "\(report.timeline)")
+    }
+
     @Test(.tags(.prove)) func `advancing two days at most doubles the work of the tutorial's exploration`() async throws
     {
         var jobs: [Int] = []

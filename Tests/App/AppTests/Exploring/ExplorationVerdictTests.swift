@@ -101,6 +101,16 @@ import Testing
         }
     }
 
+    @Test func `the letters of released seeds name the same faults`() {
+        let released: [Fault?] = [
+            .crashBefore, .crashAfter, .calleeCrashBefore, .calleeCrashAfter, .lostRequest, .lostResponse,
+            .duplicatedRequest, .reorderedRequest, .delayedRequest, .delayedResponse, .unconfirmedCommit, .lostCommit,
+            .repeatedTransaction, .pause, .clockJumpForward, .clockJumpBack, .secondInstance,
+        ]
+        let named: [Fault?] = "ABCDEFGHIJKLMNOPQ".map { Fault.named($0) }
+        #expect(named == released)
+    }
+
     @Test(.tags(.prove)) func `a task that sleeps too long for the check is named`() async throws {
         let found = try await failure(narrowed()) { app in
             try await app.call(Till.sell, 600, as: "ada")
