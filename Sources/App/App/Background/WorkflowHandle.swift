@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Starts the runs of one workflow, sends them signals, and reports their state.
 ///
 /// An ID has 1 to 255 bytes without control characters, and is scoped by the partition key. All methods throw `Problem` 400 for
@@ -62,6 +64,7 @@ extension ComponentContext {
     @discardableResult
     public func workflow<Input, Output>(_ workflow: Workflow<Input, Output>) -> WorkflowHandle<Input, Output> {
         register(workflow)
+        (Simulation.world as? any PartSimulator)?.declare(workflow.partName)
         return WorkflowHandle(workflow: workflow, app: self)
     }
 }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import HTTPTypes
 
 extension ComponentContext {
@@ -15,7 +16,7 @@ extension ComponentContext {
         if partitionKey != nil {
             reportMissingKey(of: "the service '\(service.name)'", advice: "declare its methods one by one")
         }
-        addInternal(service)
+        addInternal(ObservedMethods.around(service))
     }
 
     func addInternal(_ service: RPCService) {
@@ -49,7 +50,7 @@ extension ComponentContext {
     /// Serves all methods of a service on the public port, and to peers. Streams need `APUS_RPC_PORT`.
     public func expose(_ service: RPCService, to audience: Audience) {
         serve(service)
-        addPublic(service, for: audience)
+        addPublic(ObservedMethods.around(service), for: audience)
     }
 
     private func addPublic(_ service: RPCService, for audience: Audience) {
@@ -75,5 +76,24 @@ extension ComponentContext {
                 scope: audience.scope)
         }
         return plain.sorted { ($0.path, $0.method) < ($1.path, $1.method) }
+    }
+}
+
+/// Reports to a `PartSimulator` which methods of a service have run.
+private struct ObservedMethods: RPCMiddleware {
+    let simulator: any PartSimulator
+
+    /// Returns `service` unchanged outside a simulation, and if it is the platform's own.
+    static func around(_ service: RPCService) -> RPCService {
+        guard let simulator = Simulation.world as? any PartSimulator, !service.name.lowercased().hasPrefix("apus")
+        else { return service }
+        for method in service.signatures { simulator.declare("the handler of '\(method.name)'") }
+        return service.within(ObservedMethods(simulator: simulator))
+    }
+
+    func run<Answer: Sendable>(_ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer)
+        async throws -> Answer
+    {
+        try await simulator.run("the handler of '\(method.name)'", as: .handler, for: nil) { try await call() }
     }
 }

@@ -14,7 +14,7 @@ public struct ExplorationReport: Codable, Hashable, Sendable, CustomStringConver
     public internal(set) var fingerprint: UInt64 = 0
     /// The timeline of the run without faults, or of the run that was replayed.
     public internal(set) var timeline: [String] = []
-    /// The steps, compensations, handlers, routes and jobs that no run has reached, such as "the job 'purge'".
+    /// The steps, compensations, handlers, routes, jobs and workflows that no run has reached, such as "the job 'purge'".
     public internal(set) var neverRan: [String] = []
     /// The jobs that the scheduler has run, as a measure of the cost.
     var jobs: Int = 0

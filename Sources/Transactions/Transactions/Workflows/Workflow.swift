@@ -9,6 +9,8 @@ public struct Workflow<Input: Codable & Sendable, Output: Sendable>: Sendable {
 
     /// The name is stored with each run, so do not change it while stored runs use it.
     public var name: String { definition.name }
+    /// The name by which a `PartSimulator` knows it.
+    package var partName: String { definition.partName }
 
     /// - Parameter body: an error that it throws ends the run as `failed`.
     public init(_ name: String, _ body: @escaping @Sendable @concurrent (Input, WorkflowSteps) async throws -> Output)

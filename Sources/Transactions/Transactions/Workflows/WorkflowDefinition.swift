@@ -38,6 +38,8 @@ struct WorkflowDefinition: Sendable {
     let outputType: any Sendable.Type
     let body: @Sendable @concurrent (_ input: String, WorkflowSteps) async throws -> String
 
+    var partName: String { "the workflow '\(name)'" }
+
     /// Replays `history`, and continues from its end.
     ///
     /// - Parameter execution: nil for a replay check, which stops at the end of the history and has no effects.
@@ -51,6 +53,7 @@ struct WorkflowDefinition: Sendable {
                         continuation.resume(returning: $0)
                     }
                     do {
+                        try await (Simulation.world as? any PartSimulator)?.run(partName, as: .handler, for: nil) {}
                         steps.finish(.completed(output: try await body(history.input, steps)))
                     } catch {
                         steps.finish(.failed(SagaState.message(of: error)))

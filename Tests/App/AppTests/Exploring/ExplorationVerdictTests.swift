@@ -42,6 +42,37 @@ import Testing
         }
     }
 
+    struct Office: App {
+        static let components: [any Component.Type] = [Clerk.self]
+    }
+
+    struct Clerk: Component {
+        static let migrations: [SQLMigration] = BackgroundTables.migrations
+        static let file = RPCMethod<String, Bool>("Clerk.File", .idempotent)
+        static let shred = RPCMethod<String, Bool>("Clerk.Shred", .idempotent)
+        static let read = RPCMethod<String, Bool>("Archive.Read", .safe)
+        static let erase = RPCMethod<String, Bool>("Archive.Erase", .idempotent)
+
+        static func build(_ app: ComponentContext) {
+            let peer = app.peer(Self.self)
+            let filing = app.workflow(Workflow("filing") { (_: String, _) -> Bool in true })
+            app.workflow(Workflow("audit") { (_: String, _) -> Bool in true })
+            let archive = RPCService("Archive") { service in
+                service.on(Clerk.read) { _ in true }
+                service.on(Clerk.erase) { _ in true }
+            }
+            let desk = RPCService("Clerk") { service in
+                service.on(Clerk.file) { (id: String) async throws -> Bool in
+                    _ = try await peer.call(Clerk.read, id)
+                    return try await app.database.transaction { try filing.start(id: id, id, in: $0) }
+                }
+                service.on(Clerk.shred) { _ in true }
+            }
+            app.serve(archive)
+            app.expose(desk, to: .users)
+        }
+    }
+
     private func narrowed(to faults: [Fault] = [], combinations: Int = 0) -> ExplorationOptions {
         var options = ExplorationOptions(combinations: combinations)
         (options.faults, options.workers) = (faults, 1)
@@ -79,6 +110,17 @@ import Testing
         #expect(plain.description.hasSuffix("passed. Never ran: the handler of 'Till.Price'."))
         #expect(long.points == plain.points && long.singleFaults == plain.singleFaults)
         #expect(long.jobs <= 2 * plain.jobs)
+    }
+
+    @Test func `a pass names the workflows and the methods of whole services that never ran`() async throws {
+        let report = try await Office.explore(narrowed()) { app in
+            try await app.call(Clerk.file, "1", as: "ada")
+        } check: { _ in
+        }
+        #expect(
+            report.neverRan == [
+                "the handler of 'Archive.Erase'", "the handler of 'Clerk.Shred'", "the workflow 'audit'",
+            ])
     }
 
     @Test func `a scenario whose only call is rejected fails`() async throws {
