@@ -3,7 +3,7 @@ extension Arcade {
     enum Bug: String, CaseIterable, Codable {
         // A compensation is missing or wrong.
 
-        /// The debit has an empty compensation. Steps of the delivery workflow in Medusa Eats had none:
+        /// The debit has an empty compensation. Some steps of the delivery workflow in Medusa Eats had none:
         /// https://github.com/medusajs/medusa-eats/issues/14
         case undoIsMissing
         /// The compensation voids a key that the action has not used.
