@@ -4,6 +4,7 @@ import ApusCoordination
 import ApusDeployment
 import ApusHealer
 import ApusHealing
+import ApusMesh
 import ApusPrimitives
 import Foundation
 import ServiceLifecycle

@@ -1,6 +1,7 @@
 public import ApusApp
 import ApusCoordination
 import ApusGateway
+import ApusPrimitives
 import ApusText
 import Foundation
 import NIOCore
@@ -22,11 +23,14 @@ public struct Opening: Sendable {
     init(_ plan: RunPlan, isPartitioned: Bool, logs: [ServiceInstance]) {
         settings = plan.runtime
         noun = plan.layout.terms.deployment
-        notes = logs.map { "The queue of \($0.id): apus ctl topic lag --broker \(HostPort(host: $0.host, port: $0.port))" }
+        notes = logs.map {
+            "The queue of \($0.id): apus ctl topic lag --broker \(HostPort(host: $0.host, port: $0.port))"
+        }
         guard isPartitioned else { return }
         let name: String = plan.app.name
         notes.append(
-            "The data is partitioned: `\(name) partitions` lists the partitions, and `\(name) reshard` adds or removes some.")
+            "The data is partitioned: `\(name) partitions` lists the partitions, and `\(name) reshard` adds or removes some."
+        )
     }
 
     /// Waits until the components of a process and its gateway are ready.
@@ -53,7 +57,8 @@ public struct Opening: Sendable {
     mutating func add(_ heading: String, _ rows: [[String]]) {
         let width: Int = rows.map { $0[0].count }.max() ?? 0
         let lines: [String] = rows.map { row in
-            (["", row[0].padding(toLength: width, withPad: " ", startingAt: 0)] + row.dropFirst()).joined(separator: "  ")
+            (["", row[0].padding(toLength: width, withPad: " ", startingAt: 0)] + row.dropFirst()).joined(
+                separator: "  ")
         }
         lists.append((["\(heading):"] + lines).joined(separator: "\n"))
     }

@@ -81,7 +81,9 @@ struct BenchShop {
         let command = ProcessCommand(
             ProcessCommand.ownProgram, arguments,
             // Inherited `SHOP_` variables might name a database that is in use.
-            environment: ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("SHOP_") })
+            environment: ProcessInfo.processInfo.environment.filter {
+                !$0.key.hasPrefix("SHOP_") && !$0.key.hasPrefix("APUS_")
+            })
         return try await ChildProcess.start(command, log: log)
     }
 }

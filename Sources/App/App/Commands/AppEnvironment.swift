@@ -21,10 +21,10 @@ struct AppEnvironment: Sendable {
         self.variables = AppVariables(variables)
     }
 
-    init(for app: any App.Type) throws {
-        self.init(of: app.name)
+    init(for app: any App.Type, _ variables: AppVariables = .current) throws {
+        self.init(of: app.name, variables.values)
         extensions = app.extensions
-        for own in extensions { try own.configure(&variables) }
+        for own in extensions { try own.configure(&self.variables) }
     }
 
     var data: DataSettings {
@@ -79,7 +79,9 @@ struct AppEnvironment: Sendable {
     /// Whether development tokens depend on a file that the replicas on other hosts do not have.
     var lacksSharedDevelopmentKey: Bool {
         get throws {
-            guard variables["APUS_JWT_ISSUER"] == nil, !SocketAddress.isLoopback(try publicHost.host) else { return false }
+            guard variables["APUS_JWT_ISSUER"] == nil, !SocketAddress.isLoopback(try publicHost.host) else {
+                return false
+            }
             return try acceptsDevelopmentTokens && data.database != nil && developmentTokens.givenKey == nil
         }
     }
@@ -189,7 +191,8 @@ struct AppEnvironment: Sendable {
                 "APUS_INTERNAL_HOST: '\(host)' is not an address at which peers can reach this process")
         }
         // Two machines share no lock that would keep them from using the same name.
-        let process = variables["APUS_INSTANCE"] ?? (SocketAddress.isLoopback(host) ? "1" : host.replacing(":", with: "."))
+        let process =
+            variables["APUS_INSTANCE"] ?? (SocketAddress.isLoopback(host) ? "1" : host.replacing(":", with: "."))
         guard process.wholeMatch(of: /[A-Za-z0-9_.\-]{1,200}/) != nil else {
             throw AppError.invalid(
                 "APUS_INSTANCE: '\(process)' is not 1 to 200 letters, digits, dots, dashes and underscores")

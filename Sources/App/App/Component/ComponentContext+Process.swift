@@ -1,4 +1,5 @@
 public import ApusCoordination
+import ApusObservability
 public import Foundation
 
 /// The resources of the process, for a component that does by itself what `Component` would do for it.

@@ -53,6 +53,11 @@ extension App {
     /// The databases of the components, for a command that opens them by itself.
     public static var dataLayout: DataLayout { layout }
 
+    /// Returns the location of the data for such a command. It throws `AppError.invalid` for an invalid variable.
+    public static func dataSettings(from variables: AppVariables = .current) throws -> DataSettings {
+        try AppEnvironment(for: Self.self, variables).data
+    }
+
     static var layout: DataLayout {
         var layout = DataLayout(application: name, schemas: components.filter { $0.hasDatabase }.map { $0.schema })
         layout.postgres.connections = AppEnvironment.connections

@@ -1,4 +1,5 @@
 package import ApusCoordination
+import ApusPrimitives
 public import ArgumentParser
 public import ServiceLifecycle
 

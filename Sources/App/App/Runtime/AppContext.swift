@@ -31,6 +31,8 @@ public struct AppContext: Sendable {
     public var client: ServiceClient {
         environment.routing ?? ServiceClient(directory: ServiceDirectory(store: store, logger: logger), logger: logger)
     }
+    /// The registered instances of all processes; none in `App.test`.
+    public var directory: ServiceDirectory { client.directory }
     /// The client for servers outside the application.
     public var http: OutboundClient { OutboundClient(app: self) }
 

@@ -41,7 +41,8 @@ public struct RuntimeSettings: Sendable {
     var hostLogLevel: Logger.Level?
     /// The components of the `App`, wherever they run; none for a program that has its own command line.
     var components: [any Component.Type] = []
-    package internal(set) var variables: AppVariables = AppVariables()
+    /// The variables of an `App`'s process.
+    public internal(set) var variables: AppVariables = AppVariables()
     /// The wall clock of an `App`'s components.
     var clock: WallClock = .system
     /// Whether `controlPlane` is that of `apus dev`, which must not replace the store on PostgreSQL for later starts.

@@ -11,7 +11,7 @@ extension Books {
                 "SELECT order_id FROM retention_marks ORDER BY order_id DESC LIMIT 1", as: String.self)
         }
         switch part {
-        case .user, .auth, .mail, .dashboard, .gateway: break
+        case .user, .auth, .mail, .dashboard: break
         case .order: try readOrders(in: range, of: database, connection)
         case .inventory:
             reservations = try Self.records("reservations", lines: "reservation_lines", where: condition, connection)

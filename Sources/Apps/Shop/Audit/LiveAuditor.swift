@@ -165,10 +165,10 @@ final class LiveAuditor: Sendable {
 }
 
 extension LiveAuditor.Peers {
-    init(calling client: PeerClient) {
+    init(inventory: Peer, payments: Peer) {
         self.init(
-            stock: { try await client.call(InventoryRPC.audit, $0, of: .inventory) },
-            reservations: { try await client.call(InventoryRPC.reservations, $0, of: .inventory) },
-            ledger: { try await client.call(PaymentRPC.ledger, $0, of: .payment) })
+            stock: { try await inventory.call(InventoryRPC.audit, $0) },
+            reservations: { try await inventory.call(InventoryRPC.reservations, $0) },
+            ledger: { try await payments.call(PaymentRPC.ledger, $0) })
     }
 }

@@ -25,10 +25,8 @@ struct MerchantGuard: Sendable {
 }
 
 extension MerchantGuard {
-    /// - Parameter verifier: the instance's verifier, if it already has one.
-    init(_ platform: ShopPlatform, verifier: TokenVerifier? = nil) {
-        self.init(verifier: verifier ?? platform.verifier()) { [client = platform.client] id in
-            try await client.call(UserRPC.find, id, of: .user).user?.merchant == true
-        }
+    init(in app: ComponentContext, verifier: TokenVerifier) {
+        let users: Peer = app.optionalPeer(Users.self)
+        self.init(verifier: verifier) { try await users.call(UserRPC.find, $0).user?.merchant == true }
     }
 }

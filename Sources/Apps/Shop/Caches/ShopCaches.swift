@@ -6,6 +6,10 @@ import ServiceLifecycle
 
 /// The caches of a process. They serve only displayed data and token checks; orders always read the databases.
 struct ShopCaches: Sendable {
+    static let dependency: Dependency<ShopCaches> = Dependency("caches") { app in
+        try ShopCaches(at: app.dependency(ShopSettings.dependency).cache, coordination: app.store, logger: app.logger)
+    }
+
     /// Caches whether a session has ended. It is nil if `shared` is.
     private(set) var revokedSessions: Cache<Bool>?
     private var redis: RedisClient?
@@ -16,12 +20,13 @@ struct ShopCaches: Sendable {
 
     init() {}
 
-    init(_ settings: RunSettings, coordination: any CoordinationStore, logger: Logger) throws {
-        guard let place = settings.cache else { return }
+    init(at place: String?, coordination: any CoordinationStore, logger: Logger) throws {
+        guard let place else { return }
         (isOn, self.logger) = (true, logger)
-        redis = place == RunSettings.cacheInMemory ? nil : try RedisClient(url: place, logger: logger)
+        redis = place == ShopSettings.cacheInMemory ? nil : try RedisClient(url: place, logger: logger)
         shared =
-            redis.map { RedisStore($0, prefix: "shop:") } ?? (settings.controlPlane == nil ? EmbeddedCacheStore() : nil)
+            redis.map { RedisStore($0, prefix: "shop:") }
+            ?? (coordination is EmbeddedStore ? EmbeddedCacheStore() : nil)
         revokedSessions = exact("revoked") {
             try await Revocations.isPublished($0, in: coordination, prefix: ShopTokens.revocationPrefix)
         }
@@ -29,13 +34,13 @@ struct ShopCaches: Sendable {
 
     var services: [any Service] { ([redis, revokedSessions] as [(any Service)?]).compactMap { $0 } }
 
-    /// The result is a `Service`, which the caller must pass to `serve`.
+    /// The result is a `Service`, which the caller must run.
     func carts(in store: CartStore) -> Cache<Cart>? {
         exact("carts") { try await store.cart(of: $0) }
     }
 
     /// Keyed by product ID, or "" for the first page. Stock changes with each order, so entries expire instead of being
-    /// invalidated. The result is a `Service`, which the caller must pass to `serve`.
+    /// invalidated. The result is a `Service`, which the caller must run.
     func catalogue(of inventory: InventoryService) -> Cache<[Product]>? {
         guard isOn else { return nil }
         var settings = CacheSettings(ttl: .seconds(1))

@@ -20,22 +20,21 @@ enum CartRPC {
     /// Takes the ID of a deleted user, at that user's partition.
     static let forget: RPCMethod<String, NoContent> = RPCMethod("shop.Carts.Forget", .idempotent)
 
-    static func serving(_ carts: CartService, in partition: Partition?) -> RPCService {
-        RPCService("shop.Carts") { service in
-            service.on(records) { try await carts.store.workingRecords.page($0) }
-            service.on(removeRecords) { try await carts.store.workingRecords.remove($0) }
-            service.on(forget) { user in
-                // Unlike the order service, its caller holds no pass.
-                let pass: PartitionPass?
-                do { pass = try await partition?.enter(user) } catch is WrongPartition { throw Problem.keyIsElsewhere }
-                defer { pass?.end() }
-                try await carts.forget(checked(user, in: partition))
-                return NoContent()
-            }
-            service.on(get) { try await carts.cartToOrder(of: try checked($0, in: partition)) }
-            service.on(checkOut) { try await carts.checkout($0.request, userID: try checked($0.userID, in: partition)) }
-            service.on(restore) { try await carts.restore($0.request, userID: try checked($0.userID, in: partition)) }
+    static func serve(_ carts: CartService, in app: ComponentContext) {
+        let partition: Partition? = app.partition
+        app.serve(records) { try await carts.store.workingRecords.page($0) }
+        app.serve(removeRecords) { try await carts.store.workingRecords.remove($0) }
+        app.serve(forget) { user in
+            // Unlike the order service, its caller holds no pass.
+            let pass: PartitionPass?
+            do { pass = try await partition?.enter(user) } catch is WrongPartition { throw Problem.keyIsElsewhere }
+            defer { pass?.end() }
+            try await carts.forget(checked(user, in: partition))
+            return NoContent()
         }
+        app.serve(get) { try await carts.cartToOrder(of: try checked($0, in: partition)) }
+        app.serve(checkOut) { try await carts.checkout($0.request, userID: try checked($0.userID, in: partition)) }
+        app.serve(restore) { try await carts.restore($0.request, userID: try checked($0.userID, in: partition)) }
     }
 
     private static func checked(_ userID: String, in partition: Partition?) throws -> String {

@@ -6,7 +6,8 @@ struct CartRoutes: Sendable {
     let verifier: TokenVerifier
     let door: WaitingRoom
 
-    func add(to router: Router<ServiceContext>) {
+    func add(to app: ComponentContext) {
+        let router: RouteCollection<ServiceContext> = app.router
         router.get("/cart") { request, _ in
             Self.tagged(
                 try await service.cart(
@@ -34,7 +35,7 @@ struct CartRoutes: Sendable {
             response.headers[.eTag] = try? await CartTag.of(service.cart(of: caller.user))
             return response
         }
-        addInternal(to: router)
+        app.internalRoutes(addInternal)
     }
 
     private static func tagged(_ cart: CartAPI.CartResponse) -> Response {

@@ -22,7 +22,7 @@ final class CartService: Sendable {
     ///   - totals: does the same with the units of all partitions and sites; nil if `lookUp` already has all units.
     init(
         database: any SQLDatabase, clock: WallClock = .system,
-        display: ResiliencePolicy = ResiliencePolicy(ShopPolicies.cartPrices, ShopPolicies.display),
+        display: ResiliencePolicy = ResiliencePolicy("cart-prices", .display),
         caches: ShopCaches = ShopCaches(), replica: CartReplica? = nil, partition: Partition? = nil,
         gate: RetentionGate = RetentionGate(),
         lookUp: @escaping ProductLookup, totals: ProductLookup? = nil

@@ -2,6 +2,9 @@ import ApusRPC
 
 /// The problems that several services of the shop share.
 extension Problem {
+    /// Whether an instance of an earlier release has responded, as during a rolling upgrade.
+    var isMissingMethod: Bool { [404, 501].contains(status) }
+
     /// 401, the same for an unknown address and a wrong password.
     static let invalidCredentials = Problem(
         "invalid-credentials", status: 401, title: "Invalid Credentials",

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusCache
+import ApusCluster
 import ApusSecurity
 
 extension TokenVerifier {
@@ -28,19 +29,48 @@ extension TokenVerifier {
     }
 }
 
-extension ShopPlatform {
+/// The verifier that the partitions of a process share. It outlives them, so a takeover needs no new keys.
+struct StandbyVerifier: Sendable {
+    static let dependency: Dependency<StandbyVerifier> = Dependency("standby") { app in
+        let keys = StandbyKeys { [auth = app.peer(Auth.self), client = app.client] in
+            try await auth.signingKeys(or: client)
+        }
+        let revocations = Revocations(
+            store: app.store, prefix: ShopTokens.revocationPrefix, readsStore: false, logger: app.logger)
+        let verifier = TokenVerifier(
+            keys: PublishedKeys { try await keys.load() }, revocations: revocations, clock: app.clock,
+            publicURL: try app.cluster.publicURL)
+        return StandbyVerifier(keys: keys, verifier: verifier)
+    }
+
+    let keys: StandbyKeys
+    let verifier: TokenVerifier
+}
+
+extension ComponentContext {
     /// Returns a verifier, whose services this instance or its process runs.
     ///
-    /// - Parameter keys: nil fetches them from the auth service.
-    func verifier(keys: PublishedKeys? = nil) -> TokenVerifier {
-        if let sharedVerifier { return sharedVerifier }
+    /// - Parameter keys: nil fetches them from `Auth`.
+    func verifier(keys: (@Sendable () async throws -> JSONWebKeySet)? = nil) throws -> TokenVerifier {
+        if partition != nil { return try dependency(StandbyVerifier.dependency).verifier }
         var cached: (@Sendable (String) async throws -> Bool?)?
-        if let cache = caches.revokedSessions { cached = { try await cache.value(for: $0) } }
+        if let cache = try dependency(ShopCaches.dependency).revokedSessions {
+            cached = { try await cache.value(for: $0) }
+        }
+        let (auth, client) = (optionalPeer(Auth.self), client)
         let verifier = TokenVerifier(
-            keys: keys ?? PublishedKeys { [client] in try await client.signingKeys() },
+            keys: PublishedKeys { if let keys { try await keys() } else { try await auth.signingKeys(or: client) } },
             revocations: Revocations(store: store, prefix: ShopTokens.revocationPrefix, cache: cached, logger: logger),
-            clock: clock, publicURL: publicURL)
-        app.run(verifier.services)
+            clock: clock, publicURL: try cluster.publicURL)
+        run(verifier.services)
         return verifier
+    }
+}
+
+extension Peer {
+    fileprivate func signingKeys(or client: ServiceClient) async throws -> JSONWebKeySet {
+        do { return try await call(AuthRPC.keys) } catch let problem as Problem where problem.isMissingMethod {
+            return try await client.get(name, "/.well-known/jwks.json")
+        }
     }
 }

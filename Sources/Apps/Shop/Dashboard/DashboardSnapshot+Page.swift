@@ -1,3 +1,4 @@
+import ApusApp
 import ApusConsole
 import ApusMessaging
 import Foundation
@@ -66,7 +67,7 @@ extension DashboardSnapshot.Messages {
         let problem = HTML.remark("No instance of mail is running. Events wait in the outbox.", .bad)
         return [.tile("outbox", caption: "order service", length)]
             + (brokers.isEmpty
-                ? [.tile(OrderEvent.topic.name, caption: "no broker", problem)] : brokers.flatMap(\.tiles))
+                ? [.tile(OrderEvent.event.name, caption: "no broker", problem)] : brokers.flatMap(\.tiles))
     }
 }
 
@@ -74,7 +75,7 @@ extension DashboardSnapshot.Broker {
     fileprivate var tiles: [HTML] {
         guard !groups.isEmpty else {
             let why = problem.map { "Cannot query the broker: \($0)." } ?? "Not declared yet."
-            return [.tile(OrderEvent.topic.name, caption: name, .remark(why, .bad))]
+            return [.tile(OrderEvent.event.name, caption: name, .remark(why, .bad))]
         }
         return groups.map { group in
             let facts = HTML.facts([
@@ -84,7 +85,7 @@ extension DashboardSnapshot.Broker {
             ])
             let expired = HTML.remark("Expired before they were consumed: \(group.expired).", .bad)
             return .tile(
-                "\(OrderEvent.topic.name) → \(group.name)", caption: name, "\(facts)\(if: group.expired > 0, expired)")
+                "\(OrderEvent.event.name) → \(group.name)", caption: name, "\(facts)\(if: group.expired > 0, expired)")
         }
     }
 }

@@ -16,17 +16,19 @@ struct DashboardSource: Sendable {
     static let maxInstances = 64
     static let orderCount = 20
 
-    let client: PeerClient
-    let brokers: any EventBrokers
+    let overview: OrderOverview
+    let directory: ServiceDirectory
+    let brokers: (any EventBrokers)?
     let clock: WallClock
     let policy: ResiliencePolicy
     private let lastOrders: Locked<RecentOrders?> = Locked(nil)
 
-    init(_ platform: ShopPlatform) {
-        client = platform.client
-        brokers = platform.runtime.events
-        clock = platform.clock
-        policy = platform.policy(ShopPolicies.dashboardOrders, ShopPolicies.display)
+    init(_ overview: OrderOverview, in app: ComponentContext) {
+        self.overview = overview
+        directory = app.directory
+        brokers = app.brokers
+        clock = app.clock
+        policy = app.policy("dashboard-orders", .display)
     }
 
     func snapshot() async -> DashboardSnapshot {
@@ -49,8 +51,8 @@ struct DashboardSource: Sendable {
                     return last
                 }
             ) { _ in
-                async let latest: RecentOrders = client.recentOrders(limit: Self.orderCount)
-                let overdue: RecentOrders = try await client.overdueOrders(limit: Self.orderCount)
+                async let latest: RecentOrders = overview.recentOrders(limit: Self.orderCount)
+                let overdue: RecentOrders = try await overview.overdueOrders(limit: Self.orderCount)
                 let recent: RecentOrders = try await latest
                 let others: [RecentOrder] = recent.orders.filter { order in
                     !overdue.orders.contains { $0.id == order.id }
@@ -79,8 +81,8 @@ struct DashboardSource: Sendable {
 
     private func services() async -> [DashboardSnapshot.Service] {
         // The event logs do not serve HTTP, and are shown with the queues instead.
-        let services = client.directory.services.filter { $0 != EventLog.service }.map { name in
-            (name: name, instances: Array(client.directory.instances(of: name).prefix(Self.maxInstances)))
+        let services = directory.services.filter { $0 != EventLog.service }.map { name in
+            (name: name, instances: Array(directory.instances(of: name).prefix(Self.maxInstances)))
         }
         let health = await health(of: services.flatMap(\.instances))
         return services.map { name, instances in

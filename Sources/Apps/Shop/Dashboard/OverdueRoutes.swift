@@ -2,7 +2,7 @@ import ApusApp
 
 /// The routes for overdue orders, for an operator on this machine. The gateway does not route to them.
 struct OverdueRoutes: Sendable {
-    let client: PeerClient
+    let overview: OrderOverview
 
     private struct Decision: Decodable, Sendable {
         let by: String
@@ -11,7 +11,7 @@ struct OverdueRoutes: Sendable {
 
     func add(to router: Router<ServiceContext>) {
         router.get("/internal/overdue") { _, _ in
-            try Response.json(try await client.overdueOrders(limit: OrderRoutes.maxRecent))
+            try Response.json(try await overview.overdueOrders(limit: OrderRoutes.maxRecent))
         }
         router.post("/internal/overdue/:id/:step/retry") { try await intervene(.retried, $0, $1) }
         router.post("/internal/overdue/:id/:step/resolve") { try await intervene(.resolved, $0, $1) }
@@ -24,6 +24,6 @@ struct OverdueRoutes: Sendable {
         let asked = OrderService.Intervention(
             orderID: try context.identifier("id"), step: try context.parameters.require("step"), kind: kind,
             by: decision.by, reason: decision.reason)
-        return try Response.json(try await client.intervene(asked))
+        return try Response.json(try await overview.intervene(asked))
     }
 }

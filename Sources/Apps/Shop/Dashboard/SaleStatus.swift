@@ -26,10 +26,10 @@ struct SaleStatus: Codable, Sendable {
 extension SaleStatus {
     private static let timeout = Duration.seconds(2)
 
-    init(asking client: PeerClient) async {
+    init(asking overview: OrderOverview) async {
         let deadline = Deadline(after: Self.timeout, from: TimeSource.continuous.now())
-        async let orders = deadline.run { try await client.sale() }
-        async let stock = deadline.run { try await client.call(InventoryRPC.stock, NoContent(), of: .inventory) }
+        async let orders = deadline.run { try await overview.sale() }
+        async let stock = deadline.run { try await overview.inventory.call(InventoryRPC.stock) }
         self.init(orders: try? await orders, stock: try? await stock)
     }
 }

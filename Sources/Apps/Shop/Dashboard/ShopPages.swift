@@ -9,12 +9,11 @@ struct ShopPages: ConsoleSection {
     private let status: FreshValue<SaleStatus>
     private let clock: WallClock
 
-    init(_ platform: ShopPlatform) {
-        let source = DashboardSource(platform)
+    init(_ orders: OrderOverview, in app: ComponentContext) {
+        let source = DashboardSource(orders, in: app)
         overview = FreshValue(maxAge: .seconds(1)) { await source.snapshot().page }
-        clock = platform.clock
-        status = FreshValue(maxAge: .milliseconds(250)) { [client = platform.client] in await SaleStatus(asking: client)
-        }
+        clock = app.clock
+        status = FreshValue(maxAge: .milliseconds(250)) { await SaleStatus(asking: orders) }
     }
 
     func sale(isPublic: Bool) async -> ConsolePage {

@@ -8,8 +8,7 @@ struct OrderEvent: Codable, Sendable, Equatable {
         case placed, confirmed, cancelled
     }
 
-    static let mail: EventSubscription = EventSubscription(of: ShopPart.mail.rawValue, to: "orders")
-    static let topic: Topic = mail.topic
+    static let event: Event<OrderEvent> = Event("orders")
 
     let kind: Kind
     let orderID: String
@@ -51,7 +50,7 @@ struct OrderEvent: Codable, Sendable, Equatable {
         let messages = events.map {
             Message(id: $0.id, key: $0.orderID, body: $0.json, headers: headers).carrying($0.trace)
         }
-        try Outbox.add(each: messages, to: topic.name, in: connection)
+        try Outbox.add(each: messages, to: event.name, in: connection)
     }
 }
 

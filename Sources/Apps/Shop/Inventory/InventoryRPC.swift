@@ -22,47 +22,31 @@ enum InventoryRPC {
     static let audit = RPCMethod<String, [Discrepancy]>("shop.Inventory.Audit", .safe)
     /// Takes the IDs of orders.
     static let reservations = RPCMethod<[String], [Books.Reservation]>("shop.Inventory.Reservations", .safe)
-    /// A partition's call to the home. It is not retried, because the home would lend the units of its orders again.
-    static let borrow: RPCMethod<StockExchange.Request, StockExchange.Response<Product>> = RPCMethod(
-        "shop.Inventory.Borrow")
-    /// The home's call to another partition: see `StockBorrower.sync`.
-    static let sync: RPCMethod<NoContent, Bool> = RPCMethod("shop.Inventory.Sync", .idempotent)
     /// The methods of `WorkingRecords`.
     static let records: RPCMethod<WorkingRecords.Bounds, WorkingRecords.Page> = RPCMethod(
         "shop.Inventory.Records", .safe)
     static let removeRecords: RPCMethod<[WorkingRecords.Record], Int> = RPCMethod(
         "shop.Inventory.RemoveRecords", .idempotent)
 
-    static func serving(_ inventory: InventoryService) -> RPCService {
+    static func serve(_ inventory: InventoryService, in app: ComponentContext) {
         let (database, auditor) = (inventory.store.database, StockAuditor(database: inventory.store.database))
-        return RPCService("shop.Inventory") { service in
-            service.on(records) { try await inventory.store.workingRecords.page($0) }
-            service.on(removeRecords) { try await inventory.store.workingRecords.remove($0) }
-            service.on(stock) { _ in try await inventory.stock() }
-            if let borrower = inventory.borrower {
-                service.on(sync) { _ in try await borrower.sync() }
-            } else {
-                service.on(restock) { try await inventory.restock($0) }
-            }
-            if let lender = inventory.lender {
-                service.on(borrow) {
-                    try await lender.respond(to: $0, limits: inventory.lineTerms, now: inventory.clock.milliseconds)
-                }
-            }
-            // A move changes the rows of ended orders, so each check would have to count everything.
-            service.on(audit) { inventory.store.isMoving() ? [] : try await auditor.findings(settledBefore: $0) }
-            service.on(reservations) { try await Books.reservations(of: $0, in: database) }
-            service.on(products) {
-                InventoryAPI.ProductList(products: try await inventory.products(ids: $0, isLocal: true))
-            }
-            service.on(totals) { InventoryAPI.ProductList(products: try await inventory.products(ids: $0)) }
-            service.on(reserve) { try await inventory.reserve($0.request, token: $0.token, waits: true).state }
-            service.on(hold) {
-                try await inventory.reserve($0.request, token: $0.token, waits: true, isTry: true).state
-            }
-            service.on(commit) { try await inventory.commit(orderID: $0.request, token: $0.token).state }
-            service.on(takeBack) { try await inventory.takeBack($0.request, token: $0.token) }
-            service.on(release) { try await inventory.release(orderID: $0.request, token: $0.token).state }
+        app.serve(records) { try await inventory.store.workingRecords.page($0) }
+        app.serve(removeRecords) { try await inventory.store.workingRecords.remove($0) }
+        app.serve(stock) { _ in try await inventory.stock() }
+        if inventory.borrower == nil { app.serve(restock) { try await inventory.restock($0) } }
+        // A move changes the rows of ended orders, so each check would have to count everything.
+        app.serve(audit) { inventory.store.isMoving() ? [] : try await auditor.findings(settledBefore: $0) }
+        app.serve(reservations) { try await Books.reservations(of: $0, in: database) }
+        app.serve(products) {
+            InventoryAPI.ProductList(products: try await inventory.products(ids: $0, isLocal: true))
         }
+        app.serve(totals) { InventoryAPI.ProductList(products: try await inventory.products(ids: $0)) }
+        app.serve(reserve) { try await inventory.reserve($0.request, token: $0.token, waits: true).state }
+        app.serve(hold) {
+            try await inventory.reserve($0.request, token: $0.token, waits: true, isTry: true).state
+        }
+        app.serve(commit) { try await inventory.commit(orderID: $0.request, token: $0.token).state }
+        app.serve(takeBack) { try await inventory.takeBack($0.request, token: $0.token) }
+        app.serve(release) { try await inventory.release(orderID: $0.request, token: $0.token).state }
     }
 }

@@ -5,14 +5,15 @@ struct InventoryRoutes: Sendable {
     let catalogue: ShownCatalogue
     let gate: OrderGate
 
-    func add(to router: Router<ServiceContext>) {
+    func add(to app: ComponentContext) {
+        let router: RouteCollection<ServiceContext> = app.router
         router.get("/products") { request, _ in
             try Response.json(try await catalogue.page(ProductQuery(request)))
         }
         router.get("/products/:id") { _, context in
             try Response.json(try await catalogue.product(try context.productID("id")))
         }
-        addInternal(to: router)
+        app.internalRoutes(addInternal)
     }
 
     /// Adds the HTTP equivalents of `InventoryRPC`. The gateway does not route to them.

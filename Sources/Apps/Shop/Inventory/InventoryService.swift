@@ -44,7 +44,7 @@ final class InventoryService: Sendable {
         self.clock = clock
     }
 
-    var lineTerms: StockQueue.Settings {
+    static func lineTerms(_ tunables: SettingValues) -> StockQueue.Settings {
         StockQueue.Settings(
             maxLength: tunables[InventoryTunable.lineLength], timeout: tunables[InventoryTunable.lineSeconds] * 1000)
     }
@@ -109,7 +109,7 @@ final class InventoryService: Sendable {
         let now = clock.milliseconds
         let lease = tunables[InventoryTunable.reservationSeconds] * 1000
         // The only queue is that of the home partition.
-        let terms = waits && borrower == nil ? lineTerms : nil
+        let terms = waits && borrower == nil ? Self.lineTerms(tunables) : nil
         let expiresAt = isTry ? nil : now + lease
         while true {
             var outcome = try await store.reserve(
@@ -170,7 +170,6 @@ final class InventoryService: Sendable {
         try await store.boundWaits(
             now: clock.milliseconds, lease: tunables[InventoryTunable.reservationSeconds] * 1000,
             lineTimeout: tunables[InventoryTunable.lineSeconds] * 1000)
-        try await lender?.dropAbsentClaims(now: clock.milliseconds)
         var total = 0
         while true {
             let count = try await store.expireReservations(now: clock.milliseconds, limit: Self.sweepBatch)

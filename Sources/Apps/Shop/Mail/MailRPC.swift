@@ -24,16 +24,14 @@ enum MailRPC {
         var addressDigest: String?
     }
 
-    static func serving(_ mails: MailService, _ erasures: MailErasures) -> RPCService {
-        RPCService("shop.Mail") { service in
-            service.on(send) { request in
-                try await mails.send(request)
-                return NoContent()
-            }
-            service.on(forget) { account in
-                try await erasures.add(account)
-                return NoContent()
-            }
+    static func serve(_ mails: MailService, _ erasures: MailErasures, in app: ComponentContext) {
+        app.serve(send) { request in
+            try await mails.send(request)
+            return NoContent()
+        }
+        app.serve(forget) { account in
+            try await erasures.add(account)
+            return NoContent()
         }
     }
 }

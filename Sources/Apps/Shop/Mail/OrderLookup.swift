@@ -5,11 +5,11 @@ import ApusCoordination
 struct OrderLookup: Sendable {
     typealias Results = [OrderRPC.OrderKey: Result<OrderContents, any Error>]
 
-    let client: PeerClient
+    let orders: Peer
 
     /// Returns an error only for the orders whose partition or shard is unavailable, so that the other mails are not delayed.
     func contents(of keys: [OrderRPC.OrderKey]) async -> Results {
-        let labels: [PartitionLabel] = client.directory.instances(of: ShopPart.order.rawValue).compactMap(\.partition)
+        let labels: [PartitionLabel] = orders.instances.compactMap(\.partition)
         let groups: [Int?: [OrderRPC.OrderKey]] = Dictionary(grouping: keys) { key in
             labels.first { $0.slots.contains(PartitionRoute.slot(of: key.userID)) }?.number
         }
@@ -27,7 +27,7 @@ struct OrderLookup: Sendable {
             while let first = missing.first {
                 let batch: [OrderRPC.OrderKey] = Array(missing.prefix(OrderContents.maxCount))
                 let found: [OrderContents] = try await RequestPriority.$current.withValue(.background) {
-                    try await client.call(OrderRPC.contents, batch, of: .order, at: .key(first.userID))
+                    try await orders.call(OrderRPC.contents, batch, at: .key(first.userID))
                 }
                 guard !found.isEmpty else { throw Problem.unavailable("The order is moving to another partition.") }
                 for contents in found { results[contents.key] = .success(contents) }

@@ -1,31 +1,30 @@
-import ApusCoordination
+import ApusApp
+import ApusCluster
 import ApusDeployment
-import ApusPrimitives
 import Foundation
 
-/// The text that `shop run` prints once it accepts requests: its addresses, and sample commands that place an order.
+/// The first steps with a shop that has opened.
 enum OpeningMessage {
-    static let partitions: String =
-        "The data is partitioned: `shop partitions` lists the partitions, and `shop reshard` adds or removes some."
-
-    static func text(
-        url: String, instances: [(id: String, url: String)], mail: String?, console: String? = nil,
-        settings: RunSettings, isWhole: Bool
-    ) -> String {
-        let console = console.map { "\n\($0)" } ?? ""
-        let width = instances.map(\.id.count).max() ?? 0
-        var list = instances.map { "  " + $0.id.padded(to: width) + "  \($0.url)" }.joined(separator: "\n")
-        if let mail { list += "\n\n\(mail)" }
-        if let dashboard = instances.first(where: { $0.id.hasPrefix(ShopPart.dashboard.rawValue) }) {
-            list += "\n\nThe operator's dashboard is at \(dashboard.url)\(DashboardHost.path)"
+    static func text(of opening: Opening) -> String? {
+        let data: DataSettings = opening.settings.data
+        var lines: [String] = []
+        if opening.settings.instances.contains(where: { $0.component == Mailer.name }) {
+            lines.append((try? ShopSettings(opening.settings.variables).mail.summary(data: data.directory)) ?? "")
         }
-        guard isWhole else { return "Part of the shop is running:\n\(list)\(console)" }
+        if let dashboard = opening.instances.first(where: { $0.id.hasPrefix(Dashboard.name) }) {
+            lines.append("The operator's dashboard is at \(dashboard.url)\(Dashboard.path)")
+        }
+        guard let url = opening.urls.first else { return lines.isEmpty ? nil : lines.joined(separator: "\n") }
+        let command: String = [
+            ProcessCommand.ownProgram, "merchants", "add", "YOUR_EMAIL", "--data", data.directory.path,
+        ]
+        .map { $0.contains(/[^\w\/.-]/) ? "'\($0.replacing("'", with: #"'\''"#))'" : $0 }.joined(separator: " ")
         return """
-            Services:
-            \(list)
-
-            The shop is open at \(url)
-            \(storefront(url: url, settings))\(console)
+            Open it in a browser, sign up, and buy something with a test card.
+            To manage products and orders at \(url)/merchant, sign up and then run this\
+            \(data.database == nil ? "" : " with the shop's database settings"):
+              \(command)
+            \(lines.joined(separator: "\n"))
 
             To order through the JSON API instead, paste this:
 
@@ -34,28 +33,6 @@ enum OpeningMessage {
             Card 4000000000000002 is declined: order with it to watch the saga being compensated.
             Ctrl-C stops the shop; its data is kept.
             """
-    }
-
-    /// Returns the first steps for a buyer and for a merchant.
-    static func storefront(url: String, _ settings: RunSettings) -> String {
-        let command: String = [
-            ProcessCommand.ownProgram, "merchants", "add", "YOUR_EMAIL", "--data", settings.data.path,
-        ]
-        .map { $0.contains(/[^\w\/.-]/) ? "'\($0.replacing("'", with: #"'\''"#))'" : $0 }.joined(separator: " ")
-        let database: String = settings.database == nil ? "" : " with the shop's database settings"
-        return """
-            Open it in a browser, sign up, and buy something with a test card.
-            To manage products and orders at \(url)/merchant, sign up and then run this\(database):
-              \(command)
-            """
-    }
-
-    /// Returns where the mails go, and the commands that show the lag of their event logs.
-    static func mail(_ settings: RunSettings, logs: [ServiceInstance]) -> String {
-        settings.mail.summary(data: settings.data)
-            + logs.map {
-                "\nThe queue of \($0.id): apus ctl topic lag --broker \(HostPort(host: $0.host, port: $0.port))"
-            }.joined()
     }
 
     /// Returns commands that place an order. They need a POSIX shell, curl and sed.
@@ -68,11 +45,5 @@ enum OpeningMessage {
         ORDER=$(curl -sS $SHOP/orders -H "authorization: Bearer $TOKEN" -H "$JSON" -H "idempotency-key: $(date +%s)" -d '{"card_number":"4242424242424242"}' | sed 's/.*"id":"\([^"]*\)".*/\1/')
         sleep 1; curl -sS -w '\n' $SHOP/orders/$ORDER -H "authorization: Bearer $TOKEN"
         """#
-    }
-}
-
-extension String {
-    func padded(to width: Int) -> String {
-        self + String(repeating: " ", count: max(0, width - count))
     }
 }

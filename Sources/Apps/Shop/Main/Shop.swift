@@ -1,27 +1,19 @@
 import ApusApp
+import ApusCluster
 import ApusObservability
 import ApusShopLoad
-import ArgumentParser
 
 /// The reference order platform on Apus.
 @main
-struct Shop: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "shop",
-        abstract: "An order platform on Apus: seven services, a gateway and a dashboard.",
-        discussion: """
-            `shop` alone starts all of it in one process and prints how to place an order; `shop cluster` starts it as \
-            many processes. `shop audit` checks the data, and `shop bench` measures the speed. See `shop help <subcommand>`.
-            """,
-        version: ApusVersion.text,
-        subcommands: [
-            RunCommand.self, ClusterCommand.self, AuditCommand.self, MoveCommand.self, BackupCommand.self,
-            RestoreCommand.self, ReshardCommand.self, PartitionsCommand.self, ClientsCommand<DataOptions>.self,
-            SagasCommand<DataOptions>.self,
-            OrdersCommand.self, MerchantsCommand.self, HealthCommand.self,
-            ProductsCommand.self, LoadCommand.self,
-        ],
-        defaultSubcommand: RunCommand.self)
-
-    static func main() async { await AppProcess.main(Self.self) }
+struct Shop: App {
+    static let components: [any Component.Type] = [
+        Users.self, Auth.self, Carts.self, Inventory.self, Payments.self, Mailer.self, Orders.self, Dashboard.self,
+    ]
+    static let commands: [any ParsableCommand.Type] = [
+        AuditCommand.self, OrdersCommand.self, MerchantsCommand.self, ProductsCommand.self, LoadCommand.self,
+    ]
+    static let extensions: [any AppExtension] = [Cluster.shop, ShopVariables(), ShopProcess()]
+    /// The routes verify tokens by themselves, with the issuer and the errors that clients of earlier releases know.
+    static let login: [LoginProvider] = [.verifier { _ in .anonymous }]
+    static let programVersion: String? = ApusVersion.text
 }

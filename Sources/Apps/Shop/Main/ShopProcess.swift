@@ -1,89 +1,57 @@
 import ApusApp
-import ApusCoordination
-import ApusGateway
-import ApusHealer
-import ApusObservability
-import Foundation
-import NIOCore
+import ApusPostgres
+import ApusSecurity
 
-/// Runs a shop in one process until a signal stops it.
-enum ShopProcess {
-    /// - Throws: an error with a message for the operator.
-    static func run(_ given: RunSettings) async throws {
-        var settings: RunSettings = given
-        ApusObservability.bootstrap(service: "shop", logLevel: settings.logLevel)
-        AppProcess.setOrigin(settings.origin)
-        let logger = Logger(label: "shop")
-        if settings.parts.contains(.gateway) {
-            try await AppProcess.checkAddress(settings.host, settings.port, names: ("--host", "--port"))
-        }
-        for port in settings.internalPorts {
-            try await AppProcess.checkAddress(
-                settings.internalHost, port, names: ("--internal-host", "--internal-port"))
-        }
-        if let console = settings.console {
-            settings.consolePort = try console.choose(besides: [settings.port] + settings.internalPorts)
-        }
-        let shop = try await ShopApplication(settings, logger: logger)
-        do {
-            var services = shop.services
-            let console = try await Self.console(of: shop, settings, logger: logger)
-            try shop.runtime.recordDirectories()
-            if let made = console {
-                // Starting right after the store, they stop late enough to export the last spans of the other services.
-                services.insert(contentsOf: made.services + [made.exporter], at: 1)
-                if let healer = made.healer { services.append(healer) }
-            }
-            try await AppProcess.run(services, logger: logger) { [settings] in
-                try await announcement(of: shop, console, settings)
-            }
-        } catch {
-            await shop.runtime.close()
-            throw error
-        }
-        await shop.runtime.close()
+/// The settings of the shop's databases, and the services that all components of a process share.
+struct ShopProcess: AppExtension {
+    func configure(_ layout: inout DataLayout) {
+        layout.terms.deployment = "shop"
+        layout.backsUpMessages = false
+        // The registry has the trust domain, which cannot be used without its keys.
+        layout.backupFiles = ["mesh/authority.key", "mesh/root.key", "mesh/policy.yaml"]
+        layout.sqlite.queriesOnCaller = true
+        layout.postgres.connections = nil
+        layout.postgres.maxSilence = .seconds(20)
+        layout.postgres.parameters = [
+            // A process that hangs while it holds the write lock blocks all others.
+            "idle_in_transaction_session_timeout": "5s",
+            // All statements use an index, and planning them again would take longer than running them.
+            "plan_cache_mode": "force_generic_plan",
+            // A plan for a small table would keep scanning it. The raised cost of an unavoidable scan would trigger the JIT.
+            "enable_seqscan": "off", "jit": "off",
+        ]
     }
 
-    /// With `auto` and no healer, the shop starts even if its console cannot.
-    private static func console(of shop: ShopApplication, _ settings: RunSettings, logger: Logger) async throws
-        -> LocalConsole?
-    {
-        guard let wish = settings.console, let port = settings.consolePort else { return nil }
-        do {
-            return try settings.openConsole(
-                port: port, store: shop.runtime.store, additions: shop.consoleAdditions, logger: logger)
-        } catch  where wish == .auto && settings.healing == nil {
-            logger.warning("continuing without a console", metadata: ["error": "\(error)"])
-            return nil
-        }
+    func configure(_ plan: inout RunPlan) {
+        // The waiting rooms queue requests in place of the hosts.
+        plan.runtime.host = HostSettings()
+        plan.runtime.host.zone = plan.port.zone
+        // Each mail is a file of its own, so the order of a buyer's events does not matter.
+        plan.runtime.prefersLocalEventLog = true
     }
 
-    private static func announcement(of shop: ShopApplication, _ console: LocalConsole?, _ settings: RunSettings)
-        async throws -> String
-    {
-        try await shop.waitUntilReady()
-        var instances: [(id: String, url: String)] = []
-        for host in shop.runtime.hosts { instances.append((host.id, try await host.boundAddress.url)) }
-        for own in ShopPart.partitioned.flatMap(settings.componentInstances) {
-            instances += shop.runtime.directory.instances(of: own.component)
-                .filter { instance in instance.partition.map { "\(own.id)-p\($0.number)" } == instance.id }
-                .map { ($0.id, AppProcess.url(host: $0.host, port: $0.port)) }
+    func attach(to process: inout ProcessContext) async throws {
+        let app: AppContext = process.app
+        process.services += try app.dependency(ShopCaches.dependency).services
+        guard process.data.isPartitioned else { return }
+        let standby: StandbyVerifier = try app.dependency(StandbyVerifier.dependency)
+        process.services += standby.verifier.services
+        process.services.append(
+            standby.keys.service(issuer: Auth.name, directory: app.directory, logger: app.logger))
+    }
+}
+
+extension DataLayout {
+    static let shop: DataLayout = Shop.dataLayout
+}
+
+extension ComponentStorage {
+    /// Returns a database that releases without components can still open, as a rolling upgrade needs.
+    static func shop(_ complete: @escaping @Sendable (inout DatabaseSchema) -> Void) -> ComponentStorage {
+        .adopted { schema in
+            schema.isRequired = true
+            schema.optionalMigrations = [ShopPart(rawValue: schema.name)?.siteMigrations ?? []]
+            complete(&schema)
         }
-        let port = try await shop.gateway?.boundAddress.port ?? settings.port
-        let url = AppProcess.url(host: settings.host, port: port)
-        // Orders need no mail.
-        let isWhole = settings.parts.union([.mail]) == Set(ShopPart.allCases)
-        if !isWhole, shop.gateway != nil {
-            instances += settings.names(of: .gateway).map { ($0, url) }
-        }
-        var logs: [ServiceInstance] = []
-        for log in shop.runtime.eventLogs { logs.append(try await log.registration) }
-        let mail = settings.parts.contains(.mail) ? OpeningMessage.mail(settings, logs: logs) : nil
-        let partitions: String? = shop.runtime.data.isPartitioned ? OpeningMessage.partitions : nil
-        let notes = [partitions, try await console?.announcement(), shop.credentials.map(settings.instructions)]
-            .compactMap(\.self)
-        return OpeningMessage.text(
-            url: url, instances: instances, mail: mail, console: notes.isEmpty ? nil : notes.joined(separator: "\n"),
-            settings: settings, isWhole: isWhole)
     }
 }

@@ -7,7 +7,7 @@ struct OrderEraser: Sendable {
     let desk: OrderDesk
     /// Nil for a shop without sites.
     let copies: OrderCopies?
-    let client: PeerClient
+    let payments: Peer
 
     /// - Throws: `Problem` 409 while an order or a refund is open, because it may still write such data.
     func forget(_ user: String) async throws {
@@ -16,7 +16,7 @@ struct OrderEraser: Sendable {
         var last: String?
         repeat {
             let ids: [String] = try await store.orders(of: user, before: last, limit: Self.pageSize).map(\.id)
-            if !ids.isEmpty { _ = try await client.call(PaymentRPC.forget, ids, of: .payment) }
+            if !ids.isEmpty { _ = try await payments.call(PaymentRPC.forget, ids) }
             last = ids.last
         } while last != nil
         try await copies?.forget(user)

@@ -2,34 +2,34 @@ import ApusApp
 
 extension OrderPeers {
     /// Calls the shop's services, which recognize a repeated step by its order's ID.
-    init(calling client: PeerClient, logger: Logger) {
-        let steps = StepCaller(client: client, logger: logger)
+    init(carts: Peer, inventory: Peer, payments: Peer, logger: Logger) {
+        let steps = StepCaller(logger: logger)
         self.init(
-            cart: { CartSnapshot(try await client.call(CartRPC.get, $0, of: .cart)) },
+            cart: { CartSnapshot(try await carts.call(CartRPC.get, $0)) },
             tokenize: {
-                try await client.call(PaymentRPC.tokenize, .init(cardNumber: $0.digits), of: .payment).cardToken
+                try await payments.call(PaymentRPC.tokenize, .init(cardNumber: $0.digits)).cardToken
             },
             checkOut: { state, _ in
                 let request = CartAPI.CheckoutRequest(orderID: state.orderID, version: state.cartVersion)
-                try await steps.call(CartRPC.checkOut, .init(userID: state.userID, request: request), of: .cart)
+                try await steps.call(CartRPC.checkOut, .init(userID: state.userID, request: request), of: carts)
             },
             restoreCart: { state, _ in
                 let request = CartAPI.RestoreRequest(orderID: state.orderID)
-                try await steps.call(CartRPC.restore, .init(userID: state.userID, request: request), of: .cart)
+                try await steps.call(CartRPC.restore, .init(userID: state.userID, request: request), of: carts)
             },
             reserve: { state, call in
                 let method = call.operation == .try ? InventoryRPC.hold : InventoryRPC.reserve
-                try await steps.call(method, call.fenced(state.reservation), of: .inventory)
+                try await steps.call(method, call.fenced(state.reservation), of: inventory)
             },
-            release: { try await steps.call(InventoryRPC.release, $1.fenced($0.orderID), of: .inventory) },
+            release: { try await steps.call(InventoryRPC.release, $1.fenced($0.orderID), of: inventory) },
             charge: { state, call in
                 let request = PaymentAPI.ChargeRequest(
                     orderID: state.orderID, amount: Money(state.total), currency: state.currency,
                     cardToken: state.cardToken)
-                try await steps.call(PaymentRPC.charge, call.fenced(request), of: .payment)
+                try await steps.call(PaymentRPC.charge, call.fenced(request), of: payments)
             },
-            refund: { try await steps.call(PaymentRPC.refund, $1.fenced($0.orderID), of: .payment) },
-            commit: { try await steps.call(InventoryRPC.commit, $1.fenced($0.orderID), of: .inventory) })
+            refund: { try await steps.call(PaymentRPC.refund, $1.fenced($0.orderID), of: payments) },
+            commit: { try await steps.call(InventoryRPC.commit, $1.fenced($0.orderID), of: inventory) })
     }
 }
 
@@ -51,32 +51,31 @@ extension CartSnapshot {
 }
 
 private struct StepCaller {
-    let client: PeerClient
     let logger: Logger
 
     /// Makes the call of a saga step.
     ///
     /// - Throws: `OrderRefusal` for a rejection, `OrderClaimLost`, `SagaWait`, or any error with an unknown outcome.
     @discardableResult
-    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of part: ShopPart)
+    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of peer: Peer)
         async throws -> Output
     {
         do {
-            return try await client.call(method, input, of: part)
+            return try await peer.call(method, input)
         } catch {
-            throw stepError(of: error, from: part)
+            throw stepError(of: error, from: peer)
         }
     }
 
     /// Not inlined, because a problem would enlarge the async frame of every call.
     @inline(never)
-    private func stepError(of error: any Error, from part: ShopPart) -> any Error {
+    private func stepError(of error: any Error, from peer: Peer) -> any Error {
         guard let problem = error as? Problem else { return error }
         if problem.isUnexpectedRejection {
             logger.warning(
                 "a service rejected a step of an order",
                 metadata: [
-                    "service": "\(part.rawValue)", "status": "\(problem.status)", "title": "\(problem.title)",
+                    "service": "\(peer.name)", "status": "\(problem.status)", "title": "\(problem.title)",
                     "detail": "\(problem.detail ?? "")",
                 ])
         }

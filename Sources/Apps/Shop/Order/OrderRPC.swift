@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusApp
 
 enum OrderRPC {
     struct OrderKey: Codable, Hashable, Sendable {
@@ -30,17 +30,14 @@ enum OrderRPC {
     /// Takes the ID of a deleted user, at that user's partition. It fails with 409 while the user has an open order.
     static let forget: RPCMethod<String, NoContent> = RPCMethod("shop.Orders.Forget", .idempotent)
 
-    static func serving(_ orders: OrderDesk, _ auditor: LiveAuditor, _ admin: OrderAdminHost) -> RPCService {
-        RPCService("shop.Orders") { service in
-            admin.add(to: &service)
-            service.on(sale) { _ in try await orders.sale(audit: auditor.status) }
-            service.on(recent) { try await orders.recent(limit: min(max($0, 1), OrderRoutes.maxRecent)) }
-            service.on(overdue) { try await orders.overdue(limit: min($0, OrderRoutes.maxRecent)) }
-            service.on(status) { try await orders.status(of: $0) }
-            service.on(steps) { try await orders.service(of: $0.userID).order($0.orderID, of: $0.userID).steps ?? [] }
-            service.on(contents) { try await orders.contents(of: $0) }
-            service.on(intervene) { try await orders.intervene($0) }
-            service.on(outboxLength) { _ in try await orders.outboxLength() }
-        }
+    static func serve(_ orders: OrderDesk, _ auditor: LiveAuditor, in app: ComponentContext) {
+        app.serve(sale) { _ in try await orders.sale(audit: auditor.status) }
+        app.serve(recent) { try await orders.recent(limit: min(max($0, 1), OrderRoutes.maxRecent)) }
+        app.serve(overdue) { try await orders.overdue(limit: min($0, OrderRoutes.maxRecent)) }
+        app.serve(status) { try await orders.status(of: $0) }
+        app.serve(steps) { try await orders.service(of: $0.userID).order($0.orderID, of: $0.userID).steps ?? [] }
+        app.serve(contents) { try await orders.contents(of: $0) }
+        app.serve(intervene) { try await orders.intervene($0) }
+        app.serve(outboxLength) { _ in try await orders.outboxLength() }
     }
 }

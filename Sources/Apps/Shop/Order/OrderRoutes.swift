@@ -25,14 +25,17 @@ final class OrderRoutes: Sendable {
         self.authenticate = authenticate
     }
 
-    func add(to router: Router<ServiceContext>) {
+    func add(to app: ComponentContext) {
+        let router: RouteCollection<ServiceContext> = app.router
         router.post("/orders") { request, context in try await self.place(request, context) }
         router.get("/orders") { request, _ in try await self.list(request) }
         router.get("/orders/:id") { request, context in try await self.show(request, context) }
         if let site = sites?.site { router.get(RouterPath(LocalSite.path)) { _, _ in try Response.json(site.summary) } }
-        router.get("/internal/orders/recent") { request, _ in
-            let limit = try request.queryNumber("limit", in: 1...Self.maxRecent) ?? 20
-            return try Response.json(try await self.desk.recent(limit: limit))
+        app.internalRoutes { router in
+            router.get("/internal/orders/recent") { request, _ in
+                let limit = try request.queryNumber("limit", in: 1...Self.maxRecent) ?? 20
+                return try Response.json(try await self.desk.recent(limit: limit))
+            }
         }
     }
 

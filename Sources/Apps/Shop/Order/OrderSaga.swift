@@ -11,8 +11,6 @@ enum OrderSaga {
         case create, reserve, charge, confirm
     }
 
-    static let peers = [ShopPart.cart, .inventory, .payment]
-
     static func definition(_ steps: OrderSteps) -> Saga<OrderSagaState> {
         let (sell, confirmations) = (body(steps.confirm), SagaWrites<OrderStore.Ending>(OrderStore.confirm))
         let confirm: SagaStep<OrderSagaState>.Body = { state, context in

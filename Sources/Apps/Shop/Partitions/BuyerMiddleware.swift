@@ -6,7 +6,7 @@ import ApusApp
 struct BuyerMiddleware: RouterMiddleware {
     typealias Context = ServiceContext
 
-    let part: ShopPart
+    let component: String
     let partition: Partition
     let client: ServiceClient
     /// The handlers' verifier, which checks the signature of a token only once.
@@ -24,7 +24,7 @@ struct BuyerMiddleware: RouterMiddleware {
         } else {
             return try await next(request, context)
         }
-        return try await PartitionMiddleware(partition, service: part.rawValue, client: client) { _ in buyer }
+        return try await PartitionMiddleware(partition, service: component, client: client) { _ in buyer }
             .handle(request, context: context, next: next)
     }
 }

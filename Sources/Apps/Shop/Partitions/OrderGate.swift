@@ -9,7 +9,7 @@ struct OrderGate: Sendable {
     ///
     /// - Throws: `Problem` 404 if the order is not in this partition, 503 if it is moving; or the error of `body`.
     func withOrder<Value>(_ id: String, _ body: () async throws -> Value) async throws -> Value {
-        guard let database = partition?.database(of: ShopPart.order.rawValue) else { return try await body() }
+        guard let database = partition?.database(of: Orders.name) else { return try await body() }
         let pass: PartitionPass? = try await OrderStore(database: database, partition: partition).pass(forOrder: id)
         defer { pass?.end() }
         return try await body()

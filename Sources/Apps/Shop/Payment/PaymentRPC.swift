@@ -13,16 +13,14 @@ enum PaymentRPC {
     /// Takes the IDs of a deleted user's orders.
     static let forget: RPCMethod<[String], NoContent> = RPCMethod("shop.Payments.Forget", .idempotent)
 
-    static func serving(_ payments: PaymentService) -> RPCService {
-        RPCService("shop.Payments") { service in
-            service.on(ledger) { try await Books.ledger(of: $0, in: payments.store.database) }
-            service.on(forget) { ids in
-                try await payments.store.forgetCards(ofOrders: ids)
-                return NoContent()
-            }
-            service.on(tokenize) { try await payments.keep($0) }
-            service.on(charge) { try await payments.charge($0.request, token: $0.token).state }
-            service.on(refund) { try await payments.refund(orderID: $0.request, token: $0.token).state }
+    static func serve(_ payments: PaymentService, in app: ComponentContext) {
+        app.serve(ledger) { try await Books.ledger(of: $0, in: payments.store.database) }
+        app.serve(forget) { ids in
+            try await payments.store.forgetCards(ofOrders: ids)
+            return NoContent()
         }
+        app.serve(tokenize) { try await payments.keep($0) }
+        app.serve(charge) { try await payments.charge($0.request, token: $0.token).state }
+        app.serve(refund) { try await payments.refund(orderID: $0.request, token: $0.token).state }
     }
 }

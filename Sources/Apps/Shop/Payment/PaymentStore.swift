@@ -27,7 +27,7 @@ struct PaymentStore: Sendable {
     static let partitioning: DatabaseSchema.Partitioning = .init(tables: [
         PartitionedTables("cards", id: "token_digest", key: .everywhere),
         PartitionedTables(
-            "charges", id: "order_id", key: .parent(component: ShopPart.order.rawValue, table: "orders"),
+            "charges", id: "order_id", key: .parent(component: Orders.name, table: "orders"),
             children: ["ledger": "order_id"]),
     ])
 

@@ -23,3 +23,12 @@ struct WaitingRoom: Sendable {
         }
     }
 }
+
+extension WaitingRoom {
+    /// Creates the room of a component, whose handlers must neither block nor hash passwords.
+    init(in app: ComponentContext) {
+        self.init(policy: app.policy("\(app.instance.component)-waiting-room", Self.standard))
+        app.hostSettings.admitOrders()
+        app.hostSettings.requestsOnEventLoop = true
+    }
+}

@@ -37,10 +37,10 @@ struct OrderCopies: Sendable {
     let database: any SQLDatabase
     private let site: String
 
-    init(_ platform: ShopPlatform, at site: LocalSite) {
-        database = platform.firstPartitionDatabase ?? platform.data.database
+    init(_ app: ComponentContext, at site: LocalSite) {
+        database = app.firstPartitionDatabase ?? app.database
         self.site = site.name
-        store = platform.store(at: site, in: database) { _, value, incoming, change in
+        store = app.store(at: site, in: database) { _, value, incoming, change in
             value.merge(incoming)
             guard let copy = try Self.latest(of: value) else { return }
             try Self.keep(copy, chore: copy.home == site.name ? .check : nil, at: site.name, change.connection)

@@ -23,9 +23,9 @@ struct SiteCatalog: Sendable {
         }
     }
 
-    func services(of platform: ShopPlatform, at site: LocalSite) -> [any Service] {
+    func services(of app: ComponentContext, at site: LocalSite) -> [any Service] {
         let fetching: [any Service] = site.others.map { other in
-            platform.repeatingWhileActive("replicating the catalog of \(other)", every: Self.interval) {
+            app.repeatingWhileActive("replicating the catalog of \(other)", every: Self.interval) {
                 guard site.reachable.contains(other) else { return }
                 try await catchUp(with: other) { revision in
                     try await Deadline.within(Self.timeout) {
@@ -36,7 +36,7 @@ struct SiteCatalog: Sendable {
         }
         // Commands such as `shop products` write to the database from another process, which cannot notify this one.
         let lastRevision: Locked<Int64> = Locked(0)
-        let check: any Service = platform.repeating("checking the catalog for changes", every: Self.interval) {
+        let check: any Service = app.repeating("checking the catalog for changes", every: Self.interval) {
             let rows = try await database.query(
                 "SELECT COALESCE(MAX(revision), 0), (SELECT COUNT(*) FROM pending_stock) FROM products")
             let revision: Int64 = try rows[0].decode(at: 0)

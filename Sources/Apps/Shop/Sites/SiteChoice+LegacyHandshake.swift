@@ -10,13 +10,11 @@ extension SiteChoice {
     /// Returns the site with the legacy handshake on if it was a site before links had TLS, and off otherwise, unless the site file
     /// has the setting.
     func settingLegacyHandshake(
-        from data: [ShopPart: ServiceData], store: any CoordinationStore, logger: Logger
+        from databases: [any SQLDatabase], store: any CoordinationStore, logger: Logger
     ) async throws -> SiteChoice {
         guard map.legacyHandshake == nil else { return self }
         var marks: [Bool] = []
-        for (part, data) in data where !part.siteMigrations.isEmpty {
-            marks.append(try await SiteMark.predatesTLS(data.database))
-        }
+        for database in databases { marks.append(try await SiteMark.predatesTLS(database)) }
         let marked = marks.isEmpty ? nil : marks.contains(true)
         var choice = self
         do {

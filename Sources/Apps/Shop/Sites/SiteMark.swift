@@ -31,13 +31,13 @@ struct SiteMark: Decodable, Sendable, Equatable {
     }
 
     /// - Throws: `AppError` if the data does not belong to the site `choice`.
-    static func check(_ site: StoredDatabase, of part: ShopPart, against choice: SiteChoice?) async throws {
+    static func check(_ site: StoredDatabase, against choice: SiteChoice?) async throws {
         try await site.database.read { connection in
             if let mark = try read(at: site, connection) {
                 guard mark.name != choice?.name else { return }
                 throw AppError("\(site) has the data of the site \(mark.name); start it with --site \(mark.name)")
             }
-            guard let choice, !choice.isFirst, let table = part.tableOfCustomers,
+            guard let choice, !choice.isFirst, let table = ShopPart(rawValue: site.schema.name)?.tableOfCustomers,
                 try connection.queryOne("SELECT 1 FROM \(raw: table) LIMIT 1") != nil
             else { return }
             throw AppError(
@@ -69,7 +69,7 @@ extension ShopPart {
         case .inventory: copies + [StockLedger.migration]
         case .order: copies + [OrderCopies.migration]
         case .cart, .payment: marks
-        case .mail, .dashboard, .gateway: []
+        case .mail, .dashboard: []
         }
     }
 

@@ -13,8 +13,8 @@ extension SiteOrders {
     /// Only the buyer's partition can tell whether an order is lost.
     private var repair: PartitionedMethod<Repair, NoContent> {
         PartitionedMethod(
-            RPCMethod("shop.SiteOrders.Repair", .idempotent), in: partition, service: ShopPart.order.rawValue,
-            client: client.routed, key: { $0.copy.order.userID },
+            RPCMethod("shop.SiteOrders.Repair", .idempotent), in: partition, service: Orders.name,
+            client: client, key: { $0.copy.order.userID },
             work: { repair in
                 switch repair.chore {
                 case .check: try await check(repair.copy)
@@ -27,23 +27,23 @@ extension SiteOrders {
     /// Runs the sagas once the inventory has written off what a restore has lost.
     func delaying(_ sagas: any Service) -> any Service { sagas.starting { try await stockIsKnown.value } }
 
-    func part(of platform: ShopPlatform, door: WaitingRoom) -> SitePart {
+    func part(of app: ComponentContext, door: WaitingRoom) -> SitePart {
         var publishing = desk.services.flatMap { service in
-            platform.sweeps("replicating orders") { try await publish(after: $0, in: service.store) }
+            app.sweeps("replicating orders") { try await publish(after: $0, in: service.store) }
         }
         publishing.append(
-            platform.repeatingWhileActive("replicating the outcomes of orders", every: RowSweep.interval) {
+            app.repeatingWhileActive("replicating the outcomes of orders", every: RowSweep.interval) {
                 try await publishEnds()
             })
-        let mending = platform.repeatingWhileActive("repairing orders", every: .milliseconds(500)) {
+        let mending = app.repeatingWhileActive("repairing orders", every: .milliseconds(500)) {
             // The first partition distributes the repairs of all partitions.
             guard partition?.number ?? 1 == 1 else { return }
             try await perform(.check)
             try await perform(.refund)
         }
         let place = PartitionedMethod<Request, Reply>(
-            RPCMethod("shop.SiteOrders.PlaceForwarded"), in: partition, service: ShopPart.order.rawValue,
-            client: client.routed, key: { $0.user },
+            RPCMethod("shop.SiteOrders.PlaceForwarded"), in: partition, service: Orders.name,
+            client: client, key: { $0.user },
             work: { request in
                 try await replica.admit()
                 return try await door.admit { try await take(request) }

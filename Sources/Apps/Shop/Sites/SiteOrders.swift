@@ -47,27 +47,30 @@ struct SiteOrders: Sendable {
     let logger: Logger
     let stockIsKnown = Signal<Void>()
     let partition: Partition?
-    let client: PeerClient
+    let client: ServiceClient
+    private let carts: Peer
+    private let users: Peer
     private let homes = Locked<[String: String]>([:])
 
     var site: LocalSite { replica.site }
 
-    init(_ platform: ShopPlatform, at site: LocalSite, desk: OrderDesk) {
-        (self.desk, client, logger) = (desk, platform.client, platform.logger)
-        partition = platform.partition
-        copies = OrderCopies(platform, at: site)
+    init(_ app: ComponentContext, at site: LocalSite, desk: OrderDesk) {
+        (self.desk, client, logger) = (desk, app.client, app.logger)
+        (carts, users) = (app.optionalPeer(Carts.self), app.optionalPeer(Users.self))
+        partition = app.partition
+        copies = OrderCopies(app, at: site)
         replica = SiteReplica(
-            copies.store, id: platform.part.replicaID, at: site, logger: logger, load: { try await desk.load() }
+            copies.store, id: app.part.replicaID, at: site, logger: logger, load: { try await desk.load() }
         ) {
-            [client, copies, partition, stockIsKnown] in
+            [stock = app.optionalPeer(Inventory.self), copies, partition, stockIsKnown] in
             // Until it is ready, the inventory may count units that were sold after a backup.
             if !site.others.isEmpty {
                 let state = ShopPart.inventory.replicaID.state
                 let inventory =
                     if partition == nil {
-                        try await client.call(state, NoContent(), of: .inventory)
+                        try await stock.call(state, NoContent())
                     } else {
-                        try await client.call(state, NoContent(), of: .inventory, at: .partition(1))
+                        try await stock.call(state, NoContent(), at: .partition(1))
                     }
                 guard inventory.isReady else { throw site.notCaughtUp }
             }
@@ -91,7 +94,7 @@ struct SiteOrders: Sendable {
         guard let other = try await destination(of: request, key: key) else {
             return try await door.admit { [request] in try await take(request).placement }
         }
-        request.cart = try await call(SiteCarts.pack, user, of: .cart) ?? []
+        request.cart = try await call(SiteCarts.pack, user, of: carts) ?? []
         // The rest needs none of the partition's rows, and a slow site must not delay a resharding.
         PartitionPass.current?.end()
         let reply: Reply
@@ -129,7 +132,7 @@ struct SiteOrders: Sendable {
         // The audit and the mails need the account.
         _ = try await home(of: request.user)
         if !request.cart.isEmpty,
-            try await call(SiteCarts.merge, .init(userID: request.user, request: request.cart), of: .cart) == nil
+            try await call(SiteCarts.merge, .init(userID: request.user, request: request.cart), of: carts) == nil
         {
             throw site.notCaughtUp
         }
@@ -141,7 +144,7 @@ struct SiteOrders: Sendable {
             where ["empty-cart", "cart-changed"].contains(problem.slug) && !site.reachable.isEmpty
         {
             // It may have been changed at another site a moment ago.
-            _ = try await call(ShopPart.cart.replicaID.catchUp, NoContent(), of: .cart)
+            _ = try await call(ShopPart.cart.replicaID.catchUp, NoContent(), of: carts)
             placement = try await service.place(
                 user: request.user, card: card, to: request.address, key: key, if: request.condition)
         }
@@ -170,11 +173,11 @@ struct SiteOrders: Sendable {
     }
 
     /// Returns nil if the response came from an instance that still runs without `--site`, as during a rolling restart.
-    private func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of part: ShopPart) async throws
+    private func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of peer: Peer) async throws
         -> Output?
     {
         do {
-            return try await client.call(method, input, of: part)
+            return try await peer.call(method, input)
         } catch let problem as Problem where problem.status == 501 {
             return nil
         }
@@ -183,7 +186,7 @@ struct SiteOrders: Sendable {
     private func home(of user: String) async throws -> String {
         if let home = homes.withLock({ $0[user] }) { return home }
         // All accounts of a shop that is becoming the first site are its own.
-        guard let home = try await call(SiteUsers.homeMethod, user, of: .user) else { return site.name }
+        guard let home = try await call(SiteUsers.homeMethod, user, of: users) else { return site.name }
         guard !home.isEmpty else { throw site.unavailable("has no copy of this account yet") }
         homes.withLock { homes in
             if homes.count >= Self.maxHomes { homes = [:] }

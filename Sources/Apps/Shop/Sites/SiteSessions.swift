@@ -16,9 +16,9 @@ struct SiteSessions: Sendable {
     private let store: SiteRecords
     private let site: LocalSite
 
-    init(_ platform: ShopPlatform, at site: LocalSite) {
+    init(_ app: ComponentContext, at site: LocalSite) {
         self.site = site
-        store = platform.store(at: site) { key, value, incoming, change in
+        store = app.store(at: site) { key, value, incoming, change in
             let isNew = value.values.isEmpty
             value.merge(incoming)
             guard isNew, key.hasPrefix(Self.endedPrefix), let until = value.values.first.flatMap({ Int64($0.text) })
@@ -27,14 +27,14 @@ struct SiteSessions: Sendable {
         }
     }
 
-    func part(of platform: ShopPlatform, keys: SigningKeys) async throws -> SitePart {
+    func part(of app: ComponentContext, keys: SigningKeys) async throws -> SitePart {
         // Before any site can fetch, so that one that has caught up knows the keys.
         try await share(keys)
-        let sharing: any Service = platform.repeatingWhileActive("sharing signing keys", every: .seconds(5)) {
+        let sharing: any Service = app.repeatingWhileActive("sharing signing keys", every: .seconds(5)) {
             try await share(keys)
         }
         return SitePart(
-            replica: SiteReplica(store, id: platform.part.replicaID, at: site, logger: platform.logger),
+            replica: SiteReplica(store, id: app.part.replicaID, at: site, logger: app.logger),
             services: [sharing])
     }
 

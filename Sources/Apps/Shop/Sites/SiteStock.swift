@@ -21,12 +21,12 @@ struct SiteStock: Sendable {
 
     /// - Parameter onMerge: is called with each product whose ledger arrives from another site.
     init(
-        _ platform: ShopPlatform, at site: LocalSite, isPartitioned: Bool, onMerge: @escaping @Sendable (String) -> Void
+        _ app: ComponentContext, at site: LocalSite, isPartitioned: Bool, onMerge: @escaping @Sendable (String) -> Void
     ) {
         self.isPartitioned = isPartitioned
         name = site.name
-        database = platform.data.database
-        store = platform.store(at: site) { [logger = platform.logger] product, entries, incoming, change in
+        database = app.database
+        store = app.store(at: site) { [logger = app.logger] product, entries, incoming, change in
             let supplied = StockLedger(entries).entries[site.name] ?? 0
             entries.merge(incoming)
             let ledger = StockLedger(entries)

@@ -28,11 +28,13 @@ extension ShopPart {
     }
 }
 
-extension ShopPlatform {
+extension ComponentContext {
+    var part: ShopPart { ShopPart(rawValue: instance.component) ?? .order }
+
     /// The database in which all partitions keep what they replicate; nil without partitions. It has no fence, so it is only for
     /// data that merges.
     var firstPartitionDatabase: ComponentDatabase? {
-        partition == nil ? nil : runtime.data.databases(of: part.rawValue).first
+        partition == nil ? nil : storedDatabases.first
     }
 
     /// The store that this service shares with the other sites.
@@ -40,16 +42,10 @@ extension ShopPlatform {
         at site: LocalSite, in database: (any SQLDatabase)? = nil, merging: @escaping CRDTStore<Value>.Merge
     ) -> CRDTStore<Value> {
         CRDTStore(
-            ShopPart.siteStores.first { $0.part == part }?.name ?? part.rawValue, database: database ?? data.database,
+            ShopPart.siteStores.first { $0.part == part }?.name ?? part.rawValue, database: database ?? self.database,
             peers: site.network.peers(), settings: part.siteStoreSettings,
             milliseconds: { [clock] in clock.milliseconds }, logger: logger,
             merging: merging)
-    }
-
-    func repeating(_ name: String, every pause: Duration, _ work: @escaping @Sendable () async throws -> Void)
-        -> any Service
-    {
-        PeriodicWork(name: name, pause: { pause }, time: .continuous, logger: logger, work: work)
     }
 
     /// Repeats `work`, but not while the shop is a site and all sites are idle.
@@ -62,7 +58,7 @@ extension ShopPlatform {
 
     /// Returns the services of a `RowSweep` that waits at the end of a pass while all sites are idle.
     func sweeps(_ name: String, page: @escaping RowSweep.Page) -> [any Service] {
-        RowSweep.services(name, of: app, firstID: Identifiers.first) { [site] last in
+        RowSweep.services(name, of: self, firstID: Identifiers.first) { [site] last in
             let start: MonotonicTime = TimeSource.continuous.now()
             let ids: [String] = try await page(last)
             if ids.count < RowSweep.pageRows { try await site?.activity.wait(since: start) }

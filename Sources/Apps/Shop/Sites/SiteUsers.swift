@@ -33,9 +33,9 @@ struct SiteUsers: Sendable {
     private let store: SiteRecords
     private let database: any SQLDatabase
 
-    init(_ platform: ShopPlatform, at site: LocalSite) {
-        database = platform.data.database
-        store = platform.store(at: site) { [logger = platform.logger] id, value, incoming, change in
+    init(_ app: ComponentContext, at site: LocalSite) {
+        database = app.database
+        store = app.store(at: site) { [logger = app.logger] id, value, incoming, change in
             value.merge(incoming)
             let records: [Record] = try Self.records(in: value)
             guard let first = records.first else { return }
@@ -46,13 +46,13 @@ struct SiteUsers: Sendable {
                 try change.connection.execute(AccountJob.adding(.replicate, for: id, at: change.milliseconds))
             }
         }
-        replica = SiteReplica(store, id: platform.part.replicaID, at: site, logger: platform.logger)
+        replica = SiteReplica(store, id: app.part.replicaID, at: site, logger: app.logger)
     }
 
-    func part(of platform: ShopPlatform) -> SitePart {
-        let copying = platform.sweeps("replicating users") { try await publish(after: $0) }
+    func part(of app: ComponentContext) -> SitePart {
+        let copying = app.sweeps("replicating users") { try await publish(after: $0) }
         let cursor: Locked<String?> = Locked("")
-        let upgrade: any Service = platform.repeatingWhileActive("checking replicated users", every: .seconds(5)) {
+        let upgrade: any Service = app.repeatingWhileActive("checking replicated users", every: .seconds(5)) {
             while let last = cursor.withLock({ $0 }) {
                 let next: String? = try await applyIgnoredChanges(after: last)
                 cursor.withLock { $0 = next }

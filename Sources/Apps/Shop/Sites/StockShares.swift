@@ -42,7 +42,7 @@ final class StockShares: StockSource {
     /// By site.
     private let rotations: [String: StockRotation]
     private let database: any SQLDatabase
-    private let client: PeerClient
+    private let orders: Peer
     /// Nil for a site without partitions.
     private let recall: StockRecall?
     /// The available units that each site last reported.
@@ -57,30 +57,30 @@ final class StockShares: StockSource {
     /// `SiteOrders.Losses.reruns`. Until they have ended, no other order and no other site gets a unit.
     private let reruns = Locked<Set<String>>([])
 
-    init(_ platform: ShopPlatform, at site: LocalSite, recall: StockRecall?) {
+    init(_ app: ComponentContext, at site: LocalSite, recall: StockRecall?) {
         self.recall = recall
-        (self.site, database, client) = (site, platform.data.database, platform.client)
+        (self.site, database, orders) = (site, app.database, app.optionalPeer(Orders.self))
         let rotations = Dictionary(uniqueKeysWithValues: site.others.map { ($0, StockRotation()) })
         self.rotations = rotations
-        stock = SiteStock(platform, at: site, isPartitioned: recall != nil) { product in
+        stock = SiteStock(app, at: site, isPartitioned: recall != nil) { product in
             for rotation in rotations.values { rotation.note([product]) }
         }
     }
 
-    func part(of platform: ShopPlatform) -> SitePart {
+    func part(of app: ComponentContext) -> SitePart {
         let replica = SiteReplica(
-            stock.store, id: platform.part.replicaID, at: site, logger: platform.logger,
+            stock.store, id: app.part.replicaID, at: site, logger: app.logger,
             prepare: { try await self.settle() })
         let rounds =
             rotations.map { other, rotation in
-                platform.repeatingWhileActive("rebalancing stock with \(other)", every: Self.pause) { [self] in
+                app.repeatingWhileActive("rebalancing stock with \(other)", every: Self.pause) { [self] in
                     if site.reachable.contains(other) { _ = try await ask(other, about: rotation.next(in: database)) }
                 }
-            } + [platform.repeatingWhileActive("settling stock", every: Self.pause) { try await self.settle() }]
+            } + [app.repeatingWhileActive("settling stock", every: Self.pause) { try await self.settle() }]
         let rpc = RPCService("shop.StockShares") { $0.on(Self.askMethod) { try await self.answer($0) } }
         let catalog = SiteCatalog(
-            siteName: site.name, database: database, isPartitioned: recall != nil, clock: platform.clock)
-        var services: [any Service] = catalog.services(of: platform, at: site)
+            siteName: site.name, database: database, isPartitioned: recall != nil, clock: app.clock)
+        var services: [any Service] = catalog.services(of: app, at: site)
         services += rounds.map { $0.starting(after: replica.waitUntilReady) }
         return SitePart(replica: replica, services: services, rpc: [rpc, catalog.rpc]) {
             await catalog.allowsStaleRead(of: $0)
@@ -233,7 +233,7 @@ final class StockShares: StockSource {
     private func settle() async throws {
         let losses =
             site.others.isEmpty
-            ? SiteOrders.Losses(areKnown: true) : try await client.call(SiteOrders.lostMethod, NoContent(), of: .order)
+            ? SiteOrders.Losses(areKnown: true) : try await orders.call(SiteOrders.lostMethod, NoContent())
         guard losses.areKnown else { throw site.notCaughtUp }
         try await stock.writeOff(losses.pieces)
         if !admits(nil) { try await stock.enterExistingStock() }

@@ -1,4 +1,5 @@
 import ApusApp
+import ApusCluster
 import ApusSecurity
 
 /// Runs the `AccountJob`s.
@@ -87,18 +88,20 @@ struct AccountWorker: Sendable {
 }
 
 extension AccountWorker {
-    init(_ platform: ShopPlatform, store: UserStore, sites: SiteUsers?) {
-        let client: PeerClient = platform.client
+    init(_ app: ComponentContext, store: UserStore, replicate: @escaping @Sendable (String) async throws -> Void) throws
+    {
+        let (auth, mailer) = (app.optionalPeer(Auth.self), app.optionalPeer(Mailer.self))
+        let (orders, carts) = (app.optionalPeer(Orders.self), app.optionalPeer(Carts.self))
         self.init(
-            store: store, clock: platform.clock, publicURL: platform.publicURL,
-            endSessions: { _ = try await client.call(AuthRPC.endSessions, $0, of: .auth) },
+            store: store, clock: app.clock, publicURL: try app.cluster.publicURL,
+            endSessions: { _ = try await auth.call(AuthRPC.endSessions, $0) },
             erase: { id, digest in
-                _ = try await client.call(OrderRPC.forget, id, of: .order, at: .key(id))
+                _ = try await orders.call(OrderRPC.forget, id, at: .key(id))
                 // No order is open any more, so none can put its lines back into the cart.
-                _ = try await client.call(CartRPC.forget, id, of: .cart, at: .key(id))
-                _ = try await client.call(MailRPC.forget, .init(userID: id, addressDigest: digest), of: .mail)
+                _ = try await carts.call(CartRPC.forget, id, at: .key(id))
+                _ = try await mailer.call(MailRPC.forget, .init(userID: id, addressDigest: digest))
             },
-            replicate: { try await sites?.publish($0) },
-            send: { _ = try await client.call(MailRPC.send, $0, of: .mail) })
+            replicate: replicate,
+            send: { _ = try await mailer.call(MailRPC.send, $0) })
     }
 }

@@ -24,20 +24,18 @@ enum UserRPC {
         let user: UserAPI.UserResponse?
     }
 
-    static func serving(_ users: UserService) -> RPCService {
-        RPCService("shop.Users") { service in
-            service.on(logIn) { try await users.logIn($0) }
-            service.on(passwordVersion) { try await users.store.account(email: $0)?.state.passwordVersion ?? 0 }
-            service.on(findByEmail) { typed in
-                guard let email = EmailAddress(typed) else { return Found(user: nil) }
-                return Found(user: try await users.store.account(email: email.text).map(UserAPI.UserResponse.init))
-            }
-            service.on(verify) { try await users.verify($0) }
-            service.on(find) { Found(user: try await users.store.user(id: $0).map(UserAPI.UserResponse.init)) }
-            service.on(findAll) { try await users.store.users(ids: validIDs($0)).map(UserAPI.UserResponse.init) }
-            service.on(deleted) {
-                try await users.store.accounts(ids: validIDs($0)).filter(\.state.isDeleted).map(\.id)
-            }
+    static func serve(_ users: UserService, in app: ComponentContext) {
+        app.serve(logIn) { try await users.logIn($0) }
+        app.serve(passwordVersion) { try await users.store.account(email: $0)?.state.passwordVersion ?? 0 }
+        app.serve(findByEmail) { typed in
+            guard let email = EmailAddress(typed) else { return Found(user: nil) }
+            return Found(user: try await users.store.account(email: email.text).map(UserAPI.UserResponse.init))
+        }
+        app.serve(verify) { try await users.verify($0) }
+        app.serve(find) { Found(user: try await users.store.user(id: $0).map(UserAPI.UserResponse.init)) }
+        app.serve(findAll) { try await users.store.users(ids: validIDs($0)).map(UserAPI.UserResponse.init) }
+        app.serve(deleted) {
+            try await users.store.accounts(ids: validIDs($0)).filter(\.state.isDeleted).map(\.id)
         }
     }
 

@@ -5,7 +5,8 @@ struct UserRoutes: Sendable {
     let verifier: TokenVerifier
     let endSessions: @Sendable (CredentialVersion) async throws -> Void
 
-    func add(to router: Router<ServiceContext>) {
+    func add(to app: ComponentContext) {
+        let router: RouteCollection<ServiceContext> = app.router
         router.post("/users") { request, context in try await create(request, context) }
         router.get("/users/:id") { request, context in try await show(request, context) }
         router.delete("/users/:id") { request, context -> Response in
@@ -26,9 +27,11 @@ struct UserRoutes: Sendable {
         router.post("/users/password-resets/confirm") { request, context in
             try await respond(to: service.reset(request.decodeStrictly(context: context)))
         }
-        router.post("/internal/credentials/verify") { request, context -> Response in
-            let userID = try await service.verify(try await request.decodeStrictly(context: context))
-            return try Response.json(UserAPI.VerifyResponse(userID: userID))
+        app.internalRoutes { router in
+            router.post("/internal/credentials/verify") { request, context -> Response in
+                let userID = try await service.verify(try await request.decodeStrictly(context: context))
+                return try Response.json(UserAPI.VerifyResponse(userID: userID))
+            }
         }
     }
 

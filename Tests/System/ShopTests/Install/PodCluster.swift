@@ -133,7 +133,7 @@ final class PodCluster {
             pod.workload.serviceName.map { "\(pod.address) \(pod.name).\($0) \($0)\n" }
         }
         // In place and without truncating, so that the mount stays and no reader finds it empty.
-        let text = ("127.0.0.1 localhost\n" + names.joined()).padded(to: 1_000)
+        let text = ("127.0.0.1 localhost\n" + names.joined()).padding(toLength: 1_000, withPad: " ", startingAt: 0)
         try FileHandle(forWritingTo: disk.url.appending(path: "hosts")).write(contentsOf: Data(text.utf8))
         let gateways = pods(of: "shop-gateway").filter(\.isAvailable)
         if !gateways.isEmpty { doors.replace(gateways.map { "http://\($0.address):8080" }) }

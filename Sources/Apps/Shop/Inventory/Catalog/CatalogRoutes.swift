@@ -5,7 +5,7 @@ struct CatalogRoutes: Sendable {
     let editor: CatalogEditor
     let merchants: MerchantGuard
 
-    func add(to router: Router<ServiceContext>) {
+    func add(to router: RouteCollection<ServiceContext>) {
         router.get("/admin/products") { request, _ in
             _ = try await merchants.authorize(request)
             return try Response.json(try await editor.page(ProductQuery(request)))

@@ -14,7 +14,7 @@ extension DataOptions {
     func withCatalog<Value>(ifMissing missing: MissingShop, _ body: (CatalogEditor) async throws -> Value) async throws
         -> Value
     {
-        var settings: RunSettings = try settings()
+        var settings: DataSettings = try settings()
         let scratch: URL = FileManager.default.temporaryDirectory.appending(path: "shop-\(UUID())")
         defer { try? FileManager.default.removeItem(at: scratch) }
         if try await !Self.hasCatalog(settings) {
@@ -25,7 +25,7 @@ extension DataOptions {
                 StandardStream.error.print("Created a new shop in \(settings.location).")
             case .simulate:
                 StandardStream.error.print("There is no catalog in \(settings.location); comparing with a new shop.")
-                settings = try RunSettings(flags: .init(data: scratch.path), environment: [:])
+                settings = DataSettings(directory: scratch)
                 try await Self.create(settings)
             }
         }
@@ -38,12 +38,12 @@ extension DataOptions {
             CatalogEditor(database: stored.database, isPartitioned: try await stored.isPartitioned(), isSite: isSite))
     }
 
-    private static func openInventory(_ settings: RunSettings) async throws -> StoredDatabase {
+    private static func openInventory(_ settings: DataSettings) async throws -> StoredDatabase {
         try await StoredDatabase(ShopPart.inventory.schema, of: .shop, at: settings.location).followingMoves()
     }
 
-    private static func hasCatalog(_ settings: RunSettings) async throws -> Bool {
-        let file: URL = settings.data.appending(path: ShopPart.inventory.schema.fileName())
+    private static func hasCatalog(_ settings: DataSettings) async throws -> Bool {
+        let file: URL = settings.directory.appending(path: ShopPart.inventory.schema.fileName())
         guard settings.database != nil || FileManager.default.fileExists(atPath: file.path) else { return false }
         let stored: StoredDatabase = try await openInventory(settings)
         defer { stored.close() }
@@ -51,10 +51,10 @@ extension DataOptions {
     }
 
     /// Fails if the database was lost. On a server, the key files are left to the host that runs the shop.
-    private static func create(_ settings: RunSettings) async throws {
+    private static func create(_ settings: DataSettings) async throws {
         let parts: [ShopPart] = settings.database == nil ? ShopPart.stored : [.inventory]
         try await AppData(
-            .shop, settings: settings.dataSettings, opening: parts.map(\.rawValue), logger: Logger(label: "shop")
+            .shop, settings: settings, opening: parts.map(\.rawValue), logger: Logger(label: "shop")
         ).close()
     }
 }

@@ -9,7 +9,7 @@ struct ProductImportRoutes: Sendable {
     let editor: CatalogEditor
     let merchants: MerchantGuard
 
-    func add(to router: Router<ServiceContext>) {
+    func add(to router: RouteCollection<ServiceContext>) {
         router.post("/admin/products/import") { request, context -> Response in
             _ = try await merchants.authorize(request)
             // Browsers and curl label CSV with many types, so only those that certainly wrap it are rejected.

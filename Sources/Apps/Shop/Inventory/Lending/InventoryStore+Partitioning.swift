@@ -4,7 +4,7 @@ extension InventoryStore {
     /// Reservations follow their orders. Available units move only by lending.
     static var partitioning: DatabaseSchema.Partitioning {
         var reservations = PartitionedTables(
-            "reservations", id: "order_id", key: .parent(component: ShopPart.order.rawValue, table: "orders"),
+            "reservations", id: "order_id", key: .parent(component: Orders.name, table: "orders"),
             children: ["reservation_lines": "order_id"])
         reservations.afterInsert = { try countMoved($0, isArrival: true, $1) }
         reservations.beforeDelete = { try countMoved($0, isArrival: false, $1) }

@@ -6,7 +6,7 @@ struct OrderAdminRoutes: Sendable {
     let admin: OrderAdmin
     let merchants: MerchantGuard
 
-    func add(to router: Router<ServiceContext>) {
+    func add(to router: RouteCollection<ServiceContext>) {
         router.get("/admin/orders") { request, _ in
             _ = try await merchants.authorize(request)
             var filter: OrderFilter = try Self.filter(of: request)

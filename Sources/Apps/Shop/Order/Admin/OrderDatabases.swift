@@ -13,10 +13,10 @@ struct OrderDatabases: Sendable {
     private var migrated: Set<String> = []
 
     init(_ all: [StoredDatabase], map: PartitionMap, at location: DataLocation) async throws {
-        guard let accounts = all.first(where: { $0.schema.name == ShopPart.user.rawValue }) else {
+        guard let accounts = all.first(where: { $0.schema.name == Users.name }) else {
             throw AppError("\(location) has no database of users")
         }
-        orders = all.filter { $0.schema.name == ShopPart.order.rawValue }
+        orders = all.filter { $0.schema.name == Orders.name }
         users = accounts.database
         self.map = map
         self.location = location

@@ -178,10 +178,10 @@ struct OrdersCommand: AsyncParsableCommand {
 
 extension DataOptions {
     fileprivate func withOrders<Value>(_ body: (OrderDatabases) async throws -> Value) async throws -> Value {
-        let settings: RunSettings = try settings()
+        let settings: DataSettings = try settings()
         return try await OrdersCommand().reportingFailure {
             do {
-                return try await DataLayout.shop.withStoredDatabases(settings.dataSettings) {
+                return try await DataLayout.shop.withStoredDatabases(settings) {
                     try await body(OrderDatabases($0, map: $1, at: settings.location))
                 }
             } catch let problem as Problem {

@@ -17,19 +17,20 @@ enum RefundSaga {
     /// Returns the order that a saga refunds, or nil for the ID of another saga.
     static func orderID(of id: String) -> String? { id.hasSuffix(idSuffix) ? String(id.dropLast(idSuffix.count)) : nil }
 
-    static func definition(restocks: Bool, _ service: OrderService, client: PeerClient, copies: OrderCopies?)
+    static func definition(
+        restocks: Bool, _ service: OrderService, payments: Peer, inventory: Peer, copies: OrderCopies?
+    )
         -> Saga<OrderSagaState>
     {
         saga(restocks: restocks) { state, _ in
             guard state.total > 0 else { return }
-            _ = try await client.call(
-                PaymentRPC.refund, Fenced(request: state.orderID, fencingToken: fencingToken), of: .payment)
+            _ = try await payments.call(
+                PaymentRPC.refund, Fenced(request: state.orderID, fencingToken: fencingToken))
         } end: { [store = service.store, clock = service.clock] state, context in
             let id: String = state.orderID
             if restocks {
-                _ = try await client.call(
-                    InventoryRPC.takeBack, Fenced(request: state.reservation, fencingToken: fencingToken),
-                    of: .inventory)
+                _ = try await inventory.call(
+                    InventoryRPC.takeBack, Fenced(request: state.reservation, fencingToken: fencingToken))
             }
             let reason: String = Refund.orderReason(try await store.refundReason(of: id))
             // After the commit, nothing would retry this.

@@ -80,15 +80,18 @@ struct OrderRetention: Sendable {
 }
 
 extension OrderRetention {
-    init(period: Duration, stores: [OrderStore], calling client: PeerClient, clock: WallClock) {
+    init(
+        period: Duration, stores: [OrderStore], carts: ApusApp.Peer, inventory: ApusApp.Peer, payments: ApusApp.Peer,
+        clock: WallClock
+    ) {
         self.init(
             period: period, stores: stores,
             inventory: Peer(
-                page: { try await client.call(InventoryRPC.records, $0, of: .inventory) },
-                remove: { try await client.call(InventoryRPC.removeRecords, $0, of: .inventory) }),
+                page: { try await inventory.call(InventoryRPC.records, $0) },
+                remove: { try await inventory.call(InventoryRPC.removeRecords, $0) }),
             carts: Peer(
-                page: { try await client.call(CartRPC.records, $0, of: .cart) },
-                remove: { try await client.call(CartRPC.removeRecords, $0, of: .cart) }),
-            ledger: { try await client.call(PaymentRPC.ledger, $0, of: .payment) }, clock: clock)
+                page: { try await carts.call(CartRPC.records, $0) },
+                remove: { try await carts.call(CartRPC.removeRecords, $0) }),
+            ledger: { try await payments.call(PaymentRPC.ledger, $0) }, clock: clock)
     }
 }

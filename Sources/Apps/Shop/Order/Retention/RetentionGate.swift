@@ -33,8 +33,9 @@ struct RetentionGate: Sendable {
 }
 
 extension RetentionGate {
-    init(calling client: PeerClient) {
-        self.init { try await client.call(OrderRPC.status, $0, of: .order) }
+    init(in app: ComponentContext) {
+        let orders: Peer = app.optionalPeer(Orders.self)
+        self.init { try await orders.call(OrderRPC.status, $0) }
     }
 }
 

@@ -6,7 +6,8 @@ struct MerchantOrderList: Sendable {
     static let path: String = "/merchant/orders"
     private static let exportPath: String = "/merchant/orders.csv"
 
-    let client: PeerClient
+    let users: Peer
+    let overview: OrderOverview
 
     func add(to routes: StoreRoutes) {
         routes.get(Self.path, for: .merchant) { try await Self.search($0) }
@@ -16,7 +17,7 @@ struct MerchantOrderList: Sendable {
     /// Reads the batches by RPC, as the API does, because `StoreClient` would hold the API's whole file in memory.
     private func export(_ request: StoreRequest) async throws -> Response {
         let admin: OrderAdmin = OrderAdmin(
-            client, search: { try await client.callEach(OrderRPC.search, $0, of: .order).responses },
+            users: users, search: { try await overview.callEach(OrderRPC.search, $0).responses },
             beginRefund: { _ in throw Problem.forbidden("An export only reads.") }, copies: nil)
         let filter: OrderFilter = try OrderFilter(parsing: { request.fields?[$0] })
         return try await OrderCSV(filter, from: admin).download

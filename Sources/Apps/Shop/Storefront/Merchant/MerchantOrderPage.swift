@@ -6,7 +6,7 @@ struct MerchantOrderPage: Sendable {
     /// After this time, the page is shown without the steps.
     private static let stepsTimeout: Duration = .seconds(2)
 
-    let client: PeerClient
+    let orders: Peer
 
     static func path(of id: String) -> String { "\(MerchantOrderList.path)/\(id)" }
 
@@ -49,7 +49,7 @@ struct MerchantOrderPage: Sendable {
         guard let userID = order.buyer?.id else { return nil }
         let key: OrderRPC.OrderKey = .init(orderID: order.id, userID: userID)
         return try? await Deadline.within(Self.stepsTimeout) {
-            try await client.call(OrderRPC.steps, key, of: .order, at: .key(userID))
+            try await orders.call(OrderRPC.steps, key, at: .key(userID))
         }
     }
 

@@ -10,11 +10,13 @@ final class StoreClient: Sendable {
     /// Shorter than the timeouts of the host and the gateway, whose responses are not pages.
     static let timeout: Duration = .seconds(8)
 
-    private let peers: PeerClient
+    private let client: ServiceClient
+    private let auth: Peer
     private let current: Locked<StoreSession?>
 
-    init(_ peers: PeerClient, session: StoreSession?) {
-        self.peers = peers
+    init(_ client: ServiceClient, auth: Peer, session: StoreSession?) {
+        self.client = client
+        self.auth = auth
         current = Locked(session)
     }
 
@@ -80,7 +82,7 @@ final class StoreClient: Sendable {
             if request.path.hasPrefix("/cart") || request.path.hasPrefix("/orders") { route = .key(session.userID) }
         }
         return try await PartitionRoute.$current.withValue(route) { [request] in
-            try await peers.routed.send(request, to: part.rawValue)
+            try await client.send(request, to: part.rawValue)
         }
     }
 
@@ -92,7 +94,7 @@ final class StoreClient: Sendable {
     private func renew() async throws {
         guard let refreshToken = session?.refreshToken else { throw LoginRequiredError() }
         do {
-            let accessToken: String = try await peers.call(AuthRPC.resume, refreshToken, of: .auth).accessToken
+            let accessToken: String = try await auth.call(AuthRPC.resume, refreshToken).accessToken
             session = StoreSession(refreshToken: refreshToken, accessToken: accessToken)
         } catch let problem as Problem where problem.status == 401 {
             session = nil

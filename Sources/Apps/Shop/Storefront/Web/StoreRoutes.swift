@@ -29,8 +29,9 @@ struct StoreRoutes {
             "Nothing was changed, because you have logged in again since you opened this form. Check it, and send it again."
     )
 
-    let router: Router<ServiceContext>
-    let client: PeerClient
+    let router: RouteCollection<ServiceContext>
+    let client: ServiceClient
+    let auth: Peer
     let publicURL: PublicURL
 
     func get(_ path: String, for access: Access, _ show: @escaping Handler) {
@@ -46,14 +47,14 @@ struct StoreRoutes {
     private func on(
         _ method: HTTPRequest.Method, _ path: String, _ access: Access, show: @escaping Handler, submit: Handler?
     ) {
-        router.on(RouterPath(path), method: method) { [client, publicURL] http, context -> Response in
+        router.on(RouterPath(path), method: method) { [client, auth, publicURL] http, context -> Response in
             let origin: String = try await publicURL.text
             let cookies: StoreCookies = StoreCookies(publicURL: origin)
             let session: StoreSession? = cookies.session.value(in: http).flatMap { StoreSession(cookie: $0) }
             let secret: String? = cookies.csrf.value(in: http)
             let firstSecret: String = secret ?? Secrets.newToken()
             var request: StoreRequest = StoreRequest(
-                http: http, context: context, api: StoreClient(client, session: session), publicURL: origin,
+                http: http, context: context, api: StoreClient(client, auth: auth, session: session), publicURL: origin,
                 secret: firstSecret)
             let outcome: Outcome = try await Self.outcome(of: &request, access, show: show, submit: submit)
             var response: Response = await Self.response(outcome, to: request, notices: cookies.notice)

@@ -1,0 +1,51 @@
+import ApusApp
+import ApusCluster
+import ApusSecurity
+
+/// The logins, sessions and OAuth clients.
+struct Auth: Component {
+    static let migrations: [SQLMigration] = AuthStore.migrations
+    static let storage: ComponentStorage = .shop { $0.dependencies = [Users.name] }
+    static let callPolicy: ResiliencePolicy.Configuration? = .calls
+
+    static func build(_ app: ComponentContext) async throws {
+        let users: Peer = app.optionalPeer(Users.self)
+        let sites: SiteSessions? = app.site.map { SiteSessions(app, at: $0) }
+        let service = AuthService(
+            database: app.database, revocations: app.store,
+            cache: try app.dependency(ShopCaches.dependency).revokedSessions,
+            tunables: SettingValues(try app.operatorSettings(AuthTunable.all)), clock: app.clock, sites: sites
+        ) { request in
+            do {
+                return try await users.call(UserRPC.logIn, request)
+            } catch let problem as Problem where problem.isMissingMethod {
+                return CredentialVersion(userID: try await users.call(UserRPC.verify, request))
+            }
+        } passwordVersion: { email in
+            do { return try await users.call(UserRPC.passwordVersion, email) } catch let problem as Problem
+                where problem.isMissingMethod
+            { return 0 }
+        }
+        let sessions: SessionIssuer = service.sessions
+        app.run(sessions.maintenance(logger: app.logger))
+
+        app.serve(AuthRPC.keys) { _ in try await sessions.acceptedKeys() }
+        app.serve(AuthRPC.resume) { try await sessions.resume($0) }
+        app.serve(AuthRPC.endSessions) { version in
+            try await sessions.endSessions(before: version)
+            return NoContent()
+        }
+        app.router.post("/auth/login") { request, context in
+            try Response.json(try await service.login(try await request.decodeStrictly(context: context)))
+        }
+        sessions.addRoutes(to: app.router, verifier: try app.verifier { try await sessions.acceptedKeys() })
+        OAuthRoutes(
+            sessions, publicURL: try app.cluster.publicURL, scopes: ShopScope.allCases.map(\.rawValue),
+            page: LoginPage()
+        ) {
+            try await service.authenticate(.init(email: $0, password: $1))
+        }.add(to: app.router)
+        app.serve(try await sites?.part(of: app, keys: sessions.signingKeys))
+        app.serveBehindGateway()
+    }
+}

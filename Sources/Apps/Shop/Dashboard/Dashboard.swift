@@ -1,0 +1,74 @@
+import ApusApp
+import ApusCluster
+import ApusConsole
+import ApusCoordination
+import ApusMesh
+
+/// The storefront, and the operator's pages and routes.
+struct Dashboard: Component {
+    static let storage: ComponentStorage = .stateless
+    static let callPolicy: ResiliencePolicy.Configuration? = .calls
+    static let policies: [String] = ["dashboard-orders"]
+    /// The path of the operator's pages. The gateway routes only to the storefront and `/sale`.
+    static let path: String = "/internal/dashboard"
+    /// The settings that the operator can change, to which the components of this process add theirs.
+    static let operatorSettings: Dependency<OperatorSettings> = Dependency("operator") { _ in OperatorSettings() }
+    /// The settings of each component that has some.
+    static let settings: [(component: String, all: [any AnySetting])] = [
+        (Users.name, UserTunable.all), (Auth.name, AuthTunable.all), (Inventory.name, InventoryTunable.all),
+        (Payments.name, PaymentTunable.all), (Orders.name, OrderSettings.all),
+    ]
+
+    static func build(_ app: ComponentContext) throws {
+        let overview = OrderOverview(orders: app.optionalPeer(Orders.self), inventory: app.optionalPeer(Inventory.self))
+        let settings: OperatorSettings = try allSettings(in: app)
+        let pages = ShopPages(overview, in: app)
+        try app.cluster.changeConsole { additions in
+            additions.sections = [pages]
+            additions.settings = settings
+        }
+        let buyers = PublicPages(
+            name: "Apus Shop", tabs: [ConsoleTab(title: "Shop", path: "/"), ConsoleTab(title: "Sale", path: "/sale")])
+        app.router.get("/sale") { _, _ in buyers.response(await pages.sale(isPublic: true), at: "/sale") }
+        try Storefront.add(to: app, overview: overview)
+
+        let operators = PublicPages(
+            name: "Apus Shop",
+            tabs: [ConsoleTab(title: "Shop", path: path), ConsoleTab(title: "Sale", path: path + "/sale")])
+        // Its policy in the mesh admits plaintext, for the operator's curl.
+        if let credentials = try app.cluster.credentials { app.internalMiddleware(OperatorGuard(credentials)) }
+        app.internalRoutes { router in
+            settings.addRoutes(to: router)
+            OverdueRoutes(overview: overview).add(to: router)
+            router.get(RouterPath(path)) { _, _ in operators.response(await pages.overview.value, at: path) }
+            router.get(RouterPath(path + "/sale")) { _, _ in
+                operators.response(await pages.sale(isPublic: false), at: path + "/sale")
+            }
+            router.get("/internal/sale") { _, _ in try Response.json(await SaleStatus(asking: overview)) }
+            router.put("/internal/stock/:product") { request, context in
+                let change = try await request.decodeStrictly(as: StockChange.self, context: context)
+                let restock = InventoryAPI.Restock(
+                    productID: try context.productID("product"), available: change.available)
+                return try Response.json(try await overview.inventory.call(InventoryRPC.restock, restock))
+            }
+        }
+        app.serveBehindGateway()
+    }
+
+    /// Adds the settings of the components that run elsewhere. The others of this process were built before this one.
+    private static func allSettings(in app: ComponentContext) throws -> OperatorSettings {
+        let known: OperatorSettings = try app.dependency(operatorSettings)
+        for (name, all) in settings where !known.knows(name) {
+            let center = ConfigCenter(store: app.store, namespace: name, defaults: all.defaults, logger: app.logger)
+            known.add(center) { name == Orders.name ? OrderSettings.flaw(ofKey: $0, $1) : nil }
+            app.run([center])
+        }
+        if let policies = app.policies { known.add(policies.center) { policies.validationError(of: $1, for: $0) } }
+        if let faults = app.faults { known.add(faults.center) { FaultInjector.validationError(of: $1) } }
+        return known
+    }
+
+    private struct StockChange: Decodable {
+        let available: Int64
+    }
+}

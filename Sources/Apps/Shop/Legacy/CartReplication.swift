@@ -1,0 +1,63 @@
+import ApusApp
+import ApusConsistency
+import ApusHTTP
+import ApusPrimitives
+import Foundation
+
+/// The settings of carts that are CRDTs.
+struct CartReplication: Sendable, Equatable {
+    struct Peer: Sendable, Equatable, CustomStringConvertible {
+        let addresses: [HostPort]
+
+        var description: String { addresses.map(\.description).joined(separator: "+") }
+
+        func connection(certificate: SharedCertificate?) -> CRDTPeer {
+            CRDTPeer(description, addresses: addresses.map { ($0.host, $0.port) }, certificate: certificate)
+        }
+    }
+
+    static let maxPeers = 16
+
+    var listen: HostPort?
+    var peers: [Peer] = []
+
+    /// Returns nil if the carts are plain rows.
+    ///
+    /// - Throws: `AppError.invalid`.
+    init?(_ variables: AppVariables) throws {
+        let kind: String = variables["SHOP_CARTS"] ?? "rows"
+        guard ["rows", "crdt"].contains(kind.lowercased()) else {
+            throw AppError.invalid("SHOP_CARTS: '\(kind)' is no way to keep carts; use rows or crdt")
+        }
+        guard kind.lowercased() == "crdt" else {
+            guard let name = ["SHOP_CART_LISTEN", "SHOP_CART_PEERS"].first(where: { variables[$0] != nil }) else {
+                return nil
+            }
+            throw AppError.invalid("\(name): only CRDTs are shared between replicas; set --carts crdt")
+        }
+        listen = try variables["SHOP_CART_LISTEN"].map { try Self.address($0[...], from: "SHOP_CART_LISTEN") }
+        let name: String = "SHOP_CART_PEERS"
+        self.peers = try variables.list(name).map { place in
+            Peer(
+                addresses: try place.split(separator: "+", omittingEmptySubsequences: false).map {
+                    try Self.address($0, from: name)
+                })
+        }
+        let all = self.peers.flatMap(\.addresses)
+        guard self.peers.count <= Self.maxPeers, Set(all).count == all.count else {
+            throw AppError.invalid("\(name): name at most \(Self.maxPeers) replicas, and each address once")
+        }
+    }
+
+    /// Returns the address on which an instance listens for other replicas.
+    func address(of instance: ComponentInstance) -> HostPort? {
+        listen.map { HostPort(host: $0.host, port: $0.port + instance.number - 1) }
+    }
+
+    private static func address(_ text: Substring, from name: String) throws -> HostPort {
+        guard let address = HostPort(text.trimmingCharacters(in: .whitespaces)), HostPort.isHost(address.host),
+            address.port > 0
+        else { throw AppError.invalid("\(name): '\(text)' is not an address with a port, such as 10.0.0.5:7400") }
+        return address
+    }
+}

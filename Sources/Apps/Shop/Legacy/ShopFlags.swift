@@ -1,0 +1,175 @@
+import ApusApp
+import ArgumentParser
+
+/// The flags of every command that uses the data.
+struct DataOptions: ShopFlags {
+    @Option(
+        help: .shop(
+            "directory", "The data directory.", "SHOP_DATA", default: "./shop-data; ./shop-cluster-data for a cluster"))
+    var data: String?
+    @Option(
+        help: .shop(
+            "url",
+            "PostgreSQL: postgres://user:password@host:5432/name. A bare postgres:// stands for DATABASE_URL or the PG… variables.",
+            "SHOP_DATABASE", default: "SQLite files in the data directory"))
+    var database: String?
+    @Option(
+        help: .shop(
+            "url", "A streaming replica that serves reads; may be repeated.", "SHOP_REPLICAS, separated by spaces"))
+    var replica: [String] = []
+    @Option(
+        help: .shop(
+            "directory", "The directory of payment.key and order.key.", "SHOP_KEYS", default: "the data directory"))
+    var keys: String?
+
+    func settings() throws -> DataSettings { try reading { try Shop.dataSettings(from: $0) } }
+}
+
+/// The flags of `shop run` and `shop cluster`.
+struct ProcessFlags: ShopFlags {
+    @Option(help: .shop("address", "The address on which the gateway listens.", "SHOP_HOST", default: "127.0.0.1"))
+    var host: String?
+    @Option(help: .shop("number", "The port of the gateway; 0 picks a free one.", "SHOP_PORT", default: "8080"))
+    var port: String?
+    @Option(
+        help: .shop(
+            "url", "The URL under which clients reach the shop; its OAuth issuer.", "SHOP_PUBLIC_URL",
+            default: "that of --host and --port"))
+    var publicURL: String?
+    @Option(
+        help: .shop(
+            "origin,…", "Origins that may call the shop from a browser, such as https://*.app.example or *.",
+            "SHOP_CORS_ORIGINS"))
+    var corsOrigins: String?
+    @Option(
+        help: .shop(
+            "level", "The log level, from trace to critical; logs are JSON on standard error.", "SHOP_LOG_LEVEL",
+            default: "notice"))
+    var logLevel: String?
+    @Option(
+        help: .shop("port", "Serve the console on this loopback port; auto takes 4318 if it is free.", "SHOP_CONSOLE"))
+    var console: String?
+    @Option(
+        help: .shop("tell|ask|act", "Run a healer, which notifies, waits for approval, or remediates.", "SHOP_HEAL"))
+    var heal: String?
+    @Option(help: .shop("file", "The healer's playbooks, in YAML.", "SHOP_PLAYBOOKS", default: "the built-in ones"))
+    var playbooks: String?
+    @Flag(help: .shop(nil, "Use mutual TLS, and let only the order service call the payment service.", "SHOP_MESH=1"))
+    var mesh: Bool = false
+
+    @Option(
+        help: .shop(
+            "count", "The number of order shards, 1 to 16. It cannot be changed again.", "SHOP_ORDER_SHARDS",
+            default: "the stored number, or 1"))
+    var orderShards: String?
+    @Flag(
+        help: .shop(
+            nil, "Switch existing data to the current formats, once all processes run this release.",
+            "SHOP_UPGRADE_DATA=1"))
+    var upgradeData: Bool = false
+    @Flag(
+        help: .shop(
+            nil, "Partition the data by buyer, for good. Stop all processes of an existing shop first.",
+            "SHOP_PARTITIONED=1"))
+    var partitioned: Bool = false
+    @Option(
+        help: .shop(
+            "duration", "Remove the working records of orders, and mail files, after a time such as 12h or 30d.",
+            "SHOP_RETENTION"))
+    var retention: String?
+
+    @Option(
+        help: .shop(
+            "url", "RabbitMQ: amqp://user:password@host:5672/vhost.", "SHOP_BROKER",
+            default: "a log in the data directory"))
+    var broker: String?
+    @Option(
+        help: .shop(
+            "url",
+            "The mail server: smtp://user:password@host:587 or smtps://…, with an optional ?ca=FILE, ?tls=required or ?tls=off.",
+            "SHOP_SMTP", default: "files in mail/"))
+    var smtp: String?
+    @Option(
+        help: .shop(
+            "address", "The sender of the mails, whose name also signs them.", "SHOP_MAIL_FROM",
+            default: MailSettings.defaultSender))
+    var mailFrom: String?
+    @Option(
+        help: .shop(
+            "where", "Cache the catalogue, carts and token checks: off, memory, redis (REDIS_URL), or a redis:// URL.",
+            "SHOP_CACHE", default: "off"))
+    var cache: String?
+    @Option(
+        help: .shop(
+            "kind", "How carts are stored: rows, or crdt, which merges them with other replicas.", "SHOP_CARTS",
+            default: "rows"))
+    var carts: String?
+    @Option(
+        help: .shop(
+            "host:port", "Where other replicas fetch carts; cart-2 uses the next port. Without --mesh, anyone can.",
+            "SHOP_CART_LISTEN"))
+    var cartListen: String?
+    @Option(
+        help: .shop(
+            "host:port,…", "The --cart-listen of every other replica; + joins the instances of one.", "SHOP_CART_PEERS")
+    )
+    var cartPeers: String?
+    @Option(help: .shop("name", "Run as this site of --sites. The data remembers it.", "SHOP_SITE"))
+    var site: String?
+    @Option(
+        help: .shop("file", "The file that lists all sites; the first one begins with all the stock.", "SHOP_SITES"))
+    var sites: String?
+
+    @Option(
+        help: .shop(
+            "url,…", "The members of the control plane: `apus server` or etcd.", "SHOP_ENDPOINTS",
+            default: "a registry in the data directory"))
+    var endpoints: String?
+    @Option(help: .shop("name:password", "The user of the control plane.", "SHOP_USER"))
+    var user: String?
+    @Option(help: .shop("file", "The CA certificates that verify the members, a PEM file.", "SHOP_CACERT"))
+    var cacert: String?
+    @Option(help: .shop("file", "The client certificate, a PEM file.", "SHOP_CERT"))
+    var cert: String?
+    @Option(help: .shop("file", "The key of the client certificate, a PEM file.", "SHOP_KEY"))
+    var key: String?
+}
+
+/// The flags by which `shop run` chooses its instances.
+struct InstanceFlags: ShopFlags {
+    @Option(help: .shop("part,…", "Run only these components; name the gateway too.", "SHOP_ONLY", default: "all"))
+    var only: String?
+    @Option(
+        help: .shop(
+            "plan", "The instances of each component, 1 to 16, or of some: order=2,inventory=3.", "SHOP_INSTANCES",
+            default: "1"))
+    var instances: String?
+    @Option(
+        help: .shop(
+            "number", "The number of the first instance, 1 to 999. It needs --endpoints.", "SHOP_NUMBER", default: "1"))
+    var number: String?
+    @Option(
+        help: .shop(
+            "text", "Appended to the names of the instances.", "SHOP_NAME",
+            default: "the --internal-host, unless that is the loopback"))
+    var name: String?
+    @Option(
+        help: .shop(
+            "address", "The address of the components. Without --mesh they trust every caller.", "SHOP_INTERNAL_HOST",
+            default: "127.0.0.1"))
+    var internalHost: String?
+    @Option(
+        help: .shop(
+            "number", "The HTTP port of a single component. RPC uses the next one, and the log of mails the third.",
+            "SHOP_INTERNAL_PORT", default: "free ones"))
+    var internalPort: String?
+}
+
+extension ArgumentHelp {
+    fileprivate static func shop(_ value: String?, _ text: String, _ variable: String, default standard: String? = nil)
+        -> Self
+    {
+        let details: String = "Environment: \(variable)." + (standard.map { " Default: \($0)." } ?? "")
+        return ArgumentHelp(text, discussion: details, valueName: value)
+    }
+}

@@ -1,0 +1,99 @@
+import ApusApp
+import ApusPromQL
+import ApusRedis
+
+/// The `SHOP_` variables that stand for no variable of an `App`.
+struct ShopSettings: Sendable {
+    static let dependency: Dependency<ShopSettings> = Dependency("settings") { try ShopSettings($0.variables) }
+    /// The value of `cache` that needs no server.
+    static let cacheInMemory: String = "memory"
+
+    let mail: MailSettings
+    /// The URL of Redis, with its password, or `cacheInMemory`; nil caches nothing.
+    let cache: String?
+    /// How long the working records of an ended order are kept, in whole seconds; nil removes none.
+    let retention: Duration?
+    /// Nil keeps the carts as plain rows.
+    let carts: CartReplication?
+    /// Nil for a shop on its own.
+    let site: SiteChoice?
+    /// Nil leaves the orders on as many databases as they have.
+    let orderShards: Int?
+
+    /// - Throws: `AppError.invalid`, which never quotes a URL, because that may hold a password.
+    init(_ variables: AppVariables) throws {
+        mail = try MailSettings(smtp: variables["SHOP_SMTP"], from: variables["SHOP_MAIL_FROM"])
+        cache = try Self.cache(in: variables)
+        retention = try variables["SHOP_RETENTION"].map(Self.retention)
+        carts = try CartReplication(variables)
+        site = try SiteChoice(variables)
+        orderShards = try variables.number("SHOP_ORDER_SHARDS", in: OrderShards.counts)
+        if site != nil, let carts, carts.listen != nil || !carts.peers.isEmpty {
+            throw AppError.invalid(
+                "--site: sites share their carts by themselves; leave out --cart-listen and --cart-peers")
+        }
+    }
+
+    /// Makes a start reject data that these settings do not fit, and create or merge the order shards.
+    func checkData(at plan: inout RunPlan) throws {
+        let (conflict, wantsPartitions) = (
+            partitionConflict(of: plan.runtime.instances), plan.runtime.data.isPartitioned
+        )
+        if wantsPartitions, let conflict { throw AppError.invalid(conflict) }
+        let check: @Sendable (StoredDatabase) async throws -> Void = { stored in
+            try await SiteMark.check(stored, against: site)
+            if let conflict, try await stored.isPartitioned() { throw AppError(conflict) }
+        }
+        for index in plan.layout.schemas.indices {
+            plan.layout.schemas[index].beforeMigration = check
+            plan.layout.schemas[index].afterMigration = { stored in
+                try await check(stored)
+                guard stored.schema.name == Orders.name else { return }
+                if try await stored.isPartitioned() || wantsPartitions {
+                    try await OrderShards.merge(into: stored)
+                } else if let orderShards {
+                    try await OrderShards.begin(orderShards, at: stored)
+                }
+            }
+        }
+    }
+
+    /// Returns the message for the first setting that cannot be used with partitioned data.
+    private func partitionConflict(of instances: [ComponentInstance]) -> String? {
+        let names: [String] = ShopPart.partitioned.map(\.rawValue)
+        let counts: [Int] = names.map { name in instances.count { $0.component == name } }
+        if counts.contains(0), counts.contains(where: { $0 > 0 }) {
+            return "--only: a process of a partitioned shop runs all or none of \(names.joined(separator: ","))"
+        }
+        if let index = counts.firstIndex(where: { $0 > 1 }) {
+            return "--instances: a partitioned shop has one instance of \(names[index]) for each partition; "
+                + "add partitions with `shop reshard`"
+        }
+        guard orderShards ?? 1 > 1 else { return nil }
+        return "--order-shards: a partitioned shop has no order shards; leave it out, and existing shards are merged"
+    }
+
+    private static func retention(_ text: String) throws -> Duration {
+        if let length = PrometheusDuration.milliseconds(text), length >= 1000, length % 1000 == 0 {
+            return .milliseconds(length)
+        }
+        throw AppError.invalid(
+            "SHOP_RETENTION: '\(text)' is not a duration of 1s to 292y; use whole numbers, such as 90s, 1h30m, 30d or 2y"
+        )
+    }
+
+    private static func cache(in variables: AppVariables) throws -> String? {
+        guard let text = variables["SHOP_CACHE"], text.lowercased() != "off" else { return nil }
+        if text.lowercased() == cacheInMemory { return cacheInMemory }
+        let name: String = text.lowercased() == "redis" ? "REDIS_URL" : "SHOP_CACHE"
+        guard let url = variables[name] else {
+            throw AppError.invalid("SHOP_CACHE: 'redis' needs the variable REDIS_URL; or give the URL itself")
+        }
+        guard url.contains("://") else {
+            throw AppError.invalid("\(name): use off, memory, redis, or a URL such as redis://127.0.0.1:6379")
+        }
+        // It does not connect before it is used.
+        do { _ = try RedisClient(url: url) } catch { throw AppError.invalid("\(name): \(error.message)") }
+        return url
+    }
+}

@@ -1,0 +1,111 @@
+import ApusApp
+import ArgumentParser
+import Foundation
+
+/// Gives the shop the flags and the `SHOP_` variables of its releases, in front of the variables of every `App`.
+struct ShopVariables: AppExtension {
+    /// The variable of an `App` that each one stands for.
+    static let standardNames: [String: String] = [
+        "HOST", "PORT", "DATA", "PUBLIC_URL", "CORS_ORIGINS", "LOG_LEVEL", "INTERNAL_HOST", "ZONE", "ZONES", "FAULTS",
+        "MESH", "HEAL", "PLAYBOOKS", "RULES", "RECEIVERS", "ENDPOINTS", "USER", "CACERT", "CERT", "KEY",
+    ].reduce(into: renamed) { $0["SHOP_\($1)"] = "APUS_\($1)" }
+    static let instanceNames: [String] = ["SHOP_INSTANCES", "SHOP_NUMBER", "SHOP_NAME", "SHOP_INTERNAL_PORT"]
+    private static let renamed: [String: String] = servers.merging([
+        "SHOP_ONLY": "APUS_COMPONENTS", "SHOP_CONSOLE": "APUS_CONSOLE_PORT",
+        "SHOP_CLUSTER_CONSOLE_PORT": "APUS_CLUSTER_CONSOLE_PORT",
+    ]) { $1 }
+    private static let servers: [String: String] = ["SHOP_DATABASE": "DATABASE_URL", "SHOP_BROKER": "BROKER_URL"]
+
+    func configure(_ commands: inout [any ParsableCommand.Type]) {
+        commands = commands.compactMap { command in
+            switch command.configuration.commandName {
+            case "run": Self.adding([InstanceFlags.self, DataOptions.self, ProcessFlags.self], to: command)
+            case "cluster": Self.adding([ClusterDefaults.self, DataOptions.self, ProcessFlags.self], to: command)
+            case "backup", "restore", "move", "reshard", "partitions": Self.adding([DataOptions.self], to: command)
+            case "health": Self.adding([HealthAddress.self], to: command)
+            case "sagas": SagasCommand<DataOptions>.self
+            case "clients": ClientsCommand<DataOptions>.self
+            // The shop accepts no development tokens, and its manifests are in packaging/.
+            case "token", "manifest": nil
+            default: command
+            }
+        }
+    }
+
+    func configure(_ variables: inout AppVariables) throws {
+        // Earlier releases ignore these, so they may be meant for another program.
+        if try variables.flag("APUS_STATELESS") != true {
+            let isBare: Bool = variables["SHOP_DATABASE"]?.wholeMatch(of: /postgres(?:ql)?:\/\//) != nil
+            let ignored: [String] = ["PORT", "BROKER_URL"] + (isBare ? [] : ["DATABASE_URL"])
+            for name in ignored + ignored.map({ "\($0)_FILE" }) { variables.values[name] = nil }
+        }
+        for (own, standard) in Self.standardNames {
+            guard let text = variables[own] else { continue }
+            let isBare: Bool = text.hasSuffix("://") && variables[standard] ?? variables["\(standard)_FILE"] != nil
+            if !isBare { variables.values[standard] = variables.values[own] }
+            // A cluster sets the standard variables of its processes, which must not be overridden again.
+            if Self.servers[own] == nil { variables.values[own] = nil }
+        }
+        if variables["APUS_DATA"] == nil { variables.values["APUS_DATA"] = "shop-data" }
+        if variables["APUS_LOG_LEVEL"] == nil { variables.values["APUS_LOG_LEVEL"] = "notice" }
+        variables.values["APUS_DEV_TOKENS"] = "0"
+    }
+
+    func configure(_ layout: inout DataLayout) {
+        layout.terms.dataSetting = "--data"
+        layout.terms.databaseSetting = "--database"
+        layout.terms.keysSetting = "--keys"
+        layout.terms.instanceSetting = "--number"
+        layout.terms.controlPlaneSetting = "SHOP_ENDPOINTS"
+    }
+
+    func configure(_ data: inout DataSettings, from variables: AppVariables) throws {
+        func directory(_ name: String) -> URL? {
+            variables[name].map { URL(filePath: variables.values[name] ?? $0, directoryHint: .isDirectory) }
+        }
+        data.directory = directory("APUS_DATA") ?? data.directory
+        data.keys = directory("SHOP_KEYS")
+        guard try variables.flag("APUS_STATELESS") != true else { return }
+        // The processes of earlier releases have their store and their events elsewhere.
+        data.prefersPostgresEngines = false
+        data.connections = nil
+    }
+
+    func configure(_ plan: inout RunPlan) throws {
+        let variables: AppVariables = plan.variables
+        let listed: String = variables.values["SHOP_REPLICAS"] ?? ""
+        // The flags are joined by line breaks, because one may have spaces.
+        let replicas: [Substring] = listed.split { listed.hasSuffix("\n") ? $0.isNewline : $0.isWhitespace }
+        guard replicas.isEmpty || plan.runtime.data.database != nil else {
+            throw AppError.invalid("SHOP_REPLICAS: a replica needs --database")
+        }
+        plan.runtime.data.replicas = try replicas.map { try DataLocation.address(String($0), from: "SHOP_REPLICAS") }
+        plan.runtime.data.upgradesData = try variables.flag("SHOP_UPGRADE_DATA") == true
+        plan.runtime.data.isPartitioned = try variables.flag("SHOP_PARTITIONED") == true
+        // A cluster, which sets APUS_GATEWAY, names its processes, and so do replicas on PostgreSQL alone.
+        let isNamed: Bool = variables["APUS_GATEWAY"] != nil || plan.runtime.usesPostgresEngines
+        if !isNamed || Self.instanceNames.contains(where: { variables[$0] != nil }) {
+            plan.runtime.instances = try InstancePlan.instances(replacing: plan.runtime)
+        }
+        try ShopSettings(variables).checkData(at: &plan)
+    }
+
+    func attach(to process: inout ProcessContext) async throws {
+        let shards = try await OrderShards(process.data.databases(of: Orders.name), logger: process.app.logger)
+        process.provide(OrderShards.dependency, shards)
+        try await process.app.dependency(ShopSettings.dependency).site?.attach(to: &process)
+    }
+
+    private static func adding(_ groups: [any ShopFlags.Type], to command: any ParsableCommand.Type)
+        -> any ParsableCommand.Type
+    {
+        func wrap<Command: AsyncParsableCommand, Flags: ShopFlags>(_: Command.Type, _: Flags.Type)
+            -> any ParsableCommand.Type
+        {
+            FlaggedCommand<Command, Flags>.self
+        }
+        return groups.reduce(command) { inner, flags in
+            (inner as? any AsyncParsableCommand.Type).map { wrap($0, flags) } ?? inner
+        }
+    }
+}

@@ -1,0 +1,39 @@
+import ApusApp
+import ApusConsole
+import ApusCoordination
+import ServiceLifecycle
+
+extension ComponentContext {
+    /// Serves `router` on the private port, to which the gateway forwards. Call it last.
+    ///
+    /// - Parameter buyers: the verifier by which a request about a buyer finds that buyer's partition.
+    func serveBehindGateway(buyers: TokenVerifier? = nil) {
+        hostSettings.authenticate = nil
+        let detail: String = "A part of the shop is unavailable at the moment. Please try again shortly."
+        internalMiddleware(PeerProblems(detail: detail, logger: logger))
+        internalMiddleware(MirroredWrites())
+        if let partition, let buyers {
+            internalMiddleware(
+                BuyerMiddleware(component: instance.component, partition: partition, client: client, verifier: buyers))
+        }
+        internalRoutes { [router] in $0.addRoutes(router) }
+    }
+
+    /// Declares settings, and lists them on the dashboard.
+    func operatorSettings(_ all: [any AnySetting], check: @escaping OperatorSettings.Check = { _, _ in nil }) throws
+        -> ConfigCenter
+    {
+        let center: ConfigCenter = settings(all)
+        // The center of a partition ends with it.
+        if partition == nil { try dependency(Dashboard.operatorSettings).add(center, check: check) }
+        return center
+    }
+
+    /// Returns work that runs in every instance, unlike a job.
+    func repeating(
+        _ name: String, every pause: @autoclosure @escaping @Sendable () -> Duration,
+        _ work: @escaping @Sendable () async throws -> Void
+    ) -> any Service {
+        PeriodicWork(name: name, pause: pause, logger: logger, work: work)
+    }
+}

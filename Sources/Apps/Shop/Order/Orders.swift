@@ -1,0 +1,134 @@
+import ApusApp
+import ApusCoordination
+import ApusSecurity
+import ServiceLifecycle
+
+/// The orders, with the sagas that complete and refund them.
+struct Orders: Component {
+    static let name: String = "order"
+    static let migrations: [SQLMigration] = OrderStore.migrations + SagaCoordinator.migrations
+    static let storage: ComponentStorage = .shop { schema in
+        schema.hasKey = true
+        schema.partitioning = OrderStore.partitioning
+        schema.witnessTable = "orders"
+        schema.formatMigrations = [Outbox.batchMigration, SagaCoordinator.compactMigration]
+        OrderShards.allow(in: &schema)
+    }
+    static let callPolicy: ResiliencePolicy.Configuration? = .callsOfOrders
+    /// Of the policy of the steps, only the retry budget can be set.
+    static let policies: [String] = ["order-waiting-room", "order-steps"]
+
+    static func build(_ app: ComponentContext) throws {
+        let (carts, inventory, payments) = (app.peer(Carts.self), app.peer(Inventory.self), app.peer(Payments.self))
+        let config: ConfigCenter = try app.operatorSettings(OrderSettings.all, check: OrderSettings.flaw)
+        let retention: Duration? = try app.dependency(ShopSettings.dependency).retention
+        let shards: OrderShards? = try app.dependency(OrderShards.dependency)
+        let peers = OrderPeers(carts: carts, inventory: inventory, payments: payments, logger: app.logger)
+        let databases: [any SQLDatabase] = try shards?.databases ?? [app.database]
+        let desk = OrderDesk(
+            services: databases.map { service(on: $0, of: shards, in: app, peers, config, retention: retention) },
+            shards: shards)
+        let budget = ResiliencePolicy.Configuration(retryBudget: SagaCoordinator.Settings().retryBudget)
+        app.policies?.add("order-steps", builtIn: budget) {
+            for service in desk.services { service.coordinator.update(retryBudget: $0.retryBudget) }
+        }
+        let sites: SiteOrders? = app.site.map { SiteOrders(app, at: $0, desk: desk) }
+        app.run([Pace(config: config, desk: desk)])
+        if let shards { app.run([shards.set]) }
+        for service in desk.services {
+            for restocks in [true, false] {
+                service.coordinator.register(
+                    RefundSaga.definition(
+                        restocks: restocks, service, payments: payments, inventory: inventory, copies: sites?.copies))
+            }
+            app.showInConsole(service.coordinator)
+            app.run([
+                app.repeating("resuming drafts and refunds", every: .seconds(OrderService.draftTimeoutSeconds)) {
+                    try await service.store.resumeMovedRefunds(with: service.coordinator)
+                    try await service.settleOldDrafts()
+                }
+            ])
+            app.relayOutbox(
+                of: service.store.database, every: app.partition == nil ? relayInterval : partitionRelayInterval)
+            app.run([sites.map { app.afterPeers($0.delaying(service.coordinator)) } ?? service.coordinator])
+        }
+        let stores: [OrderStore] = desk.services.map(\.store)
+        let auditor = LiveAuditor(
+            stores: stores, peers: .init(inventory: inventory, payments: payments), clock: app.clock, logger: app.logger
+        )
+        if app.partition != nil { app.run([OrderHandover(health: app.health, desk: desk, auditor: auditor)]) }
+        app.run([
+            app.repeating("the live audit", every: auditor.nextPause) {
+                if OrderSettings(SettingValues(config)).isAuditing { try await auditor.round() }
+            }
+        ])
+        if let retention {
+            let passes = OrderRetention(
+                period: retention, stores: stores, carts: carts, inventory: inventory, payments: payments,
+                clock: app.clock)
+            app.run([app.repeating("retention", every: passes.interval) { try await passes.pass() }])
+        }
+
+        let (verifier, door) = (try app.verifier(), WaitingRoom(in: app))
+        OrderRPC.serve(desk, auditor, in: app)
+        OrderRoutes(desk: desk, door: door, sites: sites) {
+            try await verifier.caller(of: $0, needing: ShopScope.orders.rawValue).user
+        }.add(to: app)
+        let admin: OrderAdmin = .serving(desk, copies: sites?.copies, payments: payments, in: app)
+        OrderAdminRoutes(admin: admin, merchants: MerchantGuard(in: app, verifier: verifier)).add(to: app.router)
+        app.serve(sites?.part(of: app, door: door))
+        app.serveBehindGateway(buyers: verifier)
+    }
+
+    /// Each shard has its own coordinator and queue, so that an unavailable shard does not delay the others.
+    private static func service(
+        on database: any SQLDatabase, of shards: OrderShards?, in app: ComponentContext, _ peers: OrderPeers,
+        _ config: ConfigCenter, retention: Duration?
+    ) -> OrderService {
+        let store = OrderStore(database: database, partition: app.partition)
+        let saga = OrderSaga.definition(OrderSteps(peers: peers, store: store, clock: app.clock))
+        var settings = SagaCoordinator.Settings()
+        // `OrderRetention` must come first, because it checks a saga against its order.
+        settings.retention = sagaRetention + (retention ?? .zero)
+        let current = OrderSettings.reader(of: config, sharedAmong: shards?.count ?? 1)
+        settings.maxConcurrent = current().maxRunning
+        let coordinator = SagaCoordinator(
+            database: database, owner: app.sagaOwner, settings: settings,
+            wallClock: { [clock = app.clock] in clock.milliseconds }, logger: app.logger)
+        coordinator.register(saga)
+        app.partition?.admit(sagasOf: coordinator) { OrderSagaState.userID(in: $1) }
+        let open = OpenOrders(store: store, concurrency: settings.maxConcurrent)
+        coordinator.onEnd(open.ended)
+        return OrderService(
+            store: store, open: open, peers: peers, coordinator: coordinator, saga: saga,
+            fingerprint: CardFingerprint(key: app.key), clock: app.clock,
+            settings: current, shards: shards)
+    }
+
+    /// Follows the settings `max_running` and `overdue_seconds`.
+    private struct Pace: Service {
+        let config: ConfigCenter
+        let desk: OrderDesk
+
+        func run() async {
+            await cancelWhenGracefulShutdown {
+                for await _ in config.changes() {
+                    for service in desk.services {
+                        let count = service.settings().maxRunning
+                        service.open.update(concurrency: count)
+                        service.coordinator.update(maxConcurrent: count)
+                        service.coordinator.update(overdueAfter: .seconds(service.settings().overdueSeconds))
+                    }
+                }
+            }
+        }
+    }
+
+    /// Each batch costs a write that competes with the orders for the database, and no mail is urgent.
+    private static let relayInterval = Duration.milliseconds(100)
+    /// A partition has only a share of the events, so its batches take longer to fill.
+    private static let partitionRelayInterval: Duration = .milliseconds(400)
+
+    /// How long the steps of a finished order remain visible.
+    private static let sagaRetention = Duration.seconds(90 * 86_400)
+}

@@ -1,0 +1,27 @@
+import ApusApp
+import ApusCluster
+import ApusCoordination
+
+/// The accounts, with their passwords.
+struct Users: Component {
+    static let name: String = "user"
+    static let migrations: [SQLMigration] = UserStore.migrations
+    static let storage: ComponentStorage = .shop { _ in }
+    static let callPolicy: ResiliencePolicy.Configuration? = .calls
+
+    static func build(_ app: ComponentContext) throws {
+        let tunables = SettingValues(try app.operatorSettings(UserTunable.all))
+        let auth = ConfigCenter(
+            store: app.store, namespace: Auth.name, defaults: AuthTunable.all.defaults, logger: app.logger)
+        var service = UserService(database: app.database, hasher: UserTunable.hasher(tunables), clock: app.clock)
+        service.authTunables = SettingValues(auth)
+        let sites: SiteUsers? = app.site.map { SiteUsers(app, at: $0) }
+        let worker = try AccountWorker(app, store: service.store) { try await sites?.publish($0) }
+        app.run([auth, app.repeating("running account jobs", every: .milliseconds(500), worker.runDueJobs)])
+
+        UserRPC.serve(service, in: app)
+        UserRoutes(service: service, verifier: try app.verifier(), endSessions: worker.endSessions).add(to: app)
+        app.serve(sites?.part(of: app))
+        app.serveBehindGateway()
+    }
+}
