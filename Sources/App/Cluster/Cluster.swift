@@ -34,8 +34,8 @@ public struct Cluster: AppExtension {
     /// Creates the extension with its defaults.
     public init() {}
 
-    public func configure(_ commands: inout [any ParsableCommand.Type]) {
-        commands.insert(ClusterCommand.self, at: min(1, commands.count))
+    public func configure(_ program: inout CommandConfiguration) {
+        program.subcommands.append(ClusterCommand.self)
     }
 
     public func configure(_ plan: inout RunPlan) throws {

@@ -10,7 +10,7 @@ struct BuyerTrustTests {
 
     @Test(arguments: ["rows", "crdt"])
     func `an order is for the cart that it names, and stays off the public page`(carts: String) async throws {
-        try await ServiceBench.run(Self.parts, carts: CartReplication(.init(carts: carts), [:])) { bench in
+        try await ServiceBench.run(Self.parts, variables: ["SHOP_CARTS": carts]) { bench in
             let token = try await bench.newUser().tokens.accessToken
             func add() async throws -> String {
                 let added = try await bench.call(
@@ -46,7 +46,7 @@ struct BuyerTrustTests {
             let id = try placed.decode(as: Customer.Placed.self).id
             let front = String(decoding: try await bench.call("GET", .dashboard, "/").body, as: UTF8.self)
             #expect(front.contains("14.90 EUR") && !front.contains(id) && !front.contains("127.0.0.1"))
-            let full = try await bench.call("GET", .dashboard, DashboardHost.path).body
+            let full = try await bench.call("GET", .dashboard, Dashboard.path).body
             #expect(String(decoding: full, as: UTF8.self).contains(id))
         }
     }

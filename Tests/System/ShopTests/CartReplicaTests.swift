@@ -5,7 +5,6 @@ import ApusPrimitives
 import ApusRPC
 import ApusSQL
 import ApusSecurity
-import ArgumentParser
 import Logging
 import TestSupport
 import Testing
@@ -149,34 +148,13 @@ struct CartReplicaTests {
         (["SHOP_CARTS": "crdt", "SHOP_CART_PEERS": "a:1,a:1"], "each address once"),
     ])
     func `a wrong setting is named`(environment: [String: String], message: String) {
-        let error = #expect(throws: ValidationError.self) { try RunSettings(flags: .init(), environment: environment) }
-        #expect(error?.message.contains(message) == true)
+        let error = #expect(throws: AppError.self) { try CartReplication(AppVariables(environment)) }
+        #expect(error?.description.contains(message) == true)
     }
 
-    @Test func `a cluster passes the settings on, and each instance has a port`() throws {
-        let flags = RunSettings.Given(
-            instances: "2", carts: "crdt", cartListen: "[::1]:7400", cartPeers: "a:1+a:2, b:1")
-        let settings = try RunSettings(flags: flags, environment: [:])
-        let cluster = ShopCluster(
-            settings, programs: (shop: "shop", apus: "apus"), nodePorts: nil, gatewayPorts: [], environment: [:])
-        #expect(try CartReplication(.init(), cluster.member(.only(.cart), 1).command.environment) == settings.carts)
-        #expect(settings.carts?.peers.map(\.addresses.count) == [2, 1])
-        #expect(settings.cartAddress(of: ComponentInstance("cart", suffix: "2"))?.description == "[::1]:7401")
-        #expect(try RunSettings(flags: .init(), environment: [:]).carts == nil)
-    }
-}
-
-extension CartService {
-    fileprivate func put(_ lines: KeyValuePairs<String, Int64>) async throws {
-        for (product, quantity) in lines { _ = try await add(.init(productID: product, quantity: quantity), to: "u") }
-    }
-
-    fileprivate func pieces() async throws -> [String: Int64] {
-        Dictionary(uniqueKeysWithValues: try await cart(of: "u").lines.map { ($0.productID, $0.quantity) })
-    }
-
-    fileprivate func order(_ id: String) async throws -> [String: Int64] {
-        let taken = try await checkout(.init(orderID: id, version: try await cartToOrder(of: "u").version), userID: "u")
-        return Dictionary(uniqueKeysWithValues: taken.lines.map { ($0.productID, $0.quantity) })
+    @Test func `a plus joins the instances of one replica`() throws {
+        let settings = try CartReplication(AppVariables(["SHOP_CARTS": "crdt", "SHOP_CART_PEERS": "a:1+a:2, b:1"]))
+        #expect(settings?.peers.map(\.addresses.count) == [2, 1])
+        #expect(try CartReplication(AppVariables()) == nil)
     }
 }

@@ -38,12 +38,14 @@ struct ServiceBench: Sendable {
     let store: any CoordinationStore
     let addresses: [ShopPart: ServiceAddress]
     let clock: MovableClock
-    let data: [ShopPart: ServiceData]
+    let data: AppData
     let directory: URL
+
+    func database(_ part: ShopPart) -> ComponentDatabase { data.databases(of: part.rawValue)[0] }
 
     /// Starts one instance of each part, runs `body`, and stops them.
     static func run(
-        _ parts: [ShopPart], carts: CartReplication? = nil, mail: MailSettings = MailSettings(),
+        _ parts: [ShopPart], variables: [String: String] = [:],
         _ body: (ServiceBench) async throws -> Void
     )
         async throws
@@ -52,18 +54,17 @@ struct ServiceBench: Sendable {
         let clock = MovableClock(milliseconds: WallClock.system.milliseconds)
         var logger = Logger(label: "test")
         logger.logLevel = .critical
-        var settings = RunSettings()
-        (settings.parts, settings.data, settings.carts) = (Set(parts), folder.url, carts)
-        settings.allowsFaults = true
-        settings.mail = mail
-        let shop = try await ShopApplication(settings, clock: clock.clock, logger: logger)
+        var start = ShopStart(data: folder.url, variables: variables, clock: clock.clock)
+        start.variables["SHOP_ONLY"] = parts.map(\.rawValue).joined(separator: ",")
+        start.variables["SHOP_FAULTS"] = "1"
+        let shop = try await start.process(logger: logger)
         let store = shop.runtime.store
         // The cost of a hash is not what these tests are about.
         try await store.put("apus/config/user/scrypt_log2_n", "10")
         try await store.put("apus/config/user/scrypt_p", "1")
         try await withThrowingTaskGroup(of: Void.self) { group in
             for service in shop.services { group.addTask { try await service.run() } }
-            try await shop.waitUntilReady()
+            try await shop.runtime.waitUntilReady()
             var addresses: [ShopPart: ServiceAddress] = [:]
             for part in parts {
                 addresses[part] = try await shop.runtime.hosts.first { $0.name == part.rawValue }?.boundAddress
@@ -73,7 +74,7 @@ struct ServiceBench: Sendable {
                 outcome = .success(
                     try await body(
                         ServiceBench(
-                            store: store, addresses: addresses, clock: clock, data: shop.data, directory: folder.url)))
+                            store: store, addresses: addresses, clock: clock, data: shop.runtime.data, directory: folder.url)))
             } catch {
                 outcome = .failure(error)
             }
@@ -127,7 +128,7 @@ struct ServiceBench: Sendable {
     func newMerchant() async throws -> String {
         let (id, tokens) = try await newUser()
         let now = clock.milliseconds
-        _ = try await UserStore(database: data[.user]!.database).update(id, now: now) { $0.setMerchant(true, now: now) }
+        _ = try await UserStore(database: database(.user)).update(id, now: now) { $0.setMerchant(true, now: now) }
         return tokens.accessToken
     }
 

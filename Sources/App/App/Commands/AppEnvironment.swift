@@ -129,6 +129,7 @@ struct AppEnvironment: Sendable {
     func runtime(for components: [String], idMark: String = "") throws -> RuntimeSettings {
         var settings = RuntimeSettings(instances: [], data: try data)
         settings.variables = variables
+        settings.allowsFaults = try variables.flag("APUS_FAULTS") == true
         // Ignoring one would leave ports unprotected, or closed, that the operator counts on.
         for name in ["APUS_MESH", "APUS_GATEWAY"] where try variables.flag(name) == true {
             guard !extensions.contains(where: { $0 is any ClusterExtension }) else { break }

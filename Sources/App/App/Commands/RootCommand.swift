@@ -9,6 +9,14 @@ extension App {
 
 struct RootCommand<A: App>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
+        var root: CommandConfiguration = standard
+        for own in A.extensions { own.configure(&root) }
+        root.defaultSubcommand = root.subcommands.first
+        root.subcommands += A.commands
+        return root
+    }
+
+    private static var standard: CommandConfiguration {
         CommandConfiguration(
             commandName: A.name,
             abstract: "An application with the components \(A.components.map { $0.name }.joined(separator: ", ")).",
@@ -24,20 +32,13 @@ struct RootCommand<A: App>: AsyncParsableCommand {
                   APUS_JWT_ISSUER     the issuer of access tokens
 
                 Exit status: 0 on success, 64 for an invalid argument or variable, and 1 for any other error.
-                """, version: A.programVersion ?? "",
-            subcommands: commands, defaultSubcommand: commands.first)
-    }
-
-    private static var commands: [any ParsableCommand.Type] {
-        var commands: [any ParsableCommand.Type] = [
-            AppRunCommand<A>.self, TokenCommand<A>.self, SagasCommand<AppSagaSource<A>>.self, BackupCommand<A>.self,
-            RestoreCommand<A>.self, AppReshardCommand<A>.self, AppPartitionsCommand<A>.self, MoveCommand<A>.self,
-            ManifestCommand<A>.self, HealthCommand<A>.self, DescribeCommand<A>.self, EventsCommand<A>.self,
-            ContractCommand<A>.self, OpenAPICommand<A>.self,
-        ]
-        commands += AppClientSource<A>.commands
-        for own in A.extensions { own.configure(&commands) }
-        return commands + A.commands
+                """,
+            subcommands: [
+                AppRunCommand<A>.self, TokenCommand<A>.self, SagasCommand<AppSagaSource<A>>.self, BackupCommand<A>.self,
+                RestoreCommand<A>.self, AppReshardCommand<A>.self, AppPartitionsCommand<A>.self,
+                MoveCommand<A>.self, ManifestCommand<A>.self, HealthCommand<A>.self, DescribeCommand<A>.self,
+                EventsCommand<A>.self, ContractCommand<A>.self, OpenAPICommand<A>.self,
+            ] + AppClientSource<A>.commands)
     }
 
     func validate() throws { try A.validate() }
@@ -88,5 +89,7 @@ private struct DescribeCommand<A: App>: AsyncParsableCommand {
 }
 
 extension HostSettings {
-    package func localURL(port: Int) -> String { AppProcess.url(host: host, port: port, scheme: tls == nil ? "http" : "https") }
+    package func localURL(port: Int) -> String {
+        AppProcess.url(host: host, port: port, scheme: tls == nil ? "http" : "https")
+    }
 }

@@ -18,8 +18,6 @@ public protocol App: SendableMetatype {
     static var name: String { get }
     /// The version in the OpenAPI document. The default is "1.0.0".
     static var apiVersion: String { get }
-    /// The text that `--version` prints. The default, nil, leaves that flag out.
-    static var programVersion: String? { get }
     /// The sources of the tokens that are accepted, besides `APUS_JWT_ISSUER` or development tokens. The default is none.
     static var login: [LoginProvider] { get }
     /// The web pages of other origins that may call the application. The default is none.
@@ -43,7 +41,6 @@ extension App {
     public static var cors: CORSSettings { CORSSettings(origins: []) }
     public static var name: String { DeclaredName.standard(for: Self.self) }
     public static var apiVersion: String { "1.0.0" }
-    public static var programVersion: String? { nil }
     public static var commands: [any ParsableCommand.Type] { [] }
     public static func services(_ app: AppContext) throws -> [any Service] { [] }
     public static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { [] }

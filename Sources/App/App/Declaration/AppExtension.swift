@@ -9,8 +9,8 @@ public import ServiceLifecycle
 /// became an `App`. The methods do nothing by default, and are called in this order. An error ends the command.
 /// `App.explore` calls only `attach`, and `App.test` none.
 public protocol AppExtension: Sendable {
-    /// Adds, removes or replaces commands. The first one is the default.
-    func configure(_ commands: inout [any ParsableCommand.Type])
+    /// Changes the help, the version or the standard subcommands, the first of which is the default.
+    func configure(_ program: inout CommandConfiguration)
     /// Changes the variables before anything reads them. A child process may get the result, and call this again.
     func configure(_ variables: inout AppVariables) throws
     /// Changes the settings of the databases, for every command.
@@ -24,7 +24,7 @@ public protocol AppExtension: Sendable {
 }
 
 extension AppExtension {
-    public func configure(_ commands: inout [any ParsableCommand.Type]) {}
+    public func configure(_ program: inout CommandConfiguration) {}
     public func configure(_ variables: inout AppVariables) throws {}
     public func configure(_ layout: inout DataLayout) {}
     public func configure(_ data: inout DataSettings, from variables: AppVariables) throws {}

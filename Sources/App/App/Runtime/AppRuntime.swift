@@ -119,8 +119,7 @@ public struct AppRuntime: Sendable {
         directory = ServiceDirectory(store: store, selfPreservation: settings.selfPreservation, logger: logger)
         clients = Clients(on: directory, in: nil, as: nil, of: [], policies: nil, logger: logger)
         let names: [String] = settings.components.map { $0.name }
-        let allowsFaults: Bool = try settings.variables.flag("APUS_FAULTS") == true
-        faults = allowsFaults ? FaultInjector(store: store, services: names, logger: logger) : nil
+        faults = settings.allowsFaults ? FaultInjector(store: store, services: names, logger: logger) : nil
 
         let certificate = try settings.eventLogCertificate()
         for instance in logOwners {

@@ -1,4 +1,5 @@
 import ApusApp
+import ApusObservability
 import ArgumentParser
 import Foundation
 
@@ -16,8 +17,16 @@ struct ShopVariables: AppExtension {
     ]) { $1 }
     private static let servers: [String: String] = ["SHOP_DATABASE": "DATABASE_URL", "SHOP_BROKER": "BROKER_URL"]
 
-    func configure(_ commands: inout [any ParsableCommand.Type]) {
-        commands = commands.compactMap { command in
+    func configure(_ program: inout CommandConfiguration) {
+        program.version = ApusVersion.text
+        program.abstract = "An order platform on Apus: seven services, a gateway and a dashboard."
+        program.discussion = """
+            `shop` alone starts all of it in one process, and prints how to place an order. Each flag has a variable; prefer \
+            that for a URL with a password, because other users can see flags.
+
+            Exit status: 0 on success, 64 for an invalid flag or variable, and 1 for any other error.
+            """
+        program.subcommands = program.subcommands.compactMap { command in
             switch command.configuration.commandName {
             case "run": Self.adding([InstanceFlags.self, DataOptions.self, ProcessFlags.self], to: command)
             case "cluster": Self.adding([ClusterDefaults.self, DataOptions.self, ProcessFlags.self], to: command)

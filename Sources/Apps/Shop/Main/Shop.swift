@@ -1,6 +1,5 @@
 import ApusApp
 import ApusCluster
-import ApusObservability
 import ApusShopLoad
 
 /// The reference order platform on Apus.
@@ -15,5 +14,4 @@ struct Shop: App {
     static let extensions: [any AppExtension] = [Cluster.shop, ShopVariables(), ShopProcess()]
     /// The routes verify tokens by themselves, with the issuer and the errors that clients of earlier releases know.
     static let login: [LoginProvider] = [.verifier { _ in .anonymous }]
-    static let programVersion: String? = ApusVersion.text
 }

@@ -20,11 +20,10 @@ struct AuditPagingTests {
     func `pages are bounded, and their size does not change the result`(onServer: Bool) async throws {
         let directory = try TemporaryDirectory()
         defer { withExtendedLifetime(directory) {} }
-        var settings = RunSettings()
-        settings.data = directory.url.appending(path: "data")
+        var settings = ShopStart(data: directory.url.appending(path: "data"))
         settings.orderShards = 2
         if onServer { settings.database = try await PostgresAddress(PostgresServer.shared.newDatabase()) }
-        try await ServiceData.migrate(settings, logger: Logger(label: "test"))
+        try await settings.migrate()
         try await DataLayout.shop.withStoredDatabases(settings.dataSettings) { all, _ in
             for stored in all { try await stored.database.transaction { try Self.fill(stored, $0) } }
         }

@@ -1,92 +1,87 @@
+import ApusCoordination
 import ApusDeployment
 import ApusEtcd
-import ArgumentParser
 import Foundation
+import TestSupport
 import Testing
 
+@testable import ApusApp
+@testable import ApusCluster
 @testable import shop
 
 struct ShopClusterTests {
-    private let programs = (shop: "/bin/shop", apus: "/bin/apus")
-    private let ports = LocalControlPlane.Ports(clients: [1, 2, 3], peers: [4, 5, 6])
+    private let directory: TemporaryDirectory
 
-    private func settings(
-        _ controlPlane: ControlPlaneAccess.Given = .init(), environment: [String: String] = [:]
-    ) throws -> RunSettings {
-        try ClusterSettings(flags: .init(data: "/data", controlPlane: controlPlane), environment: environment).common
+    init() throws { directory = try TemporaryDirectory() }
+
+    private func cluster(_ given: [String: String] = [:]) async throws -> LocalCluster {
+        var variables = AppVariables(["SHOP_DATA": directory.path, "SHOP_PORT": "0"].merging(given) { $1 })
+        ClusterDefaults().adjust(&variables)
+        let plan = try await variables.apply { try await LocalCluster.plan(of: Shop.self) }
+        return try await LocalCluster(plan, as: .shop, apus: "/bin/sh", token: nil)
     }
 
-    @Test func threeNodesAndTwoOfEverythingElse() throws {
-        let plan = try ShopCluster(
-            settings(), programs: programs, nodePorts: ports, gatewayPorts: [8080, 8081], environment: [:])
-        #expect(plan.members.count == 21)
-        #expect(Set(plan.members.map(\.name)).count == 21)
-        #expect(plan.nodes.map(\.url) == ["http://127.0.0.1:1", "http://127.0.0.1:2", "http://127.0.0.1:3"])
-        let cluster = "node-1=http://127.0.0.1:4,node-2=http://127.0.0.1:5,node-3=http://127.0.0.1:6"
-        #expect(plan.nodes.allSatisfy { $0.command.program == "/bin/apus" && $0.command.arguments.contains(cluster) })
-        for part in ShopPart.services {
-            #expect(plan.services.filter { $0.name.hasPrefix("\(part.rawValue)-") }.count == 2)
-        }
-        #expect(plan.gateways.map(\.url) == ["http://127.0.0.1:8080", "http://127.0.0.1:8081"])
-        let endpoints = "http://127.0.0.1:1,http://127.0.0.1:2,http://127.0.0.1:3"
-        for member in plan.services + plan.gateways {
-            #expect(member.command.environment["SHOP_ENDPOINTS"] == endpoints)
+    /// Returns what a process of the cluster makes of its command.
+    private func plan(of role: LocalCluster.Role, in cluster: LocalCluster) async throws -> RunPlan {
+        let command = cluster.command(of: role, 2)
+        return try await AppVariables(command.environment).apply {
+            try await RunPlan(Shop.self, running: Array(command.arguments.dropFirst()))
         }
     }
 
-    @Test func theGatewaysKnowWhosePagesMayUseThem() throws {
-        let plan = try ShopCluster(
-            settings(environment: ["SHOP_CORS_ORIGINS": "https://a.example"]), programs: programs, nodePorts: ports,
-            gatewayPorts: [1, 2], environment: [:])
-        #expect(plan.gateways.allSatisfy { $0.command.arguments.suffix(2) == ["--cors-origins", "https://a.example"] })
+    @Test func `each process has its name, its port and the nodes, whatever the variables of a single one say`() async throws {
+        var cluster = try await cluster(["SHOP_ONLY": "user", "SHOP_NUMBER": "7", "SHOP_CONSOLE": "0"])
+        #expect(cluster.roles.map(\.name) == ShopPart.allCases.map(\.rawValue))
+        let gateway = try await plan(of: ("gateway", ["gateway"]), in: cluster)
+        #expect(gateway.runtime.instances.map(\.id) == ["gateway-2"] && gateway.port.port == cluster.gatewayPorts[1])
+        #expect(gateway.runtime.controlPlane?.endpoints == cluster.nodes?.nodes.map(\.url))
+        #expect(gateway.runtime.directories == [], "only the cluster has the console")
+
+        cluster.isPartitioned = true
+        #expect(cluster.roles.map(\.name) == ["user", "auth", "dashboard", "shop"])
+        let owner = try await plan(of: cluster.roles[3], in: cluster)
+        #expect(owner.runtime.instances.map(\.id) == ["cart-2", "inventory-2", "payment-2", "mail-2", "order-2"])
     }
 
-    @Test func `every service gets the broker in its environment`() throws {
+    @Test func `the settings reach the processes by their environment`() async throws {
         let url = "amqp://shop:secret@127.0.0.1/shop"
-        let plan = try ShopCluster(
-            settings(environment: ["SHOP_BROKER": url]), programs: programs, nodePorts: ports, gatewayPorts: [1, 2],
-            environment: [:])
-        #expect(
-            plan.services.allSatisfy {
-                $0.command.environment["SHOP_BROKER"] == url && !$0.command.arguments.contains(url)
-            })
+        let cluster = try await cluster([
+            "SHOP_BROKER": url, "SHOP_ENDPOINTS": "a:2379, b:2379", "SHOP_USER": "root:a:secret", "ETCD_NAME": "x",
+            "SHOP_CARTS": "crdt", "SHOP_CART_LISTEN": "[::1]:7400", "SHOP_ZONES": "east,west",
+        ])
+        #expect(cluster.nodes == nil)
+        let command = cluster.command(of: cluster.roles[2], 2)
+        #expect(command.arguments == ["run", "cart"] && command.environment["ETCD_NAME"] == nil)
+        let cart = try await plan(of: cluster.roles[2], in: cluster)
+        #expect(cart.runtime.broker == url && cart.runtime.controlPlane?.user?.password == "a:secret")
+        #expect(cart.runtime.host.zone == "west")
+        let address = try ShopSettings(cart.variables).carts?.address(of: cart.runtime.instances[0])
+        #expect(address?.description == "[::1]:7401")
     }
 
-    @Test func aPasswordIsInNoCommandLineAndSettingsOfTheStarterGoToNobody() throws {
-        let access = ControlPlaneAccess.Given(
-            endpoints: "https://a:2379, b:2379", user: "root:a:secret", cacert: "ca.pem", cert: "c.pem", key: "k.pem")
-        let plan = try ShopCluster(
-            settings(access), programs: programs, nodePorts: nil, gatewayPorts: [1, 2],
-            environment: ["SHOP_ONLY": "user", "ETCD_NAME": "x", "ETCDCTL_USER": "y", "PATH": "/bin"])
-        #expect(plan.nodes.isEmpty)
-        let variables = [
-            "PATH": "/bin", "SHOP_ENDPOINTS": "https://a:2379,b:2379", "SHOP_USER": "root:a:secret",
-            "SHOP_CACERT": "ca.pem", "SHOP_CERT": "c.pem", "SHOP_KEY": "k.pem", "SHOP_FAULTS": "0",
-            "SHOP_PUBLIC_URL": "http://127.0.0.1:1",
-        ]
-        for member in plan.members {
-            #expect(member.command.environment == variables)
-            #expect(!member.command.arguments.contains { $0.contains("secret") })
-        }
+    @Test func `its directory is not that of a shop in one process`() {
+        var variables = AppVariables()
+        ClusterDefaults().adjust(&variables)
+        #expect(variables["SHOP_DATA"] == "shop-cluster-data")
     }
 
-    @Test func itsFolderIsAnotherThanThatOfAShopInOneProcess() throws {
-        let settings = try ClusterSettings(flags: .init(), environment: ["SHOP_ONLY": "user"])
-        #expect(settings.common.data.lastPathComponent == "shop-cluster-data")
-        #expect(settings.common.parts == Set(ShopPart.allCases), "what is for one process does not count here")
-        let given = try ClusterSettings(flags: .init(), environment: ["SHOP_DATA": "/there"])
-        #expect(given.common.data.lastPathComponent == "there")
+    @Test func `the second gateway needs a port`() async {
+        let error = await #expect(throws: AppError.self) { try await cluster(["SHOP_PORT": "65535"]) }
+        #expect(error?.description.contains("at most 65534") == true)
     }
 
-    @Test func mistakesAreNamed() {
-        let tooHigh = #expect(throws: ValidationError.self) {
-            try ClusterSettings(flags: .init(port: "65535"), environment: [:])
+    @Test func `an instance that is drained is still probed`() async throws {
+        let store = EmbeddedStore(time: ManualTime().source, logger: .silent)
+        var instance = ServiceInstance(service: "cart", id: "cart-2", host: "127.0.0.1", port: 7)
+        instance.isDraining = true
+        try await ServiceRegistry(store: store, logger: .silent).register(instance)
+        let registry = ServiceDirectory(store: store, logger: .silent)
+        let cart = try #require(try await cluster().servicePlans(registry: registry).first { $0.name == "cart" })
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { group.cancelAll() }
+            group.addTask { try await registry.run() }
+            try await registry.waitUntilReady()
+            #expect(try cart.instance(2).address() == "127.0.0.1:7")
         }
-        #expect(tooHigh?.message.contains("at most 65534") == true)
-        let both = #expect(throws: ValidationError.self) {
-            try ClusterSettings(
-                flags: .init(controlPlane: .init(endpoints: "a:1")), apus: "/bin/apus", environment: [:])
-        }
-        #expect(both?.message.contains("cannot be combined with --endpoints") == true)
     }
 }

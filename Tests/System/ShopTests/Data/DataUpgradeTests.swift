@@ -16,12 +16,11 @@ import Testing
 
     /// Opens the data as a start does, and returns for each shard whether it has the current formats.
     private func start(_ name: String, shards: Int? = nil, upgrading: Bool = false) async throws -> [Bool] {
-        var settings = RunSettings()
-        settings.data = URL(filePath: folder.file(name), directoryHint: .isDirectory)
+        var settings = ShopStart(data: URL(filePath: folder.file(name), directoryHint: .isDirectory))
         settings.orderShards = shards
         settings.upgradesData = upgrading
         try DataDirectory(.shop, at: settings.data)
-        try await ServiceData.migrate(settings, logger: Logger(label: "test"))
+        try await settings.migrate()
         return try await formats(at: folder.file(name))
     }
 

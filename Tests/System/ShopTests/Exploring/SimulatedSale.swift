@@ -49,15 +49,14 @@ final class SimulatedSale: Sendable {
         planting plant: @escaping @Sendable (SimulatedShop) async throws -> Void = { _ in }
     ) async throws -> ExplorationReport {
         let sale: SimulatedSale = SimulatedSale()
-        var system: SimulatedSystem = SimulatedShop.system
-        system.setUp = { app in
+        var options: ExplorationOptions = options
+        options.partitions = 2
+        options.setUp = { app in
             let shop: SimulatedShop = SimulatedShop(in: app)
             try await sale.prepare(shop)
             try await plant(shop)
         }
-        var options: ExplorationOptions = options
-        options.partitions = 2
-        return try await system.explore(options) { _ in
+        return try await Shop.explore(options) { _ in
             try await sale.run()
         } check: { _ in
             try await sale.check()

@@ -8,7 +8,7 @@ import Testing
 @testable import ApusTesting
 @testable import shop
 
-/// The processes of `shop cluster --partitioned` in a simulation, as a client sees them.
+/// The shop in an exploration, as a client sees it.
 ///
 /// The gateway needs sockets, so this client takes its place: it follows the gateway's routes, and the partition of the buyer.
 struct SimulatedShop: Sendable {
@@ -16,11 +16,6 @@ struct SimulatedShop: Sendable {
         let id: String
         let token: String
     }
-
-    /// Two processes own the partitions, and each other service has one.
-    static let system: SimulatedSystem = SimulatedSystem(
-        [ShopPart.user, .auth, .dashboard].map { program(.only($0), instances: 1) } + [program(.owner, instances: 2)],
-        layout: .shop)
 
     /// With a second between them, the attempts outlast a takeover after a paused process.
     private static let maxAttempts: Int = 120
@@ -50,7 +45,7 @@ struct SimulatedShop: Sendable {
         request.body = json.map { Array($0.utf8) }
         if json != nil { request.headers.append(("content-type", "application/json")) }
         if let account { request.headers.append(("authorization", "Bearer \(account.token)")) }
-        let route = ShopApplication.routes.first {
+        let route = GatewayRoute.shop.first {
             switch $0.match {
             case .exact(let whole): path == whole
             case .prefix(let prefix): path.hasPrefix(prefix)
@@ -90,23 +85,6 @@ struct SimulatedShop: Sendable {
             var databases: [AuditDatabase] = []
             for stored in all { databases.append(try await AuditDatabase(stored, snapshot: stored.database)) }
             return try await body(AuditSnapshot(location: .directory(data), databases: databases, map: map))
-        }
-    }
-
-    private static func program(_ role: ClusterRole, instances: Int) -> SimulatedSystem.Program {
-        SimulatedSystem.Program(role.name, instances: instances) { launch in
-            var settings: RunSettings = RunSettings()
-            settings.data = launch.directory
-            settings.parts = Set(role.parts)
-            settings.firstNumber = launch.instance
-            settings.isPartitioned = true
-            let shop: ShopApplication = try await ShopApplication(settings, logger: launch.logger)
-            try await withThrowingDiscardingTaskGroup { tasks in
-                tasks.addTask { try await ServiceGroup(services: shop.services, logger: launch.logger).run() }
-                try await shop.waitUntilReady()
-                // It has no public port.
-                launch.isReady(0, [])
-            }
         }
     }
 }

@@ -20,9 +20,9 @@ import Testing
         #expect(workloads.map(\.name).sorted() == ["control-plane"] + parts.map { "shop-\($0)" })
         let owner = try #require(workloads.first { $0.name == "shop-owner" })
         let literals = owner.environment.filter { !$0.value.hasPrefix("$(") }
-        let settings = try RunSettings(flags: RunSettings.Given(), environment: literals)
-        #expect(settings.isPartitioned && settings.parts == Set(ClusterRole.owner.parts))
-        #expect(settings.internalPort == owner.readinessProbe.port)
+        let plan = try await ShopStart.plan([], literals)
+        #expect(plan.runtime.data.isPartitioned && plan.parts == ["cart", "inventory", "payment", "mail", "order"])
+        #expect(plan.runtime.instances[0].port == owner.readinessProbe.port)
     }
 
     /// The slice has the overlay for one node; `make prove` that for production, with all that can happen to it.

@@ -40,7 +40,7 @@ extension LiveTests {
                 badTokens: try BadRequestMaker.badTokens(like: customer.tokens.access, userID: userID),
                 orderID: order, userID: userID)
             let instances = shop.instances
-            #expect(instances.count == ShopPart.services.count)
+            #expect(instances.count == ShopPart.allCases.count)
             // The gateway as often as all services together.
             let ports = instances.map(\.port) + [Int](repeating: shop.port, count: instances.count)
             let found = Findings()

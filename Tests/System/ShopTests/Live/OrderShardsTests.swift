@@ -19,9 +19,8 @@ extension LiveTests {
         {
             let (shop, folder) = (try await LiveShop(), try TemporaryDirectory())
             try await LiveShop.unpackFirstRelease(to: shop.data)
-            var settings = RunSettings()
-            (settings.data, settings.orderShards) = (URL(filePath: shop.data, directoryHint: .isDirectory), 3)
-            try await Self.open(settings)
+            var settings = ShopStart(data: URL(filePath: shop.data), orderShards: 3)
+            try await settings.migrate()
             // As an instance would that still runs without shards.
             let first = try await StoredDatabase(ShopPart.order.schema, of: .shop, at: settings.location)
             let stray = Order(
@@ -63,13 +62,12 @@ extension LiveTests {
             }
             moved.close()
 
-            var other = RunSettings()
-            other.data = URL(filePath: folder.file("other"), directoryHint: .isDirectory)
+            let other = ShopStart(data: URL(filePath: folder.file("other"), directoryHint: .isDirectory))
             try DataDirectory(.shop, at: other.data)
-            try await Self.open(other)
+            try await other.migrate()
             try await LiveShop.expect(
                 1, "already", "restore", "--from", folder.file("backup"), "--data", folder.file("other"))
-            try await Self.open(other)
+            try await other.migrate()
 
             let restored = folder.file("restored")
             try await LiveShop.expect(0, "verified", "restore", "--from", folder.file("backup"), "--data", restored)
@@ -77,17 +75,13 @@ extension LiveTests {
             copy.leaveOutOpenOrders()
             #expect(copy.discrepancies() == [])
             settings.data = URL(filePath: restored, directoryHint: .isDirectory)
-            try await Self.open(settings)
+            try await settings.migrate()
             try await LiveShop.expect(
                 1, "are on 3 shards", "run", "--port", "0", "--data", restored, "--order-shards", "1")
             for (file, words) in [("order-3.db", "has no order-3.db"), ("order.db", "order.db is missing")] {
                 try FileManager.default.removeItem(atPath: "\(restored)/\(file)")
                 try await LiveShop.expect(1, words, "run", "--port", "0", "--data", restored)
             }
-        }
-
-        private static func open(_ settings: RunSettings) async throws {
-            try await ServiceData.migrate(settings, logger: .init(label: "test"))
         }
     }
 }

@@ -62,7 +62,7 @@ extension LiveTests {
         @Test(arguments: [("memcached", "off, memory"), ("redis", "REDIS_URL"), ("redis://:hunter2@h:0", "1 to 65535")])
         func `a wrong place for the caches is named`(text: String, flaw: String) {
             let error = #expect(throws: (any Error).self) {
-                try RunSettings(flags: .init(), environment: ["SHOP_CACHE": text])
+                try ShopSettings(AppVariables(["SHOP_CACHE": text]))
             }
             let message = String(describing: error)
             #expect(message.contains("SHOP_CACHE") && message.contains(flaw) && !message.contains("hunter2"))

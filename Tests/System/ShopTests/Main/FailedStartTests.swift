@@ -10,12 +10,12 @@ struct FailedStartTests {
     @Test(arguments: ["messages", "mail"])
     func `a start that fails releases the data directory`(blocked: String) async throws {
         let folder = try TemporaryDirectory()
-        let settings = try RunSettings(flags: .init(data: folder.path, only: "inventory,mail"), environment: [:])
+        let settings = ShopStart(data: folder.url, variables: ["SHOP_ONLY": "inventory,mail"])
         let logger = Logger(label: "test")
         try Data().write(to: folder.url.appending(path: blocked))
-        await #expect(throws: AppError.self) { try await ShopApplication(settings, logger: logger) }
+        await #expect(throws: AppError.self) { try await settings.process(logger: logger) }
         try FileManager.default.removeItem(atPath: folder.file(blocked))
-        try await ShopApplication(settings, logger: logger).runtime.close()
+        try await settings.process(logger: logger).runtime.close()
         withExtendedLifetime(folder) {}
     }
 }

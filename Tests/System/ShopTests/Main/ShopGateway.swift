@@ -16,7 +16,7 @@ enum ShopGateway {
         _ body: (_ port: Int) async throws -> Void
     ) async throws {
         let gateway = Gateway(
-            routing: Routing(ShopApplication.routes), instances: instances, settings: GatewaySettings(port: 0),
+            routing: Routing(GatewayRoute.shop), instances: instances, settings: GatewaySettings(port: 0),
             metrics: nil, health: HealthRegistry(), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         try await withThrowingTaskGroup { group in
             group.addTask { try await gateway.run() }

@@ -89,7 +89,7 @@ struct GrantStoreTests {
                 revocations: Revocations(
                     store: EmbeddedStore(), prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
                 clock: clock.clock,
-                publicURL: PublicURL(RunSettings(flags: .init(publicURL: publicURL), environment: [:]))
+                publicURL: PublicURL(PublicURL.origin(publicURL, from: "test"))
             ).caller(token: token)
         }
     }

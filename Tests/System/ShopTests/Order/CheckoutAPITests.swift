@@ -13,7 +13,7 @@ struct CheckoutAPITests {
 
     @Test(arguments: ["rows", "crdt"])
     func `a key adds to the cart once, and PUT sets the quantity`(carts: String) async throws {
-        try await ServiceBench.run([.user, .auth, .inventory, .cart], carts: CartReplication(.init(carts: carts), [:]))
+        try await ServiceBench.run([.user, .auth, .inventory, .cart], variables: ["SHOP_CARTS": carts])
         {
             bench in
             let token: String = try await bench.newUser().tokens.accessToken
@@ -58,7 +58,7 @@ struct CheckoutAPITests {
             ]
             for (part, rows) in remains {
                 try await eventually {
-                    try await bench.data[part]?.database.query("SELECT 1 FROM \(rows)").isEmpty == true
+                    try await bench.database(part).query("SELECT 1 FROM \(rows)").isEmpty == true
                 }
             }
         }
@@ -66,13 +66,13 @@ struct CheckoutAPITests {
 
     @Test func `a free order needs no card and has no charge`() async throws {
         try await ServiceBench.run(Self.parts) { bench in
-            _ = try await bench.data[.inventory]?.database.execute("UPDATE products SET price = 0")
+            _ = try await bench.database(.inventory).execute("UPDATE products SET price = 0")
             let token: String = try await bench.newUser().tokens.accessToken
             try await eventually { try await bench.post(.cart, "/cart", Self.mug, token: token).json["total"] == 0 }
             let placed: ServiceBench.Answer = try await bench.post(
                 .order, "/orders", JSONValue.object([:]), token: token)
             #expect(try await bench.end(of: placed, token: token).status == .confirmed)
-            #expect(try await bench.data[.payment]?.database.query("SELECT 1 FROM charges").isEmpty == true)
+            #expect(try await bench.database(.payment).query("SELECT 1 FROM charges").isEmpty == true)
         }
     }
 

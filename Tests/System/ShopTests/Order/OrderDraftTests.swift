@@ -9,7 +9,7 @@ import Testing
 struct OrderDraftTests {
     @Test func `a draft that a crash has left becomes an order unless its cart has changed`() async throws {
         try await ServiceBench.run([.user, .auth, .inventory, .cart, .payment, .order]) { bench in
-            let database = try #require(bench.data[.order]).database
+            let database = bench.database(.order)
             let old = try await Self.draft(of: "ada", secondsAgo: 60, at: bench)
             let beforeClockStep = try await Self.draft(of: "bob", secondsAgo: -7_200, at: bench)
             let outdated = try await Self.draft(of: "eve", secondsAgo: 60, at: bench)

@@ -29,9 +29,7 @@ extension LiveTests {
         {
             let directory: TemporaryDirectory = try TemporaryDirectory()
             defer { withExtendedLifetime(directory) {} }
-            var settings: RunSettings = RunSettings()
-            settings.data = directory.url
-            settings.port = 0
+            var settings = ShopStart(data: directory.url)
             var buyers: [Buyer] = []
             try await run(settings) { _, url in
                 for number in 1...8 {
@@ -58,11 +56,12 @@ extension LiveTests {
                     buyers.append((buyer.customer, try await order(as: buyer.customer, key: "second")))
                 }
 
-                let client: PeerClient = ShopClients(of: shop.runtime, controls: shop.controls).client(of: nil)
+                let app = shop.runtime.immediateContext
+                let client = OrderOverview(orders: app.peer(Orders.self), inventory: app.peer(Inventory.self))
                 let ids: [String] = buyers.map(\.orderID).sorted(by: >)
                 try await eventually { (try? await client.recentOrders(limit: 50))?.orders.map(\.id) == ids }
                 #expect(try await client.sale().audit.breaches == [])
-                try await checkOnlyOnePartitionCommits(ids[0], calling: client)
+                try await checkOnlyOnePartitionCommits(ids[0], calling: app.client)
             }
             let books: Books = try await Books(at: settings.location)
             #expect(books.discrepancies() == [])
@@ -71,7 +70,7 @@ extension LiveTests {
             settings.isPartitioned = false
             settings.orderShards = 2
             let error: AppError? = await #expect(throws: AppError.self) {
-                try await ServiceData.migrate(settings, logger: Logger(label: "test"))
+                try await settings.migrate()
             }
             #expect(error?.description.hasPrefix("--order-shards") == true)
         }
@@ -114,12 +113,12 @@ extension LiveTests {
             }
         }
 
-        private func checkOnlyOnePartitionCommits(_ orderID: String, calling client: PeerClient) async throws {
+        private func checkOnlyOnePartitionCommits(_ orderID: String, calling client: ServiceClient) async throws {
             let request: ServiceRequest = ServiceRequest("POST", "/internal/reservations/\(orderID)/commit")
             var rejections: Int = 0
             for number in 1...2 {
                 let response: ServiceResponse = try await PartitionRoute.$current.withValue(.partition(number)) {
-                    try await client.routed.send(request, to: "inventory")
+                    try await client.send(request, to: "inventory")
                 }
                 if String(decoding: response.body, as: UTF8.self).contains("no such order") { rejections += 1 }
             }
@@ -136,21 +135,20 @@ extension LiveTests {
             return placed.id
         }
 
-        private func run(_ settings: RunSettings, _ body: (ShopApplication, _ url: String) async throws -> Void)
+        private func run(_ settings: ShopStart, _ body: (RunningProcess, _ url: String) async throws -> Void)
             async throws
         {
             let warnings = Locked<[String]>([])
             let logger: Logger = Logger(label: "test") { _ in LogRecorder(warnings, level: .warning) }
             defer { #expect(warnings.withLock { $0 }.filter { $0.contains("by gRPC") } == []) }
-            let shop: ShopApplication = try await ShopApplication(settings, logger: logger)
+            let shop = try await settings.process(logger: logger)
             try await shop.runtime.store.put("apus/config/user/scrypt_log2_n", "10")
             try await shop.runtime.store.put("apus/config/user/scrypt_p", "1")
             let services: ServiceGroup = ServiceGroup(services: shop.services, logger: logger)
             try await withThrowingTaskGroup(of: Void.self) { tasks in
                 tasks.addTask { try await services.run() }
-                try await shop.waitUntilReady()
-                let port: Int = try #require(try await shop.gateway?.boundAddress.port)
-                try await body(shop, AppProcess.url(host: settings.host, port: port))
+                try await shop.runtime.waitUntilReady()
+                try await body(shop, shop.url)
                 await services.triggerGracefulShutdown()
                 try await tasks.waitForAll()
             }

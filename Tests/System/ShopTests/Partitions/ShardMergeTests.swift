@@ -9,16 +9,13 @@ import Testing
 @testable import shop
 
 struct ShardMergeTests {
-    private let logger: Logger = Logger(label: "test")
-
     @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `an interrupted merge is completed, and locks out a process on the shards`(onServer: Bool) async throws {
         let directory = try TemporaryDirectory()
-        var settings = RunSettings()
-        settings.data = directory.url.appending(path: "data")
+        var settings = ShopStart(data: directory.url.appending(path: "data"))
         settings.orderShards = 3
         if onServer { settings.database = try await PostgresAddress(PostgresServer.shared.newDatabase()) }
-        try await ServiceData.migrate(settings, logger: logger)
+        try await settings.migrate()
         let running = try await DatabaseSet(.shop, startingAt: settings.location)
         defer { running.close() }
         let shards = running.all.filter { $0.schema.name == "order" }
@@ -37,9 +34,9 @@ struct ShardMergeTests {
         settings.orderShards = nil
         try await expectRejection(of: settings, saying: "is incomplete")
         settings.isPartitioned = true
-        try await ServiceData.migrate(settings, logger: logger)
+        try await settings.migrate()
         settings.isPartitioned = false
-        #expect(try await ServiceData.migrate(settings, logger: logger))
+        #expect(try await settings.migrate())
 
         for shard in shards {
             await #expect(throws: SQLError.self) { try await shard.database.execute(Self.insertion(of: "late")) }
@@ -54,22 +51,21 @@ struct ShardMergeTests {
     @Test func `an older copy of a shard is not merged`() async throws {
         let directory = try TemporaryDirectory()
         defer { withExtendedLifetime(directory) {} }
-        var settings = RunSettings()
-        settings.data = directory.url
+        var settings = ShopStart(data: directory.url)
         settings.orderShards = 2
-        try await ServiceData.migrate(settings, logger: logger)
+        try await settings.migrate()
         let file = directory.url.appending(path: "order-2.db")
         let older = try Data(contentsOf: file)
-        try await ServiceData.migrate(settings, logger: logger)
+        try await settings.migrate()
         try older.write(to: file)
         settings.orderShards = nil
         settings.isPartitioned = true
         try await expectRejection(of: settings, saying: "older copy")
     }
 
-    private func expectRejection(of settings: RunSettings, saying words: String) async throws {
+    private func expectRejection(of settings: ShopStart, saying words: String) async throws {
         let error = try await #require(throws: AppError.self) {
-            try await ServiceData.migrate(settings, logger: logger)
+            try await settings.migrate()
         }
         #expect(error.description.contains(words))
     }

@@ -66,7 +66,7 @@ struct StockLendingTests {
             try await shop.sync()
             shop.clock.advance(seconds: 16)
             #expect(try await shop.reserve("D", at: 2) == .queued(2))
-            try await shop[1].sweep()
+            try await shop[1].lender?.dropAbsentClaims(now: shop.clock.milliseconds)
             #expect(try await shop.reserve("D", at: 2) == .held)
             try await shop.commit("D", at: 2)
             #expect(try await shop.audit() == [0, 0, 1])

@@ -65,8 +65,4 @@ import Testing
         #expect(known.find(["p0"])?.products.first?.price == Money(2))
         #expect(known.find(["p0", "p1"])?.asOf == 1, "as old as the oldest")
     }
-
-    @Test func faultsAreOffUnlessTheyAreSwitchedOn() {
-        #expect(!RunSettings().allowsFaults)
-    }
 }

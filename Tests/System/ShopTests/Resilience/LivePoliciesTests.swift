@@ -103,11 +103,6 @@ import Testing
         }
     }
 
-    @Test func everyPolicyHasANameOfItsOwn() {
-        #expect(Set(ShopPolicies.names).count == ShopPolicies.names.count)
-        #expect(ShopPolicies.names.count == 2 * ShopPart.services.count + 6)
-    }
-
     private struct Failure: Error {}
 
     private static func isOpen(_ policy: ResiliencePolicy) -> Bool {

@@ -1,6 +1,5 @@
 import ApusApp
 import ApusSQL
-import ArgumentParser
 import TestTiers
 import Testing
 
@@ -9,12 +8,12 @@ import Testing
 @Suite struct OrderRetentionTests {
     @Test func `the period is off by default, and ranges from seconds to years`() throws {
         func period(_ text: String) throws -> Duration? {
-            try RunSettings(flags: .init(), environment: ["SHOP_RETENTION": text]).retention
+            try ShopSettings(AppVariables(["SHOP_RETENTION": text])).retention
         }
         let expected: [Duration?] = [nil, .seconds(1), .seconds(2_592_000), .seconds(63_072_000)]
         #expect(try ["", "1s", "30d", "2y"].map(period) == expected)
         for text in ["0", "30", "-1d", "500ms", "999999999999y"] {
-            #expect(throws: ValidationError.self) { try period(text) }
+            #expect(throws: AppError.self) { try period(text) }
         }
     }
 

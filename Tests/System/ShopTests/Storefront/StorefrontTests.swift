@@ -50,7 +50,7 @@ struct StorefrontTests {
 
     @Test func `the pages of a large catalog have each product once, and the API still lists them all`() async throws {
         try await ServiceBench.run([.inventory, .dashboard]) { bench in
-            let editor = CatalogEditor(database: try #require(bench.data[.inventory]).database)
+            let editor = CatalogEditor(database: bench.database(.inventory))
             try await editor.apply(ProductChange.samples(120))
             var shown: [String] = []
             var next: String? = "/"
@@ -99,7 +99,7 @@ struct StorefrontTests {
 
             try await browser.submit(Self.mug, ["quantity": "1"])
             let last: FormClient.Form = try await browser.form(at: CheckoutPages.path)
-            let inventory = try #require(bench.data[.inventory]).database
+            let inventory = bench.database(.inventory)
             try await inventory.execute("UPDATE products SET initial = initial - available, available = 0")
             let late: String = try #require(
                 await browser.submit(last, Self.checkout()).header("location"))
@@ -112,7 +112,7 @@ struct StorefrontTests {
     {
         try await ServiceBench.run(Self.parts) { bench in
             let token = try await bench.newUser().tokens.accessToken
-            let inventory = try #require(bench.data[.inventory]).database
+            let inventory = bench.database(.inventory)
             func stock(_ units: Int) async throws {
                 try await inventory.execute("UPDATE products SET initial = \(units), available = \(units)")
             }

@@ -1,0 +1,89 @@
+import ApusCluster
+import ApusPostgres
+import ApusPrimitives
+import ApusRuntime
+import ArgumentParser
+import Foundation
+
+@testable import ApusApp
+@testable import shop
+
+/// The settings with which a test starts the shop in its own process.
+struct ShopStart: Sendable {
+    /// Takes the place of `run` behind the real flags.
+    private struct Planning: AsyncParsableCommand {
+        @TaskLocal static var result = Locked<RunPlan?>(nil)
+
+        func run() async throws {
+            let plan = try await RunPlan(Shop.self)
+            Self.result.withLock { $0 = plan }
+        }
+    }
+
+    var data: URL
+    var database: PostgresAddress?
+    var orderShards: Int?
+    var isPartitioned = false
+    var upgradesData = false
+    var variables: [String: String] = ["SHOP_PORT": "0"]
+    var clock = WallClock.system
+
+    var dataSettings: DataSettings {
+        var settings = DataSettings(directory: data)
+        settings.database = database
+        return settings
+    }
+
+    var location: DataLocation { dataSettings.location }
+
+    /// Returns what `shop run` makes of flags and variables.
+    static func plan(_ flags: [String] = [], _ variables: [String: String] = [:]) async throws -> RunPlan {
+        typealias Run = FlaggedCommand<FlaggedCommand<FlaggedCommand<Planning, InstanceFlags>, DataOptions>, ProcessFlags>
+        let result = Locked<RunPlan?>(nil)
+        try await Planning.$result.withValue(result) {
+            try await AppVariables(variables).apply {
+                var command = try Run.parse(flags)
+                try await command.run()
+            }
+        }
+        return result.withLock { $0 }!
+    }
+
+    /// Opens the data as a start does, and returns whether it is partitioned.
+    @discardableResult
+    func migrate() async throws -> Bool {
+        let process = try await plan()
+        let opened = try await AppData(
+            process.layout, settings: process.runtime.data, opening: process.parts, logger: Logger(label: "test")
+        ) { _ = try await OrderShards($1, logger: Logger(label: "test")) }
+        await opened.close()
+        return opened.isPartitioned
+    }
+
+    /// Builds the process. The caller runs its services, and closes its `runtime`.
+    func process(logger: Logger) async throws -> RunningProcess { try await RunningProcess(plan(), logger: logger) }
+
+    private func plan() async throws -> RunPlan {
+        var all = variables
+        all["SHOP_DATA"] = data.path
+        all["SHOP_DATABASE"] = database?.secretURL
+        all["SHOP_ORDER_SHARDS"] = orderShards.map(String.init)
+        all["SHOP_PARTITIONED"] = "\(isPartitioned)"
+        all["SHOP_UPGRADE_DATA"] = "\(upgradesData)"
+        var plan = try await Self.plan([], all)
+        plan.runtime.clock = clock
+        return plan
+    }
+}
+
+extension RunningProcess {
+    var runtime: AppRuntime { assembly.runtime }
+
+    /// Waits for the gateway.
+    var url: String { get async throws { try await runtime.immediateContext.cluster.publicURL.text } }
+}
+
+extension ShopPart {
+    var migrations: [SQLMigration] { schema.migrations }
+    var formatMigrations: [SQLMigration] { schema.formatMigrations }
+}
