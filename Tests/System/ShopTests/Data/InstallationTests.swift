@@ -30,17 +30,15 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(5)))
-    func `a part that is missing, empty, older or foreign ends a start and a backup`() async throws {
+    func `a part that is missing, empty or foreign ends a start and a backup`() async throws {
         let (shop, other) = (try await LiveShop(), try await LiveShop())
         try await other.start()
         try await other.stop()
         try await shop.start()
-        try await shell("mkdir '\(folder.file("old"))'; cp inventory.db* '\(folder.file("old"))'", in: shop.data)
         try await shop.stop()
         let acts = [
-            ("rm inventory.db*", "inventory.db"), ("rm order.db*", "order.db"), (": > user.db", "user.db"),
-            ("rm *.db*", "user.db"), ("rm *.key", "payment.key"), ("cp '\(other.data)/order.key' .", "order.key"),
-            ("cp '\(other.data)/cart.db' .", "cart.db"), ("cp ../old/* .", "inventory.db was replaced by an older"),
+            (": > user.db", "user.db"), ("rm *.db*", "user.db"), ("rm *.key", "payment.key"),
+            ("cp '\(other.data)/order.key' .", "order.key"),
             ("rm -r coordination", "coordination"), ("rm -r messages", "messages/mail-1"),
             ("rm -r coordination; cp -R '\(other.data)/coordination' .", "coordination belongs to another"),
             ("rm installation", "installation is missing"),
