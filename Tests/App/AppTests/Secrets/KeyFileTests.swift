@@ -3,12 +3,13 @@ import TestSupport
 import Testing
 
 @testable import ApusApp
-@testable import shop
 
 struct KeyFileTests {
+    private let layout = DataLayout(application: "app", schemas: [DatabaseSchema("order")])
+
     @Test func `instances that start together make one key, which only its owner may read`() async throws {
         let folder = try TemporaryDirectory()
-        let file = KeyFile(ShopPart.order.schema, of: .shop, in: folder.url)
+        let file = KeyFile(layout.schemas[0], of: layout, in: folder.url)
         let keys = try await withThrowingTaskGroup(of: [UInt8].self) { group in
             for _ in 0..<16 { group.addTask { try file.readOrCreate() } }
             return try await group.reduce(into: Set<[UInt8]>()) { $0.insert($1) }
@@ -21,9 +22,9 @@ struct KeyFileTests {
 
     @Test func `a damaged key is refused`() throws {
         let folder = try TemporaryDirectory()
-        try Data([1, 2, 3]).write(to: folder.url.appending(path: "payment.key"))
+        try Data([1, 2, 3]).write(to: folder.url.appending(path: "order.key"))
         #expect(throws: AppError.self) {
-            try KeyFile(ShopPart.payment.schema, of: .shop, in: folder.url).readOrCreate()
+            try KeyFile(layout.schemas[0], of: layout, in: folder.url).readOrCreate()
         }
     }
 }

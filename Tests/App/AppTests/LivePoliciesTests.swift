@@ -2,12 +2,9 @@ import ApusApp
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
-import ApusResilience
 import Logging
 import TestSupport
 import Testing
-
-@testable import shop
 
 /// Policies follow the config center; what cannot be changes nothing.
 @Suite struct LivePoliciesTests {
