@@ -62,7 +62,7 @@ struct RunRoutes: Sendable {
 
 extension ComponentContext {
     /// The coordinators and workers of the component, each once.
-    var runEngines: [any RunEngine] {
+    package var runEngines: [any RunEngine] {
         var seen: Set<ObjectIdentifier> = []
         let all: [any RunEngine] = parts.runEngines + parts.services.compactMap { $0 as? any RunEngine }
         return all.filter { seen.insert(ObjectIdentifier($0)).inserted }

@@ -24,7 +24,7 @@ struct Backlog: Sendable {
     /// For each coordinator, the name of the saga of each running step.
     private(set) var runningSteps: [(coordinator: Activity, sagas: [String])] = []
 
-    /// Adds the sagas of a component, and wakes its coordinator if one is due.
+    /// Adds the sagas of a component, and wakes its coordinators if one is due.
     mutating func addSagas(of process: TestProcess, on clock: TestClock) async throws {
         let rows = try await process.database.query(
             "SELECT id, owner, run, due_at_ms FROM apus_sagas WHERE ended_at_ms IS NULL ORDER BY id")
@@ -50,7 +50,7 @@ struct Backlog: Sendable {
             let isTimer: Bool = steps.allSatisfy { $0.role == .timer || $0.role == .signal }
             items.append(Item(name: name, due: isWaiting ? due : nil, isTimer: isTimer))
             if isWaiting { continue }
-            if !isClaimed { process.coordinator.wake() }
+            if !isClaimed { process.wakeCoordinators() }
             let now: Date = clock.wall.date
             running += repeatElement(name, count: max(1, steps.count { $0.retryAt ?? now <= now }))
         }

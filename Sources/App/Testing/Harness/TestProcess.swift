@@ -40,7 +40,10 @@ struct TestProcess: Sendable {
     ///
     /// - Parameter fail: is called when a service ends, which would stop a real process.
     func start(fail: @escaping @Sendable (AppError) -> Void) {
-        Task.detached { await Activity.$current.withValue(steps) { await run(coordinator, fail: fail) } }
+        // At its start it would release the claims of a coordinator that the component runs by itself.
+        if !coordinator.outlines.isEmpty {
+            Task.detached { await Activity.$current.withValue(steps) { await run(coordinator, fail: fail) } }
+        }
         for service in context.parts.services where (service as? WorkflowWorker)?.gate == nil {
             // Only periodic work on the manual clock is an activity, because other services never become idle.
             if let work = service as? PeriodicWork, work.time.now() >= TestClock.origin {
@@ -51,6 +54,12 @@ struct TestProcess: Sendable {
                 Task.detached { await run(service, fail: fail) }
             }
         }
+    }
+
+    /// Includes the component's own coordinators, which would wait in real time for a backoff that the clock has skipped.
+    func wakeCoordinators() {
+        coordinator.wake()
+        for case let own as SagaCoordinator in context.runEngines { own.wake() }
     }
 
     func kill() {
