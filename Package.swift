@@ -116,13 +116,13 @@ struct House {
     /// An app: a module, and the executable `product` that starts it. Without `packageAccess`, it sees only public API.
     mutating func app(
         _ name: String, product: String, packageAccess: Bool = true, on modules: [String],
-        using libraries: [Library] = []
+        using libraries: [Library] = [], except files: [String] = []
     ) {
         check(name, in: .apps, on: modules)
         targets.append(
             .executableTarget(
                 name: product, dependencies: dependencies(modules, libraries), path: "\(directory)/\(name)",
-                packageAccess: packageAccess, swiftSettings: settings))
+                exclude: files, packageAccess: packageAccess, swiftSettings: settings))
         products.append(.executable(name: product, targets: [product]))
     }
 
@@ -515,7 +515,7 @@ house.app(
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
         .nioHTTP1, .nioPosix,
-    ])
+    ], except: ["contract.json"])
 house.app(
     "apus", product: "apus",
     on: [
