@@ -39,21 +39,23 @@ struct AuditCommand: AsyncParsableCommand {
     func run() async throws {
         let own = try source.settings().location
         let locations = try await reportingFailure { try [own] + with.map { try DataLocation($0, from: "--with") } }
-        let audit = try await reportingFailure(status: 2) { try await ShopAudit.run(at: locations, gone: gone) }
-        var notes: [(prefix: String, list: FindingList)] = []
+        var sites = SiteFindings()
+        let audit: ShopAudit = try await reportingFailure(status: 2) {
+            try await ShopAudit.run(at: locations) { try await sites.add($0, $1, of: $2, gone: gone) }
+        }
+        var notes: [(prefix: String, list: FindingList)] = [("", sites.notes)]
         var findings: [(prefix: String, list: FindingList)] = []
-        for (location, report) in zip(locations, audit.reports) {
-            print("Audit of \(location)\(report.site.map { ", site \($0)" } ?? "")\n\n\(report.text)")
+        for ((location, site), report) in zip(zip(locations, sites.names), audit.reports) {
+            print("Audit of \(location)\(site.map { ", site \($0)" } ?? "")\n\n\(report.text)")
             if let count = report.ordersLeftOut {
                 print("The shop is running. Open orders, which were left out: \(count).")
             }
-            notes.append(("", report.notes))
-            findings.append((with.isEmpty ? "" : "\(report.site ?? ""): ", report.findings))
+            findings.append((with.isEmpty ? "" : "\(site ?? ""): ", report.findings))
         }
-        if let sites = audit.sites {
-            print(sites.text)
-            notes.append(("", sites.notes))
-            findings.append(("", sites.findings))
+        if let between = sites.between {
+            print(between.text)
+            notes.append(("", between.notes))
+            findings.append(("", between.findings))
         }
         Self.list(notes, one: "note", many: "notes")
         Self.list(findings, one: "inconsistency", many: "inconsistencies")

@@ -9,7 +9,7 @@ final class AuditCopy: Sendable {
 
     let folder: URL
     /// Empty for a partitioned shop, whose catalog names its databases.
-    let sites: [StoredDatabase]
+    let databases: [StoredDatabase]
 
     /// - Throws: `AppError` with a message for the operator.
     init(of data: URL) async throws {
@@ -35,7 +35,7 @@ final class AuditCopy: Sendable {
             // The copy contains customer data, so only its owner may read it.
             try FileManager.default.createDirectory(
                 at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: NSNumber(value: 0o700)])
-            sites = try await Self.open(data, in: folder)
+            databases = try await Self.open(data, in: folder)
         } catch {
             try? FileManager.default.removeItem(at: folder)
             throw error as? AppError ?? AppError("cannot open the databases of \(path): \(error)")
@@ -43,7 +43,7 @@ final class AuditCopy: Sendable {
     }
 
     deinit {
-        for site in sites { site.close() }
+        for stored in databases { stored.close() }
         try? FileManager.default.removeItem(at: folder)
     }
 
@@ -70,16 +70,16 @@ final class AuditCopy: Sendable {
             }
             return []
         }
-        var sites: [StoredDatabase] = []
+        var databases: [StoredDatabase] = []
         for part in parts {
             let first = try await open(part, shard: 1, data, in: folder)
-            sites.append(first)
+            databases.append(first)
             // An unreadable database is reported later, when the audit reads it.
             for shard in stride(from: 2, through: (try? await first.shards())?.count ?? 1, by: 1) {
-                sites.append(try await open(part, shard: shard, data, in: folder))
+                databases.append(try await open(part, shard: shard, data, in: folder))
             }
         }
-        return sites
+        return databases
     }
 
     private static func copy(_ file: String, from data: URL, to folder: URL) throws {

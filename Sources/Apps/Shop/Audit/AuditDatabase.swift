@@ -4,15 +4,12 @@ import ApusApp
 struct AuditDatabase: Sendable {
     let stored: StoredDatabase
     private(set) var tables: Set<String> = []
-    /// The name of the site, or nil for a shop on its own.
-    private(set) var site: String?
     private let snapshot: any SQLDatabase
 
     init(_ stored: StoredDatabase, snapshot: any SQLDatabase) async throws {
         self.stored = stored
         self.snapshot = snapshot
         tables = Set(try await read { try stored.tables($0) })
-        site = try await read { try SiteMark.read(at: stored, $0)?.name }
     }
 
     var part: ShopPart? { ShopPart(rawValue: stored.schema.name) }

@@ -1,7 +1,5 @@
 /// The totals and findings of one shop. Its size depends on the number of products, and not on the number of orders.
 struct AuditReport: Sendable {
-    private(set) var site: String?
-    private(set) var notes: FindingList = FindingList()
     /// The units of the confirmed orders, and of those that were refunded without a restock.
     private(set) var ordered: Books.Quantities = [:]
     private(set) var charged: Int64 = 0
@@ -58,8 +56,6 @@ struct AuditReport: Sendable {
         rowFindings.add(excerpt.checkMoney(orders), to: .money)
         rowFindings.add(excerpt.checkCharges(orders), to: .charges)
         rowFindings.add(excerpt.checkCheckouts(orders), to: .checkouts)
-        notes.add(excerpt.site?.notes ?? [], to: .copies)
-        site = site ?? excerpt.site?.name
         addStock(of: excerpt)
         addOrders(of: excerpt)
     }

@@ -18,7 +18,6 @@ extension AuditSnapshot {
             guard database.part == .inventory else { return }
             excerpt.products = try Books.products(in: connection)
             if database.tables.contains("retired_stock") { excerpt.retired = try RetiredStock.read(connection) }
-            if database.site != nil { try excerpt.site?.readStock(connection) }
             guard !map.partitions.isEmpty else { return }
             excerpt.pools = try InventoryStore.table().pools(at: database.stored.schema.partition, connection)
         }
@@ -37,14 +36,16 @@ extension AuditSnapshot {
         return records
     }
 
+    /// Without the ordering, SQLite would read all orders of a buyer for each page.
+    static func keyCondition(of range: AuditRange) -> SQLQuery {
+        "\(range.condition(on: keyColumns)) ORDER BY \(names: keyColumns)"
+    }
+
     /// Returns the orders of a range of buyers and Idempotency-Keys, without their lines.
-    func keys(in range: AuditRange, withCopies: Bool) async throws -> Books {
-        // Without the ordering, SQLite would read all orders of a buyer for each page.
-        let condition: SQLQuery = "\(range.condition(on: Self.keyColumns)) ORDER BY \(names: Self.keyColumns)"
+    func keys(in range: AuditRange) async throws -> Books {
         var keys = try await excerpt { excerpt, database, connection in
             guard database.part == .order else { return }
-            excerpt.orders += try Books.orders(where: condition, connection)
-            if withCopies, database.site != nil { try excerpt.site?.readCopies(where: condition, connection) }
+            excerpt.orders += try Books.orders(where: Self.keyCondition(of: range), connection)
         }
         keys.orders.sort { $0.id < $1.id }
         return keys
@@ -67,7 +68,6 @@ extension AuditSnapshot {
             let number = database.stored.schema.partition
             partitions[number] = try await database.read { [known = partitions[number]] connection in
                 var excerpt = known ?? Books()
-                excerpt.site = excerpt.site ?? database.site.map { SiteBooks(name: $0) }
                 try read(&excerpt, database, connection)
                 return excerpt
             }

@@ -30,7 +30,7 @@ struct AuditSnapshot: Sendable {
                 throw AppError("\(error)".replacing(copy.folder.path, with: directory.path), cause: error)
             }
         }
-        for stored in copy.sites {
+        for stored in copy.databases {
             // The copy is incomplete if data has moved away or belongs to a partition.
             let isComplete: Bool = try await AuditDatabase.namingFile(of: stored) {
                 try await stored.isInUse() ? !stored.isPartitioned() : false

@@ -10,7 +10,7 @@ extension Books {
             return
         }
         let stock = PartitionedStock(partitions.mapValues(\.pools))
-        self.init(products: first.products.map(stock.total), site: first.site)
+        self.init(products: first.products.map(stock.total))
         damages = stock.discrepancies
         let sorted = partitions.sorted { $0.key < $1.key }
         var buyers: [String: String] = [:]

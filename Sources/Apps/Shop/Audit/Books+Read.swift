@@ -68,7 +68,6 @@ extension Books {
                 drafts[try row.decode(at: 0)] = try row.decode(at: 1, as: String.self)
             }
         }
-        if database.site != nil { try site?.readCopies(where: byID, connection) }
     }
 
     /// Returns orders without their lines.
@@ -80,7 +79,7 @@ extension Books {
             return try Order(
                 id: row.decode(at: 0), userID: row.decode(at: 1), status: row.decode(at: 2), total: row.decode(at: 3),
                 currency: row.decode(at: 4), idempotencyKey: row.decode(at: 5), lineTotal: 0, quantities: [:],
-                isDuplicate: reason.hasPrefix(OrderCopy.duplicateReason),
+                isDuplicate: reason.hasPrefix(Refund.duplicateReason),
                 claimsRefund: reason.hasPrefix(Refund.reasonPrefix))
         }
     }

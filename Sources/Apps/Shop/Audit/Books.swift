@@ -41,7 +41,7 @@ struct Books: Sendable {
         let idempotencyKey: String?
         var lineTotal: Int64
         var quantities: Quantities
-        /// Whether it was refunded because another site had taken the same request. Earlier releases stored no refund for that.
+        /// Whether it was refunded because the same request was taken twice. Earlier releases stored no refund for that.
         var isDuplicate: Bool = false
         /// Whether its reason says that it was refunded.
         var claimsRefund: Bool = false
@@ -84,8 +84,6 @@ struct Books: Sendable {
     var watermarks: [ShopPart: String] = [:]
     /// The sold units minus `committedUnits` in each partition. Their sum over all excerpts must be zero.
     var soldBalances: [Int: Quantities] = [:]
-    /// Nil for a shop on its own.
-    var site: SiteBooks?
     /// The buyers who have a cart.
     var carts: [String] = []
     /// The stock of one partition, by product.

@@ -5,7 +5,7 @@ import ApusSecurity
 import Metrics
 
 /// Audits a running shop: the stock on a snapshot of the inventory, and each finished order against its reservation and
-/// its payments. It also revisits older orders in a cycle.
+/// its payments. It also rechecks older orders in a cycle.
 ///
 /// Services are read at different times, perhaps from replicas, so only a finding in two rounds in a row is a breach.
 final class LiveAuditor: Sendable {
@@ -13,11 +13,11 @@ final class LiveAuditor: Sendable {
     /// Every partition has an auditor, so their rounds would otherwise add up to much of a shared machine.
     private static let partitionPause: Duration = .seconds(1)
     /// The number of older orders that each round checks again.
-    static let revisits = 32
+    static let rechecks = 32
     /// The maximum number of findings that are kept, and of orders that are checked again for them.
     static let maxFindings = 100
-    private static let maxFresh: Int = Books.maxExcerpt - revisits - maxFindings
-    /// The milliseconds allowed from reading the clock to committing. Slower orders are checked by a later revisit.
+    private static let maxFresh: Int = Books.maxExcerpt - rechecks - maxFindings
+    /// The milliseconds allowed from reading the clock to committing. Slower orders are checked by a later cycle.
     private static let commitLag: Int64 = 400
 
     struct Status: Codable, Sendable, Equatable {
@@ -44,7 +44,7 @@ final class LiveAuditor: Sendable {
     private struct Cursor {
         /// The orders that ended up to this time, and at it up to this ID, have been checked.
         var ended: (time: Int64, id: String) = (0, "")
-        var revisited = ""
+        var rechecked = ""
     }
 
     private struct State {
@@ -96,14 +96,14 @@ final class LiveAuditor: Sendable {
                     try OrderStore.ended(
                         after: cursor.ended, upTo: settled, limit: Self.maxFresh,
                         in: connection),
-                    try OrderStore.ids(after: cursor.revisited, limit: Self.revisits, in: connection)
+                    try OrderStore.ids(after: cursor.rechecked, limit: Self.rechecks, in: connection)
                 )
             }
             (mark, freshCount) = (min(oldestOpen ?? mark, mark), freshCount + fresh.count)
             let ended: [String] = fresh.map { RefundSaga.orderID(of: $0.id) ?? $0.id }
             batches.append(Set(ended + old + next.suspects).sorted())
             next.cursors[index] = Cursor(
-                ended: fresh.last ?? cursor.ended, revisited: old.count < Self.revisits ? "" : old.last ?? "")
+                ended: fresh.last ?? cursor.ended, rechecked: old.count < Self.rechecks ? "" : old.last ?? "")
         }
         var findings = try await peers.stock(mark)
         for (ids, store) in zip(batches, stores) where !ids.isEmpty { findings += try await check(ids, in: store) }

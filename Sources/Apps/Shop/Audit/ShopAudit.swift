@@ -1,19 +1,26 @@
 import ApusApp
 
-/// The audit of one shop, or of its sites. It pages through one snapshot of each, and keeps only totals and findings.
+/// The audit of the data at each of some locations. It pages through one snapshot of each, and keeps only totals and findings.
 struct ShopAudit: Sendable {
-    private(set) var reports: [AuditReport]
-    /// The checks between sites, or nil for one location.
-    private(set) var sites: SitesAudit?
+    enum Page: Sendable {
+        case stock
+        case orders(AuditRange)
+        case keys(AuditRange)
+    }
 
-    /// - Parameters:
-    ///   - gone: the sites whose data no longer exists.
-    ///   - pageSize: the number of rows that are read from a table at a time.
+    /// Gets each page with its excerpt of every snapshot. The stock comes first, also when the audit starts again.
+    typealias Observer = (Page, [Books], [AuditSnapshot]) async throws -> Void
+
+    private(set) var reports: [AuditReport]
+
+    /// - Parameter pageSize: the number of rows that are read from a table at a time.
     /// - Throws: `AppError` or `SQLError` if the data cannot be read.
-    static func run(at locations: [DataLocation], gone: [String] = [], pageSize: Int = 1000) async throws -> ShopAudit {
+    static func run(at locations: [DataLocation], pageSize: Int = 1000, observe: @escaping Observer = { _, _, _ in })
+        async throws -> ShopAudit
+    {
         func open(after snapshots: [AuditSnapshot]) async throws -> ShopAudit {
             guard snapshots.count < locations.count else {
-                return try await ShopAudit(snapshots, gone: gone, pageSize: pageSize)
+                return try await ShopAudit(snapshots, pageSize: pageSize, observe: observe)
             }
             return try await AuditSnapshot.open(at: locations[snapshots.count]) {
                 try await open(after: snapshots + [$0])
@@ -22,40 +29,32 @@ struct ShopAudit: Sendable {
         return try await open(after: [])
     }
 
-    init(_ snapshots: [AuditSnapshot], gone: [String], pageSize: Int) async throws {
-        func read(_ excerpt: (AuditSnapshot) async throws -> Books) async throws -> [Books] {
+    init(_ snapshots: [AuditSnapshot], pageSize: Int, observe: @escaping Observer = { _, _, _ in }) async throws {
+        func read(_ page: Page?, _ excerpt: (AuditSnapshot) async throws -> Books) async throws -> [Books] {
             var excerpts: [Books] = []
             for snapshot in snapshots { excerpts.append(try await excerpt(snapshot)) }
+            if let page { try await observe(page, excerpts, snapshots) }
             return excerpts
         }
         reports = snapshots.map { _ in AuditReport() }
-        let stock = try await read { try await $0.stock() }
-        add(stock)
-        if snapshots.count > 1 {
-            sites = try SitesAudit(zip(snapshots, stock).map { ("\($0.location)", $1) }, gone: gone)
-        }
+        add(try await read(.stock) { try await $0.stock() })
 
         let databases = snapshots.flatMap(\.databases)
         try await AuditRange.forEach(over: AuditSnapshot.orderIndexes, in: databases, pageSize: pageSize) { range in
-            add(try await read { try await $0.records(in: range) })
+            add(try await read(.orders(range)) { try await $0.records(in: range) })
         }
-        // Two orders with one key can have distant IDs, and be on different shards or sites.
+        // Two orders with one key can have distant IDs, and be in different databases.
         try await AuditRange.forEach(over: AuditSnapshot.keyIndexes, in: databases, pageSize: pageSize) { range in
-            addKeys(try await read { try await $0.keys(in: range, withCopies: snapshots.count > 1) })
+            let excerpts: [Books] = try await read(.keys(range)) { try await $0.keys(in: range) }
+            for (index, excerpt) in excerpts.enumerated() { reports[index].addKeys(excerpt) }
         }
         guard snapshots.contains(where: { !$0.map.partitions.isEmpty }) else { return }
         try await AuditRange.forEach(over: [AuditSnapshot.cartIndex], in: databases, pageSize: pageSize) { range in
-            add(try await read { try await $0.carts(in: range) })
+            add(try await read(nil) { try await $0.carts(in: range) })
         }
     }
 
     private mutating func add(_ excerpts: [Books]) {
         for (index, excerpt) in excerpts.enumerated() { reports[index].add(excerpt) }
-        sites?.add(excerpts)
-    }
-
-    private mutating func addKeys(_ excerpts: [Books]) {
-        for (index, excerpt) in excerpts.enumerated() { reports[index].addKeys(excerpt) }
-        sites?.addKeys(excerpts)
     }
 }

@@ -10,11 +10,11 @@ struct Auth: Component {
 
     static func build(_ app: ComponentContext) async throws {
         let users: Peer = app.optionalPeer(Users.self)
-        let sites: SiteSessions? = app.site.map { SiteSessions(app, at: $0) }
+        let shared: (any SharedSessions)? = app.topology?.sessions(in: app)
         let service = AuthService(
             database: app.database, revocations: app.store,
             cache: try app.dependency(ShopCaches.dependency).revokedSessions,
-            tunables: SettingValues(try app.operatorSettings(AuthTunable.all)), clock: app.clock, sites: sites
+            tunables: SettingValues(try app.operatorSettings(AuthTunable.all)), clock: app.clock, shared: shared
         ) { request in
             do {
                 return try await users.call(UserRPC.logIn, request)
@@ -45,7 +45,7 @@ struct Auth: Component {
         ) {
             try await service.authenticate(.init(email: $0, password: $1))
         }.add(to: app.router)
-        app.serve(try await sites?.part(of: app, keys: sessions.signingKeys))
+        try await shared?.serve(in: app, keys: sessions.signingKeys)
         app.serveBehindGateway()
     }
 }

@@ -19,7 +19,7 @@ struct AuthService: Sendable {
     init(
         database: any SQLDatabase, revocations: any CoordinationStore, cache: Cache<Bool>? = nil,
         tunables: SettingValues = .defaults,
-        clock: WallClock = .system, time: TimeSource = .continuous, sites: SiteSessions? = nil,
+        clock: WallClock = .system, time: TimeSource = .continuous, shared: (any SharedSessions)? = nil,
         verifyPassword: @escaping @Sendable (UserAPI.VerifyRequest) async throws -> CredentialVersion,
         passwordVersion: @escaping @Sendable (_ email: String) async throws -> Int64 = { _ in 0 }
     ) {
@@ -28,9 +28,9 @@ struct AuthService: Sendable {
         settings.clientID = ShopTokens.clientID
         settings.lifetimes = { AuthTunable.lifetimes(tunables) }
         settings.keyRotationSeconds = { tunables[AuthTunable.keyRotationSeconds] }
-        if let sites {
-            settings.furtherKeys = { try await sites.keys() }
-            settings.beforeRevocation = { try await sites.end($0, until: $1) }
+        if let shared {
+            settings.furtherKeys = { try await shared.keys() }
+            settings.beforeRevocation = { try await shared.end($0, until: $1) }
         }
         // If this fails, the services still see the revocation through their watch.
         settings.afterRevocation = { try? await cache?.invalidate($0) }

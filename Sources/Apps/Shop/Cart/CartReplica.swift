@@ -4,7 +4,6 @@ import ApusConsistency
 import ApusHTTP
 import ApusPrimitives
 import ApusSecurity
-import ApusSites
 import ServiceLifecycle
 
 /// The carts as CRDTs, which merge with those of other replicas.
@@ -34,13 +33,14 @@ struct CartReplica: Sendable {
     private let logger: Logger
     private let partitioned: PartitionedCarts?
     private let sweep: PartitionSweep?
-    /// Nil unless the shop is a site, whose `SiteReplica` runs the store.
-    private let activity: SiteActivity?
+    /// Returns how far a copy of this age lags behind. It is nil unless a `Topology` runs the store.
+    private let lag: (@Sendable (Duration) -> Duration)?
 
     /// - Parameter storeDatabase: the database of the CRDTs if the shop has partitions.
     init(
         database: any SQLDatabase, partition: Partition? = nil, storeDatabase: (any SQLDatabase)? = nil,
-        peers: [CRDTPeer], activity: SiteActivity? = nil, settings: CRDTStoreSettings = CRDTStoreSettings(),
+        peers: [CRDTPeer], lag: (@Sendable (Duration) -> Duration)? = nil,
+        settings: CRDTStoreSettings = CRDTStoreSettings(),
         clock: WallClock, time: TimeSource = .continuous, logger: Logger
     ) {
         var merging: CRDTStore<Pieces>.Merge?
@@ -53,7 +53,7 @@ struct CartReplica: Sendable {
         self.logger = logger
         self.store = store
         self.sweep = sweep
-        self.activity = activity
+        self.lag = lag
         partitioned = storeDatabase.map { _ in PartitionedCarts(store: store, database: database) { sweep?.request() } }
     }
 
@@ -91,8 +91,8 @@ struct CartReplica: Sendable {
 
     func cart(of userID: String) async throws -> Answer<Cart> {
         var consistency: Consistency = .boundedStaleness(Self.maxStaleness)
-        // Idle sites do not fetch, so the store's own staleness overstates the lag.
-        if let activity, let age = store.staleness, activity.lag(ofCopyAged: age) <= Self.maxStaleness {
+        // An idle topology does not fetch, so the store's own staleness overstates the lag.
+        if let lag, let age = store.staleness, lag(age) <= Self.maxStaleness {
             consistency = .eventual
         }
         if let partitioned { return try await partitioned.cart(of: userID, consistency) }
@@ -148,7 +148,7 @@ struct CartReplica: Sendable {
         let adoption: any Service =
             sweep?.service(name, every: Self.adoptionInterval, logger: logger) { try await adoptAll() }
             ?? PeriodicWork(name: name, pause: { Self.adoptionInterval }, logger: logger) { try await adoptAll() }
-        guard activity == nil else { return [adoption] }
+        guard lag == nil else { return [adoption] }
         // A process has one address, but may own several partitions.
         guard let address, sweep?.partition.number ?? 1 == 1 else { return [store, adoption] }
         var settings = FrameSettings()

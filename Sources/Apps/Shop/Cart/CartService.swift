@@ -19,7 +19,7 @@ final class CartService: Sendable {
 
     /// - Parameters:
     ///   - lookUp: asks the inventory for those of up to `Cart.maxLines` products that exist.
-    ///   - totals: does the same with the units of all partitions and sites; nil if `lookUp` already has all units.
+    ///   - totals: does the same with the units of the whole shop; nil if `lookUp` already has all units.
     init(
         database: any SQLDatabase, clock: WallClock = .system,
         display: ResiliencePolicy = ResiliencePolicy("cart-prices", .display),
@@ -37,7 +37,7 @@ final class CartService: Sendable {
 
     /// Returns the cart for display, with the last known names and prices if the inventory is unavailable.
     ///
-    /// - Parameter asksTotals: whether to ask for the stock of all partitions and sites if the local share is short.
+    /// - Parameter asksTotals: whether to ask for the stock of the whole shop if the local share is short.
     /// - Throws: the inventory's `Problem` if it is unavailable and a product in the cart is not known here.
     func cart(of userID: String, asksTotals: Bool = false) async throws -> CartAPI.CartResponse {
         // Changes from other replicas do not invalidate the cache.
@@ -222,7 +222,7 @@ final class CartService: Sendable {
         }
     }
 
-    /// Prices the cart. A product that has not reached this site or partition yet is shown like a withdrawn one.
+    /// Prices the cart. A product that has not been replicated here yet is shown like a withdrawn one.
     private func priced(_ cart: Cart, by found: [Product]) throws -> CartAPI.CartResponse {
         let lines = try cart.lines.map { line -> CartAPI.Line in
             let known = found.first { $0.id == line.productID }

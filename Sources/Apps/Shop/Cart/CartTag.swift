@@ -3,7 +3,7 @@ import ApusSecurity
 
 /// The entity tag of a cart (RFC 9110, section 8.8.3).
 ///
-/// It is a digest of products, quantities and prices rather than the version, which differs between sites and ignores prices.
+/// It is a digest of products, quantities and prices rather than the version, which differs between replicas and ignores prices.
 enum CartTag {
     static func of(_ lines: [OrderLine]) -> String {
         tag(of: lines.map { part($0.productID, $0.quantity, $0.unitPrice) })

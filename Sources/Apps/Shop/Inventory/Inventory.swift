@@ -1,6 +1,5 @@
 import ApusApp
 import ApusPlacement
-import ApusSites
 
 /// The catalog, the stock and its reservations.
 struct Inventory: Component {
@@ -13,20 +12,22 @@ struct Inventory: Component {
 
     static func build(_ app: ComponentContext) throws {
         let tunables = SettingValues(try app.operatorSettings(InventoryTunable.all))
-        let (partition, site) = (app.partition, app.site)
+        let (partition, topology) = (app.partition, app.topology)
         let isHome: Bool = (partition?.number ?? StockPool.home) == StockPool.home
-        var shares: StockShares?
+        let table: StockTable? = isHome ? topology?.stockTable(isLender: true) : nil
+        var shares: (any SharedSupply)?
         let stock: SharedStock<Product> = app.sharedStock(
-            of: Product.self, in: InventoryStore.table(site: isHome ? site?.name : nil, isLender: isHome),
+            of: Product.self, in: table ?? InventoryStore.table(isLender: isHome),
             service: "shop.Inventory", maxQuantity: InventoryService.maxQuantity,
-            limits: { InventoryService.lineTerms(tunables) }, needsConfirmation: site != nil
+            limits: { InventoryService.lineTerms(tunables) }, needsConfirmation: topology != nil
         ) { recall in
-            shares = site.map { StockShares(app, at: $0, recall: recall) }
+            shares = topology?.stock(in: app, recall: recall)
             return shares
         }
         let service = InventoryService(
-            database: app.database, tunables: tunables, clock: app.clock, shares: shares, lender: stock.lender,
-            borrower: stock.borrower, isMoving: { partition?.isMoving == true }, gate: RetentionGate(in: app))
+            database: app.database, tunables: tunables, clock: app.clock, table: topology?.stockTable(isLender: false),
+            shares: shares, lender: stock.lender, borrower: stock.borrower, isMoving: { partition?.isMoving == true },
+            gate: RetentionGate(in: app))
         let catalogue = ShownCatalogue(of: service, caches: try app.dependency(ShopCaches.dependency))
         if let cache = catalogue.cache { app.run([cache]) }
         app.run([
@@ -52,7 +53,7 @@ struct Inventory: Component {
             CatalogRoutes(editor: service.editor, merchants: merchants).add(to: app.router)
             ProductImportRoutes(editor: service.editor, merchants: merchants).add(to: app.router)
         }
-        app.serve(shares?.part(of: app))
+        shares?.serve(in: app)
         app.serveBehindGateway()
     }
 }

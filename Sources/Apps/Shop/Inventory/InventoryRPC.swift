@@ -5,7 +5,7 @@ import ApusSecurity
 /// TCC.
 enum InventoryRPC {
     static let products = RPCMethod<[String], InventoryAPI.ProductList>("shop.Inventory.Products", .safe)
-    /// Like `products`, with the units of all partitions and sites. Only the home partition knows those.
+    /// Like `products`, with the units of the whole shop. Only the home partition knows those.
     static let totals: RPCMethod<[String], InventoryAPI.ProductList> = RPCMethod("shop.Inventory.Totals", .safe)
     static let reserve = RPCMethod<Fenced<InventoryAPI.ReserveRequest>, Reservation.State>(
         "shop.Inventory.Reserve", .idempotent)

@@ -1,6 +1,5 @@
 import ApusApp
 import ApusSecurity
-import ApusSites
 
 /// Manages the products, and the stock that is available, reserved or sold.
 final class InventoryService: Sendable {
@@ -19,7 +18,7 @@ final class InventoryService: Sendable {
     let clock: WallClock
     let tunables: SettingValues
     /// Nil for a shop on its own.
-    private let shares: StockShares?
+    private let shares: (any SharedSupply)?
     /// Nil except in the home partition.
     let lender: StockLender<Product>?
     /// Nil except in the other partitions.
@@ -27,17 +26,18 @@ final class InventoryService: Sendable {
 
     init(
         database: any SQLDatabase, tunables: SettingValues = .defaults, clock: WallClock = .system,
-        shares: StockShares? = nil, lender: StockLender<Product>? = nil, borrower: StockBorrower<Product>? = nil,
-        isMoving: @escaping @Sendable () -> Bool = { false }, gate: RetentionGate = RetentionGate()
+        table: StockTable? = nil, shares: (any SharedSupply)? = nil, lender: StockLender<Product>? = nil,
+        borrower: StockBorrower<Product>? = nil, isMoving: @escaping @Sendable () -> Bool = { false },
+        gate: RetentionGate = RetentionGate()
     ) {
         self.shares = shares
         self.lender = lender
         self.borrower = borrower
         store = InventoryStore(
-            database: database, site: shares?.site.name, recall: lender?.recall, borrower: borrower,
-            isMoving: isMoving, gate: gate)
+            database: database, table: table, recall: lender?.recall, borrower: borrower, isMoving: isMoving, gate: gate
+        )
         editor = CatalogEditor(
-            database: database, clock: clock, isPartitioned: lender != nil, isSite: shares != nil,
+            database: database, clock: clock, isPartitioned: lender != nil, hasSharedSupply: shares != nil,
             pendingStock: lender == nil && shares == nil
                 ? nil : PendingStock(database: database, recall: lender?.recall, shares: shares))
         self.tunables = tunables
@@ -59,7 +59,7 @@ final class InventoryService: Sendable {
         try await withTotals(store.database.read { try query.rows(includingWithdrawn: false, $0) })
     }
 
-    /// Returns those of `ids` that exist, withdrawn or not. With `isLocal`, the units of other partitions and sites are left out.
+    /// Returns those of `ids` that exist, withdrawn or not. With `isLocal`, only the units of this partition count.
     ///
     /// - Throws: `Problem` 422 for more than `maxLines`.
     func products(ids: [String], isLocal: Bool = false) async throws -> [Product] {

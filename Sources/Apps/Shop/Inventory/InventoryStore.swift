@@ -12,24 +12,19 @@ final class InventoryStore: Sendable {
     let step: SQLBatch<ReservationStep, ReservationOutcome>
 
     init(
-        database: any SQLDatabase, site: String? = nil, recall: StockRecall? = nil,
+        database: any SQLDatabase, table: StockTable? = nil, recall: StockRecall? = nil,
         borrower: StockBorrower<Product>? = nil,
         isMoving: @escaping @Sendable () -> Bool = { false }, gate: RetentionGate = RetentionGate()
     ) {
         self.database = database
-        let table = borrower?.table ?? recall?.table ?? Self.table(site: site)
-        self.table = table
+        let current: StockTable = borrower?.table ?? recall?.table ?? table ?? Self.table()
+        self.table = current
         self.isMoving = isMoving
         self.gate = gate
-        step = database.batched(key: { $0.orderID }) { try ReservationStep.run($0, in: table, $1) }
+        step = database.batched(key: { $0.orderID }) { try ReservationStep.run($0, in: current, $1) }
     }
 
-    /// - Parameter site: the site whose share the rows show; nil for a shop on its own.
-    static func table(site: String? = nil, isLender: Bool = false) -> StockTable {
-        var table = StockTable("products", isLender: isLender)
-        if let site { table.afterReturn = { try StockLedger.limitToShare($0, at: site, isLender: isLender, $1) } }
-        return table
-    }
+    static func table(isLender: Bool = false) -> StockTable { StockTable("products", isLender: isLender) }
 
     /// A constraint enforces `initial = available + reserved + sold` in every row.
     static let migrations = [

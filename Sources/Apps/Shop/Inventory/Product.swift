@@ -7,7 +7,7 @@ struct Product: Codable, Hashable, Sendable {
         let position: Int64
         /// The number of the product's last change in the database from which it was read.
         var revision: Int64
-        /// The time of the merchant's last change at any site, in milliseconds since 1970, or 0 if there was none.
+        /// The time of the merchant's last change at any replica, in milliseconds since 1970, or 0 if there was none.
         let changedAt: Int64
     }
 

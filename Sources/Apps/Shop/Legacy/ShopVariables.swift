@@ -102,7 +102,6 @@ struct ShopVariables: AppExtension {
     func attach(to process: inout ProcessContext) async throws {
         let shards = try await OrderShards(process.data.databases(of: Orders.name), logger: process.app.logger)
         process.provide(OrderShards.dependency, shards)
-        try await process.app.dependency(ShopSettings.dependency).site?.attach(to: &process)
     }
 
     private static func adding(_ groups: [any ShopFlags.Type], to command: any ParsableCommand.Type)

@@ -12,7 +12,7 @@ struct MailService: Sendable {
     }
 
     private static let maxCachedRecipients: Int = 20_000
-    /// Long enough for both mails of an order, and short because merging sites can change an address.
+    /// Long enough for both mails of an order, and short because merging replicated accounts can change an address.
     private static let recipientLifetime: Duration = .seconds(60)
     /// The queue is sent oldest first. A reset link would expire behind the mails of a large sale.
     private static let headStartSeconds: Double = 86_400

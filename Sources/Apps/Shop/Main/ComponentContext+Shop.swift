@@ -4,6 +4,12 @@ import ApusCoordination
 import ServiceLifecycle
 
 extension ComponentContext {
+    /// The database in which all partitions keep what they replicate; nil without partitions. It has no fence, so it is only for
+    /// data that merges.
+    var firstPartitionDatabase: ComponentDatabase? {
+        partition == nil ? nil : storedDatabases.first
+    }
+
     /// Serves `router` on the private port, to which the gateway forwards. Call it last.
     ///
     /// - Parameter buyers: the verifier by which a request about a buyer finds that buyer's partition.
@@ -35,5 +41,11 @@ extension ComponentContext {
         _ work: @escaping @Sendable () async throws -> Void
     ) -> any Service {
         PeriodicWork(name: name, pause: pause, logger: logger, work: work)
+    }
+
+    /// Repeats `work`, but not while the topology is idle.
+    func repeatingWhileActive(_ name: String, every interval: Duration, _ work: @escaping PeriodicStep) -> any Service {
+        let step: PeriodicStep = topology?.whileActive(work) ?? work
+        return repeating(name, every: interval, step)
     }
 }

@@ -32,6 +32,7 @@ struct ShopProcess: AppExtension {
 
     func attach(to process: inout ProcessContext) async throws {
         let app: AppContext = process.app
+        try await app.dependency(ShopSettings.dependency).site?.attach(to: &process)
         process.services += try app.dependency(ShopCaches.dependency).services
         guard process.data.isPartitioned else { return }
         let standby: StandbyVerifier = try app.dependency(StandbyVerifier.dependency)

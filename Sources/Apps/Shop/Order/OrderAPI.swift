@@ -12,14 +12,13 @@ enum OrderAPI {
         let createdAt: String
         var steps: [OrderStep]?
         let queue: QueueEstimate.Place?
-        let site: String?
         let address: Address?
         let refund: Refund?
         let traceID: String?
         let buyer: OrderRecord.Buyer?
 
         enum CodingKeys: String, CodingKey {
-            case id, status, reason, total, currency, lines, steps, queue, site, address, refund, buyer
+            case id, status, reason, total, currency, lines, steps, queue, address, refund, buyer
             case createdAt = "created_at"
             case traceID = "trace_id"
         }

@@ -5,8 +5,8 @@ struct OrderEraser: Sendable {
     private static let pageSize: Int = 200
 
     let desk: OrderDesk
-    /// Nil for a shop without sites.
-    let copies: OrderCopies?
+    /// Nil for a shop on its own.
+    let shared: (any SharedOrders)?
     let payments: Peer
 
     /// - Throws: `Problem` 409 while an order or a refund is open, because it may still write such data.
@@ -19,14 +19,14 @@ struct OrderEraser: Sendable {
             if !ids.isEmpty { _ = try await payments.call(PaymentRPC.forget, ids) }
             last = ids.last
         } while last != nil
-        try await copies?.forget(user)
+        try await shared?.forget(user)
         if isOpen { throw Problem.conflict("The user has an open order.") }
     }
 
     /// Returns the reason of a cancellation without the card's digits and the merchant's words.
     static func anonymized(_ reason: String) -> String {
         if reason.hasPrefix("The card ending in") { return "The card was declined." }
-        let isMerchants: Bool = reason.hasPrefix(Refund.reasonPrefix) && !reason.hasPrefix(OrderCopy.duplicateReason)
+        let isMerchants: Bool = reason.hasPrefix(Refund.reasonPrefix) && !reason.hasPrefix(Refund.duplicateReason)
         return isMerchants ? Refund.orderReason(nil) : reason
     }
 

@@ -1,4 +1,4 @@
-/// An order with the details that its events and its copies at other sites do not have.
+/// An order with the details that its events and its replicated copies do not have.
 struct OrderRecord: Codable, Sendable {
     var order: Order
     var address: Address?

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSites
 import HTTPTypes
 
 final class OrderRoutes: Sendable {
@@ -11,17 +10,17 @@ final class OrderRoutes: Sendable {
     let desk: OrderDesk
     let door: WaitingRoom
     /// Nil for a shop on its own.
-    let sites: SiteOrders?
+    let shared: (any SharedOrders)?
     /// Returns the user ID of the request's bearer token.
     let authenticate: @Sendable (Request) async throws -> String
 
     init(
-        desk: OrderDesk, door: WaitingRoom, sites: SiteOrders?,
+        desk: OrderDesk, door: WaitingRoom, shared: (any SharedOrders)?,
         authenticate: @escaping @Sendable (Request) async throws -> String
     ) {
         self.desk = desk
         self.door = door
-        self.sites = sites
+        self.shared = shared
         self.authenticate = authenticate
     }
 
@@ -30,7 +29,6 @@ final class OrderRoutes: Sendable {
         router.post("/orders") { request, context in try await self.place(request, context) }
         router.get("/orders") { request, _ in try await self.list(request) }
         router.get("/orders/:id") { request, context in try await self.show(request, context) }
-        if let site = sites?.site { router.get(RouterPath(LocalSite.path)) { _, _ in try Response.json(site.summary) } }
         app.internalRoutes { router in
             router.get("/internal/orders/recent") { request, _ in
                 let limit = try request.queryNumber("limit", in: 1...Self.maxRecent) ?? 20
@@ -51,8 +49,8 @@ final class OrderRoutes: Sendable {
         let condition = CartCondition(
             tags: try CartTag.parse(ifMatch: request.headers[values: .ifMatch]), total: body.expectedTotal)
         let placement =
-            if let sites {
-                try await sites.place(user: user, card: card, to: address, key: key, if: condition, door: door)
+            if let shared {
+                try await shared.place(user: user, card: card, to: address, key: key, if: condition, door: door)
             } else {
                 try await door.admit { [desk] in
                     try await desk.service(of: user).place(user: user, card: card, to: address, key: key, if: condition)
@@ -70,8 +68,8 @@ final class OrderRoutes: Sendable {
         let limit = try request.queryNumber("limit", in: 1...most) ?? min(OrderSettings.defaultPage, most)
         let cursor = try request.queryCode("cursor")
         let page =
-            if let sites {
-                try await sites.orders(of: user, limit: limit, after: cursor)
+            if let shared {
+                try await shared.orders(of: user, limit: limit, after: cursor)
             } else {
                 try await service.orders(of: user, limit: limit, after: cursor)
             }
@@ -84,8 +82,8 @@ final class OrderRoutes: Sendable {
         let wait = try request.queryNumber("wait_ms", in: 0...Self.maxWaitMilliseconds) ?? 0
         let id = try context.identifier("id")
         let view =
-            if let sites {
-                try await sites.order(id, of: user, waiting: .milliseconds(wait))
+            if let shared {
+                try await shared.order(id, of: user, waiting: .milliseconds(wait))
             } else {
                 try await desk.service(of: user).order(id, of: user, waiting: .milliseconds(wait))
             }

@@ -32,14 +32,14 @@ struct Orders: Component {
         app.policies?.add("order-steps", builtIn: budget) {
             for service in desk.services { service.coordinator.update(retryBudget: $0.retryBudget) }
         }
-        let sites: SiteOrders? = app.site.map { SiteOrders(app, at: $0, desk: desk) }
+        let shared: (any SharedOrders)? = app.topology?.orders(in: app, desk: desk)
         app.run([Pace(config: config, desk: desk)])
         if let shards { app.run([shards.set]) }
         for service in desk.services {
             for restocks in [true, false] {
                 service.coordinator.register(
                     RefundSaga.definition(
-                        restocks: restocks, service, payments: payments, inventory: inventory, copies: sites?.copies))
+                        restocks: restocks, service, payments: payments, inventory: inventory, shared: shared))
             }
             app.showInConsole(service.coordinator)
             app.run([
@@ -50,7 +50,7 @@ struct Orders: Component {
             ])
             app.relayOutbox(
                 of: service.store.database, every: app.partition == nil ? relayInterval : partitionRelayInterval)
-            app.run([sites.map { app.afterPeers($0.delaying(service.coordinator)) } ?? service.coordinator])
+            app.run([shared.map { app.afterPeers($0.delaying(service.coordinator)) } ?? service.coordinator])
         }
         let stores: [OrderStore] = desk.services.map(\.store)
         let auditor = LiveAuditor(
@@ -71,12 +71,12 @@ struct Orders: Component {
 
         let (verifier, door) = (try app.verifier(), WaitingRoom(in: app))
         OrderRPC.serve(desk, auditor, in: app)
-        OrderRoutes(desk: desk, door: door, sites: sites) {
+        OrderRoutes(desk: desk, door: door, shared: shared) {
             try await verifier.caller(of: $0, needing: ShopScope.orders.rawValue).user
         }.add(to: app)
-        let admin: OrderAdmin = .serving(desk, copies: sites?.copies, payments: payments, in: app)
+        let admin: OrderAdmin = .serving(desk, shared: shared, payments: payments, in: app)
         OrderAdminRoutes(admin: admin, merchants: MerchantGuard(in: app, verifier: verifier)).add(to: app.router)
-        app.serve(sites?.part(of: app, door: door))
+        shared?.serve(in: app, door: door)
         app.serveBehindGateway(buyers: verifier)
     }
 

@@ -55,11 +55,20 @@ struct OrderCopies: Sendable {
         }
     }
 
-    func publishRefund(of id: String, in orders: OrderStore, reason: String, restocks: Bool) async throws {
-        guard var found = try await orders.database.transaction({ try OrderStore.find(id, in: $0) }) else { return }
-        found.order.status = .cancelled
-        found.order.reason = reason
-        try await publish(OrderCopy(found.order, key: found.key, home: site, restocks: restocks))
+    /// Returns 409 `order-at-another-site` or `order-lost` for an order of which this site has only a copy.
+    static func whyMissing(_ id: String, in database: any SQLDatabase) async throws -> Problem? {
+        let query: SQLQuery = "SELECT home, is_lost FROM order_copies WHERE id = \(id)"
+        guard let copy = try await database.query(query).first else { return nil }
+        let home: String = try copy.decode(at: 0)
+        guard try copy.decode(at: 1, as: Int64.self) == 0 else {
+            return Problem(
+                "order-lost", status: 409, title: "Order Lost",
+                detail: "This site was restored from a backup that has neither the order nor its charge.")
+        }
+        return Problem(
+            "order-at-another-site", status: 409, title: "Order at Another Site",
+            detail: "The order belongs to the site \(home). Open or refund it there.",
+            extensions: ["site": .string(home)])
     }
 
     func forget(_ user: String) async throws {

@@ -21,9 +21,6 @@ struct OrderCopy: Codable, Sendable, Equatable {
         static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
     }
 
-    /// The prefix of a duplicate's reason. It is stored, so it must not change.
-    static let duplicateReason = "Refunded, because the same request was also taken as order "
-
     let home: String
     let key: String?
     private(set) var order: Order

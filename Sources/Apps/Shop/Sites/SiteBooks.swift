@@ -1,5 +1,5 @@
+import ApusApp
 import ApusPlacement
-import ApusSQL
 
 /// An excerpt of a site's rows about all sites.
 struct SiteBooks: Sendable {
@@ -11,12 +11,31 @@ struct SiteBooks: Sendable {
     /// Its own orders that it knows only from other sites, by ID.
     var lost: Set<String> = []
 
-    mutating func readStock(_ connection: any SQLConnection) throws {
-        ledgers = try StockLedger.read(connection)
-        lostPieces = try StockLedger.lost(connection)
+    /// Returns nil for the data of a shop on its own. Only the first partition has these rows.
+    static func read(_ page: ShopAudit.Page, of snapshot: AuditSnapshot) async throws -> SiteBooks? {
+        var found: SiteBooks?
+        for database in snapshot.databases
+        where database.stored.schema.partition == 1 && database.tables.contains("shop_site") {
+            found = try await database.read { [known = found] connection -> SiteBooks? in
+                guard let mark = try SiteMark.read(connection) else { return known }
+                var books: SiteBooks = known ?? SiteBooks(name: mark.name)
+                switch page {
+                case .stock where database.part == .inventory:
+                    books.ledgers = try StockLedger.read(connection)
+                    books.lostPieces = try StockLedger.lost(connection)
+                case .orders(let range) where database.part == .order:
+                    try books.readCopies(where: range.condition(on: ["id"]), connection)
+                case .keys(let range) where database.part == .order:
+                    try books.readCopies(where: AuditSnapshot.keyCondition(of: range), connection)
+                default: break
+                }
+                return books
+            }
+        }
+        return found
     }
 
-    mutating func readCopies(where condition: SQLQuery, _ connection: any SQLConnection) throws {
+    private mutating func readCopies(where condition: SQLQuery, _ connection: any SQLConnection) throws {
         for row in try connection.query("SELECT content, is_lost FROM order_copies WHERE \(condition)") {
             let copy = try OrderCopies.decoded(row.decode(at: 0))
             copies[copy.order.id] = copy
@@ -30,6 +49,38 @@ struct SiteBooks: Sendable {
             return Discrepancy(
                 subject: "order \($0.order.id) (\(state), \(Money($0.order.total).text(in: $0.order.currency)))",
                 text: "\(name) lost it in a restore and has a copy back; its payment is in no ledger")
+        }
+    }
+}
+
+/// Observes a `ShopAudit`, and collects what concerns sites.
+struct SiteFindings: Sendable {
+    /// The site of each location, or nil for a shop on its own.
+    private(set) var names: [String?] = []
+    private(set) var notes: FindingList = FindingList()
+    /// The checks between sites, or nil for one location.
+    private(set) var between: SitesAudit?
+
+    /// - Parameter gone: as in `SitesAudit.init`.
+    mutating func add(_ page: ShopAudit.Page, _ books: [Books], of all: [AuditSnapshot], gone: [String]) async throws {
+        if case .keys = page, between == nil { return }
+        var sites: [SiteBooks?] = []
+        for snapshot in all { sites.append(try await SiteBooks.read(page, of: snapshot)) }
+        var excerpts: [SitesAudit.Excerpt] = []
+        for case (let own, let site?) in zip(books, sites) { excerpts.append((own, site)) }
+        switch page {
+        case .stock:
+            names = sites.map { $0?.name }
+            notes = FindingList()
+            guard all.count > 1 else { return }
+            if let index = names.firstIndex(of: nil) {
+                throw AppError("\(all[index].location) is not the data of a site")
+            }
+            between = try SitesAudit(excerpts, gone: gone)
+        case .orders:
+            notes.add(excerpts.flatMap(\.site.notes), to: .copies)
+            between?.add(excerpts)
+        case .keys: between?.addKeys(excerpts)
         }
     }
 }

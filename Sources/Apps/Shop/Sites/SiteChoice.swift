@@ -40,7 +40,7 @@ struct SiteChoice: Sendable, Equatable {
         }
         let choice: SiteChoice = try await settingLegacyHandshake(from: databases, store: app.store, logger: app.logger)
         let site = LocalSite(name, of: choice.map, logger: app.logger)
-        process.provide(LocalSite.dependency, site)
+        process.provide(ComponentContext.topologyKey, site)
         process.services.append(site.network)
         guard let gateway = process.instances.first(where: { $0.component == RunPlan.gateway }),
             gateway.number <= doorCount

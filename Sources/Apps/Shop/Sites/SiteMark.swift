@@ -78,3 +78,10 @@ extension ShopPart {
         [.user: "users", .cart: "carts", .inventory: "reservations", .order: "orders"][self]
     }
 }
+
+extension StoredDatabase {
+    /// Returns whether the data belongs to a site, whose stock changes only through its ledger.
+    func hasSharedSupply() async throws -> Bool {
+        try await database.read { try SiteMark.read(at: self, $0) != nil }
+    }
+}

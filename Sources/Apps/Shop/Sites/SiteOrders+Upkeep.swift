@@ -27,9 +27,20 @@ extension SiteOrders {
     /// Runs the sagas once the inventory has written off what a restore has lost.
     func delaying(_ sagas: any Service) -> any Service { sagas.starting { try await stockIsKnown.value } }
 
-    func part(of app: ComponentContext, door: WaitingRoom) -> SitePart {
+    func publishRefund(of id: String, in orders: OrderStore, reason: String, restocks: Bool) async throws {
+        guard var found = try await orders.database.transaction({ try OrderStore.find(id, in: $0) }) else { return }
+        found.order.status = .cancelled
+        found.order.reason = reason
+        try await copies.publish(OrderCopy(found.order, key: found.key, home: site.name, restocks: restocks))
+    }
+
+    func forget(_ user: String) async throws { try await copies.forget(user) }
+    func whyMissing(_ id: String) async throws -> Problem? { try await OrderCopies.whyMissing(id, in: copies.database) }
+
+    func serve(in app: ComponentContext, door: WaitingRoom) {
+        app.router.get(RouterPath(LocalSite.path)) { [site] _, _ in try Response.json(site.summary) }
         var publishing = desk.services.flatMap { service in
-            app.sweeps("replicating orders") { try await publish(after: $0, in: service.store) }
+            app.sweeps("replicating orders", at: site) { try await publish(after: $0, in: service.store) }
         }
         publishing.append(
             app.repeatingWhileActive("replicating the outcomes of orders", every: RowSweep.interval) {
@@ -62,7 +73,7 @@ extension SiteOrders {
                 return Losses(areKnown: true, pieces: try await copies.lostPieces(), reruns: reruns)
             }
         }
-        return SitePart(replica: replica, services: [mending] + publishing, rpc: [rpc])
+        app.serve(SitePart(replica: replica, services: [mending] + publishing, rpc: [rpc]))
     }
 
     private func publish(after last: String, in store: OrderStore) async throws -> [String] {
@@ -143,7 +154,7 @@ extension SiteOrders {
     /// The cart is not restored, because the original order has bought it.
     private func refundDuplicate(_ copy: OrderCopy) async throws {
         guard let original = try await copies.original(of: copy), original != copy.order.id else { return }
-        try await refund(copy.order, reason: "\(OrderCopy.duplicateReason)\(original).")
+        try await refund(copy.order, reason: "\(Refund.duplicateReason)\(original).")
     }
 
     private func refund(_ order: Order, reason: String?, restock: Bool? = nil) async throws {

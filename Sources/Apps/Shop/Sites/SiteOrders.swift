@@ -4,7 +4,7 @@ import ApusPrimitives
 import ApusSites
 
 /// A site's order service. It forwards an order to its customer's home site, and reads remote orders from copies.
-struct SiteOrders: Sendable {
+struct SiteOrders: SharedOrders {
     struct Request: Codable, Sendable {
         let user: String
         /// Empty for an order without a card.

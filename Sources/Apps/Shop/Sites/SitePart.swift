@@ -1,4 +1,5 @@
 import ApusApp
+import ApusConsistency
 import ApusSites
 import ServiceLifecycle
 
@@ -11,16 +12,38 @@ struct SitePart: Sendable {
     var allowsStaleRead: @Sendable (_ path: String) async -> Bool = { _ in false }
 }
 
-extension LocalSite {
-    static let dependency: Dependency<LocalSite?> = Dependency("site") { _ in nil }
+extension LocalSite: Topology {
+    func replicateAccounts(in app: ComponentContext) -> AccountPublisher {
+        let users = SiteUsers(app, at: self)
+        app.serve(users.part(of: app))
+        return { try await users.publish($0) }
+    }
+
+    func replicateCarts(in app: ComponentContext) -> CartReplica {
+        let carts = CartReplica(
+            database: app.database, partition: app.partition, storeDatabase: app.firstPartitionDatabase,
+            peers: network.peers(), lag: { activity.lag(ofCopyAged: $0) }, settings: ShopPart.cart.siteStoreSettings,
+            clock: app.clock, logger: app.logger)
+        app.serve(SiteCarts.part(carts, at: self, logger: app.logger))
+        return carts
+    }
+
+    func sessions(in app: ComponentContext) -> any SharedSessions { SiteSessions(app, at: self) }
+    func orders(in app: ComponentContext, desk: OrderDesk) -> any SharedOrders { SiteOrders(app, at: self, desk: desk) }
+    func stockTable(isLender: Bool) -> StockTable { StockLedger.table(at: name, isLender: isLender) }
+
+    func stock(in app: ComponentContext, recall: StockRecall?) -> any SharedSupply {
+        StockShares(app, at: self, recall: recall)
+    }
+
+    func whileActive(_ work: @escaping PeriodicStep) -> PeriodicStep {
+        let gate: SiteActivity.Gate = activity.makeGate()
+        return { try await gate.run(work) }
+    }
 }
 
 extension ComponentContext {
-    /// Nil for a shop on its own.
-    var site: LocalSite? { try? dependency(LocalSite.dependency) }
-
-    func serve(_ part: SitePart?) {
-        guard let part else { return }
+    func serve(_ part: SitePart) {
         run(part.services + [part.replica.replication(), part.replica])
         for service in part.rpc + part.replica.rpc { serve(service) }
         internalMiddleware(SiteMiddleware(part: part))

@@ -8,7 +8,7 @@ import Foundation
 import ServiceLifecycle
 
 /// Replicates public keys and logouts, so that a token and its revocation apply at every site. Private keys stay local.
-struct SiteSessions: Sendable {
+struct SiteSessions: SharedSessions {
     private static let (keysPrefix, endedPrefix) = ("keys/", "ended/")
     /// The tolerated clock skew between sites in milliseconds, by which a logout outlasts the session's tokens.
     private static let clockMargin: Int64 = 2 * 3_600_000
@@ -27,15 +27,14 @@ struct SiteSessions: Sendable {
         }
     }
 
-    func part(of app: ComponentContext, keys: SigningKeys) async throws -> SitePart {
+    func serve(in app: ComponentContext, keys: SigningKeys) async throws {
         // Before any site can fetch, so that one that has caught up knows the keys.
         try await share(keys)
         let sharing: any Service = app.repeatingWhileActive("sharing signing keys", every: .seconds(5)) {
             try await share(keys)
         }
-        return SitePart(
-            replica: SiteReplica(store, id: app.part.replicaID, at: site, logger: app.logger),
-            services: [sharing])
+        let replica = SiteReplica(store, id: app.part.replicaID, at: site, logger: app.logger)
+        app.serve(SitePart(replica: replica, services: [sharing]))
     }
 
     func keys() async throws -> [JSONWebKeySet.Key] {

@@ -31,12 +31,6 @@ extension ShopPart {
 extension ComponentContext {
     var part: ShopPart { ShopPart(rawValue: instance.component) ?? .order }
 
-    /// The database in which all partitions keep what they replicate; nil without partitions. It has no fence, so it is only for
-    /// data that merges.
-    var firstPartitionDatabase: ComponentDatabase? {
-        partition == nil ? nil : storedDatabases.first
-    }
-
     /// The store that this service shares with the other sites.
     func store<Value>(
         at site: LocalSite, in database: (any SQLDatabase)? = nil, merging: @escaping CRDTStore<Value>.Merge
@@ -48,20 +42,12 @@ extension ComponentContext {
             merging: merging)
     }
 
-    /// Repeats `work`, but not while the shop is a site and all sites are idle.
-    func repeatingWhileActive(
-        _ name: String, every interval: Duration, _ work: @escaping @Sendable () async throws -> Void
-    ) -> any Service {
-        guard let gate = site?.activity.makeGate() else { return repeating(name, every: interval, work) }
-        return repeating(name, every: interval) { try await gate.run(work) }
-    }
-
     /// Returns the services of a `RowSweep` that waits at the end of a pass while all sites are idle.
-    func sweeps(_ name: String, page: @escaping RowSweep.Page) -> [any Service] {
-        RowSweep.services(name, of: self, firstID: Identifiers.first) { [site] last in
+    func sweeps(_ name: String, at site: LocalSite, page: @escaping RowSweep.Page) -> [any Service] {
+        RowSweep.services(name, of: self, firstID: Identifiers.first) { last in
             let start: MonotonicTime = TimeSource.continuous.now()
             let ids: [String] = try await page(last)
-            if ids.count < RowSweep.pageRows { try await site?.activity.wait(since: start) }
+            if ids.count < RowSweep.pageRows { try await site.activity.wait(since: start) }
             return ids
         }
     }

@@ -50,7 +50,7 @@ struct SiteUsers: Sendable {
     }
 
     func part(of app: ComponentContext) -> SitePart {
-        let copying = app.sweeps("replicating users") { try await publish(after: $0) }
+        let copying = app.sweeps("replicating users", at: replica.site) { try await publish(after: $0) }
         let cursor: Locked<String?> = Locked("")
         let upgrade: any Service = app.repeatingWhileActive("checking replicated users", every: .seconds(5)) {
             while let last = cursor.withLock({ $0 }) {

@@ -3,7 +3,7 @@ import ApusPlacement
 
 /// Checks that the data of all sites agree with each other, one range of orders at a time. `AuditReport` checks each site.
 struct SitesAudit: Sendable {
-    private typealias Excerpt = (books: Books, site: SiteBooks)
+    typealias Excerpt = (books: Books, site: SiteBooks)
 
     /// A note for each order that would be lost with its site.
     private(set) var notes: FindingList = FindingList()
@@ -19,14 +19,11 @@ struct SitesAudit: Sendable {
     private var lostUnits: [String: Books.Quantities] = [:]
 
     /// - Parameters:
-    ///   - books: the stock of each site.
+    ///   - stock: the stock of each site.
     ///   - gone: the sites whose data no longer exists. The other sites' copies count for them.
     /// - Throws: `AppError` unless the sites are different, and include all that their ledgers name.
-    init(_ books: [(place: String, books: Books)], gone: [String] = []) throws {
-        all = try books.map { place, books in
-            guard let site = books.site else { throw AppError("\(place) is not the data of a site") }
-            return (books, site)
-        }
+    init(_ stock: [Excerpt], gone: [String] = []) throws {
+        all = stock
         hasAll = gone.isEmpty
         let names = all.map(\.site.name)
         guard Set(names).count == names.count else {
@@ -68,8 +65,7 @@ struct SitesAudit: Sendable {
     }
 
     /// Checks each site's excerpt of the same range of order IDs, and adds them to the totals.
-    mutating func add(_ books: [Books]) {
-        let excerpts = Self.excerpts(books)
+    mutating func add(_ excerpts: [Excerpt]) {
         for order in Self.sold(in: excerpts) {
             ordered.add(order.quantities)
             for (_, site) in excerpts where site.lost.contains(order.id) {
@@ -87,13 +83,9 @@ struct SitesAudit: Sendable {
     }
 
     /// Checks each site's excerpt of the same range of Idempotency-Keys.
-    mutating func addKeys(_ books: [Books]) {
-        let confirmed: [Books.Order] = Self.sold(in: Self.excerpts(books)).filter { $0.status == "confirmed" }
+    mutating func addKeys(_ excerpts: [Excerpt]) {
+        let confirmed: [Books.Order] = Self.sold(in: excerpts).filter { $0.status == "confirmed" }
         orderFindings.add(Books(orders: confirmed).checkKeys(), to: .keys)
-    }
-
-    private static func excerpts(_ books: [Books]) -> [Excerpt] {
-        books.compactMap { books in books.site.map { (books, $0) } }
     }
 
     /// Returns each order whose units count as sold once, sorted by ID.

@@ -39,6 +39,13 @@ extension StockLedger {
         try showShare(of: product, at: site, isLender: isLender, connection)
     }
 
+    /// Returns the table whose rows show the share of `site`.
+    static func table(at site: String, isLender: Bool = false) -> StockTable {
+        var table: StockTable = InventoryStore.table(isLender: isLender)
+        table.afterReturn = { try limitToShare($0, at: site, isLender: isLender, $1) }
+        return table
+    }
+
     /// After a restore, a site may have reserved more than its share. Returned units cover that before they go on sale.
     static func limitToShare(
         _ product: String, at site: String, isLender: Bool = false, _ connection: any SQLConnection

@@ -8,7 +8,7 @@ import ApusSites
 import ServiceLifecycle
 
 /// Moves stock between sites: periodically to those that run low, and immediately for an order that lacks units.
-final class StockShares: StockSource {
+final class StockShares: SharedSupply {
     struct Request: Codable, Sendable {
         struct Shelf: Codable, Sendable {
             let available: Int64
@@ -67,7 +67,7 @@ final class StockShares: StockSource {
         }
     }
 
-    func part(of app: ComponentContext) -> SitePart {
+    func serve(in app: ComponentContext) {
         let replica = SiteReplica(
             stock.store, id: app.part.replicaID, at: site, logger: app.logger,
             prepare: { try await self.settle() })
@@ -82,10 +82,13 @@ final class StockShares: StockSource {
             siteName: site.name, database: database, isPartitioned: recall != nil, clock: app.clock)
         var services: [any Service] = catalog.services(of: app, at: site)
         services += rounds.map { $0.starting(after: replica.waitUntilReady) }
-        return SitePart(replica: replica, services: services, rpc: [rpc, catalog.rpc]) {
+        let part = SitePart(replica: replica, services: services, rpc: [rpc, catalog.rpc]) {
             await catalog.allowsStaleRead(of: $0)
         }
+        app.serve(part)
     }
+
+    func applyPending(_ ids: [String]) async throws { try await stock.applyPending(ids) }
 
     /// Adds the units that the reachable sites have available, and refreshes those figures in the next round.
     func shown(_ products: [Product]) async throws -> [Product] {
@@ -114,7 +117,7 @@ final class StockShares: StockSource {
     /// Until the stock is settled, the rows may count units that were sold or given away after a backup.
     ///
     /// - Throws: `Problem` 503.
-    func waitUntilSettled(for orderID: String? = nil) async throws {
+    func waitUntilSettled(for orderID: String?) async throws {
         guard !admits(orderID) else { return }
         do { try await Deadline.within(SiteReplica.timeout) { [settling] in try await settling.value } } catch {
             throw site.notCaughtUp

@@ -75,7 +75,7 @@ struct Account: Hashable, Sendable {
         return state.resets.contains { $0.digest == digest && now < $0.expiresAt }
     }
 
-    /// Merges the copy of another site. A deletion is final; otherwise the later password and the later role win.
+    /// Merges the state of another replica. A deletion is final; otherwise the later password and the later role win.
     mutating func merge(_ other: Account) {
         guard !state.isDeleted else { return }
         guard !other.state.isDeleted else { return delete(now: other.state.passwordVersion) }
@@ -83,7 +83,7 @@ struct Account: Hashable, Sendable {
             setPassword(other.encodedHash, keeping: other.state.keptSessionID, now: other.state.passwordVersion)
         }
         if other.state.passwordVersion == state.passwordVersion {
-            // All sites must choose the same of two changes that have one version.
+            // All replicas must choose the same of two changes that have one version.
             if state.passwordVersion > 0 { encodedHash = max(encodedHash, other.encodedHash) }
             let latest: [String: Reset] = Dictionary((state.resets + other.state.resets).map { ($0.requestID, $0) }) {
                 $0.expiresAt < $1.expiresAt ? $1 : $0

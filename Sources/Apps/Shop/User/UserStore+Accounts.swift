@@ -70,7 +70,7 @@ extension UserStore {
         }
     }
 
-    /// Gives a freed address to the account that `SiteUsers` renamed for it: a sign-up can reach a site before the deletion.
+    /// Gives a freed address to the account that a merge renamed for it: a sign-up can reach a replica before the deletion.
     private static func passOn(_ email: String, on connection: any SQLConnection) throws {
         guard let at = email.lastIndex(of: "@") else { return }
         let prefix: String = "\(email[..<at])+"

@@ -15,13 +15,12 @@ struct Users: Component {
             store: app.store, namespace: Auth.name, defaults: AuthTunable.all.defaults, logger: app.logger)
         var service = UserService(database: app.database, hasher: UserTunable.hasher(tunables), clock: app.clock)
         service.authTunables = SettingValues(auth)
-        let sites: SiteUsers? = app.site.map { SiteUsers(app, at: $0) }
-        let worker = try AccountWorker(app, store: service.store) { try await sites?.publish($0) }
+        let publish: AccountPublisher? = app.topology?.replicateAccounts(in: app)
+        let worker = try AccountWorker(app, store: service.store) { try await publish?($0) }
         app.run([auth, app.repeating("running account jobs", every: .milliseconds(500), worker.runDueJobs)])
 
         UserRPC.serve(service, in: app)
         UserRoutes(service: service, verifier: try app.verifier(), endSessions: worker.endSessions).add(to: app)
-        app.serve(sites?.part(of: app))
         app.serveBehindGateway()
     }
 }

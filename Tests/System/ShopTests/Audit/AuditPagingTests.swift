@@ -51,7 +51,7 @@ struct AuditPagingTests {
             }
             // All orders have one buyer, and each shard contributes a page.
             try await AuditRange.forEach(over: AuditSnapshot.keyIndexes, in: snapshot.databases, pageSize: 3) { range in
-                let page = try await snapshot.keys(in: range, withCopies: false)
+                let page = try await snapshot.keys(in: range)
                 #expect(page.orders.count <= 2 * 4)
             }
         }

@@ -90,7 +90,7 @@ struct CatalogEditorTests {
             let database = try await engine.database(InventoryStore.migrations + ShopPart.inventory.siteMigrations)
             sites.append(SiteCatalog(siteName: name, database: database, isPartitioned: false, clock: clock.clock))
         }
-        let editors = sites.map { CatalogEditor(database: $0.database, clock: clock.clock, isSite: true) }
+        let editors = sites.map { CatalogEditor(database: $0.database, clock: clock.clock, hasSharedSupply: true) }
         try await editors[0].apply(ProductChange.samples(510))
         clock.advance(seconds: 1)
         try await editors[2].apply([ProductChange(id: "p9", name: "Later", price: 1)])

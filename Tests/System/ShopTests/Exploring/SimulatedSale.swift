@@ -163,7 +163,7 @@ final class SimulatedSale: Sendable {
     private func check() async throws {
         let cast: Cast = try #require(cast.withLock { $0 })
         let books: Books = try await cast.shop.withSnapshot { snapshot in
-            let audit: ShopAudit = try await ShopAudit([snapshot], gone: [], pageSize: 1_000)
+            let audit: ShopAudit = try await ShopAudit([snapshot], pageSize: 1_000)
             if let finding = audit.reports[0].findings.listed.first { Issue.record("the audit finds: \(finding)") }
             return try await snapshot.records(in: AuditRange())
         }

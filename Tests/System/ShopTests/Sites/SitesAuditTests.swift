@@ -6,14 +6,14 @@ import Testing
 
 /// Of ten mugs a has given four to b, and each has sold three; each test spoils one thing.
 struct SitesAuditTests {
-    private func books(of site: String, initial: Int64) -> Books {
-        var books = Books(
+    private func books(of site: String, initial: Int64) -> SitesAudit.Excerpt {
+        let rows = Books(
             products: [.init(id: "mug", initial: initial, available: initial - 3, reserved: 0, sold: 3)],
             orders: [order(site.uppercased(), key: site)])
-        books.site = SiteBooks(
+        let own = SiteBooks(
             name: site, ledgers: ["mug": StockLedger(entries: ["a": 10, "b": 0, "a>b": 4])],
             copies: ["A": copy("A", home: "a"), "B": copy("B", home: "b")])
-        return books
+        return (rows, own)
     }
 
     private func order(_ id: String, key: String, status: String = "confirmed", pieces: Int64 = 3) -> Books.Order {
@@ -29,15 +29,17 @@ struct SitesAuditTests {
         return OrderCopy(order, key: id, home: home)
     }
 
-    private func audit(_ spoil: (_ a: inout Books, _ b: inout Books) -> Void) throws -> [String] {
+    private func audit(_ spoil: (_ a: inout SitesAudit.Excerpt, _ b: inout SitesAudit.Excerpt) -> Void) throws
+        -> [String]
+    {
         var (a, b) = (books(of: "a", initial: 6), books(of: "b", initial: 4))
         spoil(&a, &b)
         let audit = try audit(of: [a, b], gone: [])
         return (audit.findings.listed + audit.notes.listed).map(\.description)
     }
 
-    private func audit(of sites: [Books], gone: [String]) throws -> SitesAudit {
-        var audit = try SitesAudit(sites.map { ("data", $0) }, gone: gone)
+    private func audit(of sites: [SitesAudit.Excerpt], gone: [String]) throws -> SitesAudit {
+        var audit = try SitesAudit(sites, gone: gone)
         audit.add(sites)
         audit.addKeys(sites)
         return audit
@@ -45,8 +47,8 @@ struct SitesAuditTests {
 
     @Test func `a copy may lag behind a refund`() throws {
         let found = try audit { _, b in
-            b.orders = [order("B", key: "b", status: "cancelled")]
-            b.refunds["B"] = .init(isOpen: false, phase: nil)
+            b.books.orders = [order("B", key: "b", status: "cancelled")]
+            b.books.refunds["B"] = .init(isOpen: false, phase: nil)
         }
         #expect(found == [])
     }
@@ -57,7 +59,7 @@ struct SitesAuditTests {
 
     @Test func `a piece that is sold twice is found`() throws {
         #expect(
-            try audit { a, _ in a.orders = [order("A", key: "a", pieces: 8)] } == [
+            try audit { a, _ in a.books.orders = [order("A", key: "a", pieces: 8)] } == [
                 "product mug: is oversold: 11 were ordered of 10"
             ])
         #expect(
@@ -69,23 +71,23 @@ struct SitesAuditTests {
     @Test func `a gift that its giver has forgotten is found`() throws {
         let found = try audit { a, _ in
             a = books(of: "a", initial: 10)
-            a.site?.ledgers["mug"]?.entries["a>b"] = nil
+            a.site.ledgers["mug"]?.entries["a>b"] = nil
         }
         #expect(found == ["product mug at b: counts 4, but the sites have given it only 0"])
     }
 
     @Test func `a key with confirmed orders at two sites is found`() throws {
         #expect(
-            try audit { _, b in b.orders = [order("B", key: "a")] } == [
+            try audit { _, b in b.books.orders = [order("B", key: "a")] } == [
                 "order B: has the same Idempotency-Key 'a' as order A"
             ])
     }
 
     @Test func `a site that is gone counts as the others knew it`() throws {
         var b = books(of: "b", initial: 4)
-        #expect(throws: AppError.self) { try SitesAudit([("b", b)]) }
+        #expect(throws: AppError.self) { try SitesAudit([b]) }
         #expect(try audit(of: [b], gone: ["a"]).findings.listed == [])
-        b.orders = [order("B", key: "b", pieces: 8)]
+        b.books.orders = [order("B", key: "b", pieces: 8)]
         #expect(
             try audit(of: [b], gone: ["a"]).findings.listed.map(\.text) == [
                 "is oversold: 11 were ordered of 10"
@@ -93,10 +95,10 @@ struct SitesAuditTests {
     }
 
     @Test func `a copy must agree with its order`() throws {
-        #expect(try audit { _, b in b.orders = [] }.contains("order B: is known at a, but not at its home b"))
+        #expect(try audit { _, b in b.books.orders = [] }.contains("order B: is known at a, but not at its home b"))
         let cancelled = order("B", key: "b", status: "cancelled")
         #expect(
-            try audit { _, b in b.orders = [cancelled] }.contains(
+            try audit { _, b in b.books.orders = [cancelled] }.contains(
                 "order B: is confirmed at a, and cancelled at its home b"))
     }
 
@@ -104,18 +106,18 @@ struct SitesAuditTests {
         var order = copy("L", home: "a").order
         (order.status, order.reason) = (.cancelled, Refund.orderReason(nil))
         let found = try audit { a, _ in
-            a.site?.copies["L"] = OrderCopy(order, key: "a", home: "a", restocks: false)
-            a.site?.lost = ["L"]
+            a.site.copies["L"] = OrderCopy(order, key: "a", home: "a", restocks: false)
+            a.site.lost = ["L"]
         }
         #expect(found == ["product mug at a: lost orders bought 3, but only 0 are written off"])
     }
 
     @Test func `a lost order must be written off, and one without a copy is named`() throws {
         let lost = try audit { a, _ in
-            a.site?.copies["L"] = copy("L", home: "a")
-            a.site?.lost = ["L"]
+            a.site.copies["L"] = copy("L", home: "a")
+            a.site.lost = ["L"]
         }
         #expect(lost == ["product mug at a: lost orders bought 3, but only 0 are written off"])
-        #expect(try audit { a, _ in a.site?.copies["B"] = nil } == ["order B: only b has it yet"])
+        #expect(try audit { a, _ in a.site.copies["B"] = nil } == ["order B: only b has it yet"])
     }
 }

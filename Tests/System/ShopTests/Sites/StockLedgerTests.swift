@@ -41,7 +41,8 @@ struct StockLedgerTests {
         pieces: (lost: Int64, left: Int64), expires: Bool
     ) async throws {
         let database = try await Fixtures.database(InventoryStore.migrations + [StockLedger.migration])
-        let (store, product) = (InventoryStore(database: database, site: "a"), Catalogue.entries[0].id)
+        let store = InventoryStore(database: database, table: StockLedger.table(at: "a"))
+        let product = Catalogue.entries[0].id
         _ = try await store.reserve([.init(productID: product, quantity: 5)], for: "o", token: 1, expiresAt: 1, now: 0)
         try await database.transaction { connection in
             try connection.execute("INSERT INTO lost_stock VALUES (\(product), \(pieces.lost))")

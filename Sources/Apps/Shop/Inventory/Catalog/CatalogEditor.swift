@@ -12,8 +12,9 @@ struct CatalogEditor: Sendable {
     let database: any SQLDatabase
     var clock: WallClock = .system
     var isPartitioned: Bool = false
-    var isSite: Bool = false
-    /// Nil in a command, and in a shop with neither partitions nor sites.
+    /// Whether every change of stock, also the first, must go through `pending_stock`.
+    var hasSharedSupply: Bool = false
+    /// Nil in a command, and in a shop with neither partitions nor a shared supply.
     var pendingStock: PendingStock?
 
     func product(_ id: String) async throws -> CatalogProduct? {
@@ -72,7 +73,7 @@ struct CatalogEditor: Sendable {
             let units =
                 difference.after.available - (difference.before?.available ?? 0) + (row?.writeOff(for: stock) ?? 0)
             let awaitsRecall = pendingStock == nil && row?.isLent == true && stock.needsAllUnits
-            if awaitsRecall || row?.pending != nil || (isSite && units != 0) {
+            if awaitsRecall || row?.pending != nil || (hasSharedSupply && units != 0) {
                 deferred.append(PendingStock.insertion(of: stock.following(row?.pending), for: change.id))
             } else if row != nil, units != 0 {
                 additions.append(InventoryStore.addition(of: units, to: change.id))
@@ -96,13 +97,13 @@ struct CatalogEditor: Sendable {
             restocked?.available = after.available
             guard restocked != after else { continue }
             let old = rows[after.id]?.version
-            // A change must win over the one that it replaces, even if that came from a site whose clock is ahead.
+            // A change must win over the one that it replaces, even if the clock that dated it is ahead.
             let version = Product.Version(
                 position: old?.position ?? revision, revision: revision, changedAt: max(now, (old?.changedAt ?? 0) + 1))
             products.append(
                 Product(
                     id: after.id, name: after.name, description: after.description, price: after.price,
-                    currency: after.currency, available: old == nil && !isSite ? after.available : 0,
+                    currency: after.currency, available: old == nil && !hasSharedSupply ? after.available : 0,
                     withdrawn: after.isWithdrawn ? true : nil, version: version))
             revision += 1
         }

@@ -1,4 +1,4 @@
-/// A product as the merchant sees it. The counters cover all partitions of this site.
+/// A product as the merchant sees it. The counters cover all local partitions.
 struct CatalogProduct: Codable, Hashable, Sendable {
     /// The maximum lengths, in Unicode scalars.
     static let maxNameLength: Int = 255

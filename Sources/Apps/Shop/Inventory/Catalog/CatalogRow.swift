@@ -1,7 +1,7 @@
 import ApusApp
 import ApusPlacement
 
-/// A stored product, with the stock of all partitions of this site according to their latest reports.
+/// A stored product, with the stock of all local partitions according to their latest reports.
 struct CatalogRow: Sendable {
     var product: CatalogProduct
     let version: Product.Version?

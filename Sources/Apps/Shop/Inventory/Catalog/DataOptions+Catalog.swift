@@ -33,9 +33,10 @@ extension DataOptions {
         defer { stored.close() }
         // Earlier releases ignore this group, so they still run on the data.
         try await stored.database.migrate([ProductTable.migration])
-        let isSite: Bool = try await stored.database.read { try SiteMark.read(at: stored, $0) != nil }
         return try await body(
-            CatalogEditor(database: stored.database, isPartitioned: try await stored.isPartitioned(), isSite: isSite))
+            CatalogEditor(
+                database: stored.database, isPartitioned: try await stored.isPartitioned(),
+                hasSharedSupply: try await stored.hasSharedSupply()))
     }
 
     private static func openInventory(_ settings: DataSettings) async throws -> StoredDatabase {

@@ -2,13 +2,13 @@ import ApusApp
 
 /// Applies the changes of stock that an edit has committed to `pending_stock`, because its own transaction could not make them.
 ///
-/// A command cannot recall units from other partitions, and the ledger of the sites takes one transaction for each product.
+/// A command cannot recall units from other partitions, and a `SharedSupply` takes one transaction for each product.
 struct PendingStock: Sendable {
     private static let batchSize: Int = 100
 
     let database: any SQLDatabase
     let recall: StockRecall?
-    let shares: StockShares?
+    let shares: (any SharedSupply)?
 
     static func insertion(of stock: ProductChange.Stock, for id: String) -> SQLQuery {
         let isTotal: Int = if case .set = stock { 1 } else { 0 }
@@ -22,7 +22,7 @@ struct PendingStock: Sendable {
 
     /// Runs the transaction of an edit with the necessary units recalled. A small edit is in effect when this returns.
     func committing<Value>(_ changes: [ProductChange], _ transaction: () async throws -> Value) async throws -> Value {
-        try await shares?.waitUntilSettled()
+        try await shares?.waitUntilSettled(for: nil)
         let recalled = changes.filter { $0.stock?.needsAllUnits == true }.map(\.id)
         // A recall also brings new reports, from which the response takes its counters.
         if recalled.isEmpty { await recall?.refresh() }
@@ -45,7 +45,7 @@ struct PendingStock: Sendable {
             as: String.self)
         guard !ids.isEmpty else { return 0 }
         try await withAllUnits(of: ids) {
-            if let shares { return try await shares.stock.applyPending(ids) }
+            if let shares { return try await shares.applyPending(ids) }
             try await database.transaction { connection in
                 try connection.execute(each: CatalogRow.read(ids, isPartitioned: true, connection)) { id, row in
                     InventoryStore.addition(

@@ -1,6 +1,6 @@
 import ApusSQL
 
-/// The catalog's columns of `products`. Each change gets a revision, so that partitions and sites copy only what is new.
+/// The catalog's columns of `products`. Each change gets a revision, so that replicas copy only what is new.
 enum ProductTable {
     private static let maxPageProducts: Int = 500
     private static let maxPageBytes: Int = 512 * 1024

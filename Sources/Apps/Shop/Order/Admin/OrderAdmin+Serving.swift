@@ -6,19 +6,21 @@ extension OrderAdmin {
     /// Creates the operations of a running shop, which ask the users for buyers.
     init(
         users: Peer, search: @escaping @Sendable (OrderFilter) async throws -> [OrderBatch],
-        beginRefund: @escaping @Sendable (Refund.Request) async throws -> Bool, copies: (any SQLDatabase)?
+        beginRefund: @escaping @Sendable (Refund.Request) async throws -> Bool,
+        whyMissing: @escaping Explanation = { _ in nil }
     ) {
         self.init(
             search: search,
             users: {
                 try await users.call(UserRPC.findAll, $0).map { .init(id: $0.id, name: $0.name, email: $0.email) }
             },
-            userID: { try await users.call(UserRPC.findByEmail, $0).user?.id }, beginRefund: beginRefund, copies: copies
-        )
+            userID: { try await users.call(UserRPC.findByEmail, $0).user?.id }, beginRefund: beginRefund,
+            whyMissing: whyMissing)
     }
 
     /// Serves searches, refunds and the deletion of accounts, each at the buyer's partition.
-    static func serving(_ desk: OrderDesk, copies: OrderCopies?, payments: Peer, in app: ComponentContext) -> OrderAdmin
+    static func serving(_ desk: OrderDesk, shared: (any SharedOrders)?, payments: Peer, in app: ComponentContext)
+        -> OrderAdmin
     {
         func serve<Input, Output>(
             _ method: RPCMethod<Input, Output>, key: @escaping @Sendable (Input) -> String,
@@ -32,7 +34,7 @@ extension OrderAdmin {
         let refund = serve(OrderRPC.refund, key: { $0.order.userID }, desk.refund)
         let refundWithoutRestock = serve(OrderRPC.refundWithoutRestock, key: { $0.order.userID }, desk.refund)
         _ = serve(OrderRPC.forget, key: { $0 }) { user in
-            try await OrderEraser(desk: desk, copies: copies, payments: payments).forget(user)
+            try await OrderEraser(desk: desk, shared: shared, payments: payments).forget(user)
             return NoContent()
         }
         app.serve(OrderRPC.search, desk.search)
@@ -43,6 +45,6 @@ extension OrderAdmin {
                 guard isPartitioned else { return [try await desk.search(filter)] }
                 return try await orders.callEach(OrderRPC.search, filter, timeout: partitionTimeout).responses
             }, beginRefund: { try await ($0.restock == false ? refundWithoutRestock : refund)($0) },
-            copies: copies?.database)
+            whyMissing: { try await shared?.whyMissing($0) })
     }
 }

@@ -2,6 +2,8 @@ import ApusApp
 
 /// The merchant's operations on orders. The API runs them on the services, and the commands on the databases.
 struct OrderAdmin: Sendable {
+    typealias Explanation = @Sendable (_ orderID: String) async throws -> Problem?
+
     /// How long a search waits for buyers who are between two partitions.
     private static let moveTimeout: Duration = .seconds(3)
 
@@ -12,8 +14,8 @@ struct OrderAdmin: Sendable {
     let userID: @Sendable (_ email: String) async throws -> String?
     /// Runs `OrderStore.beginRefund` on the buyer's database.
     let beginRefund: @Sendable (Refund.Request) async throws -> Bool
-    /// The database with the copies of all sites' orders; nil for a shop without sites.
-    let copies: (any SQLDatabase)?
+    /// Returns a 409 for an order that is known here but not stored here, and otherwise nil.
+    let whyMissing: Explanation
 
     func page(_ filter: OrderFilter) async throws -> OrderBatch {
         var page: OrderBatch = try await batch(filter)
@@ -29,25 +31,13 @@ struct OrderAdmin: Sendable {
     }
 
     /// - Parameter typed: an order's ID, or pasted text that has it.
-    /// - Throws: `Problem` 404, 409 `order-at-another-site` or `order-lost`, or 503.
+    /// - Throws: `Problem` 404, the 409 of `whyMissing`, or 503.
     func order(_ typed: String) async throws -> OrderRecord {
         guard let id = Identifiers.orderID(in: typed) ?? Identifiers.recordID(typed) else {
             throw OrderService.unknownOrder
         }
         if let record = try await batch(OrderFilter(orderID: id)).records.first { return record }
-        guard let copy = try await copies?.query("SELECT home, is_lost FROM order_copies WHERE id = \(id)").first else {
-            throw OrderService.unknownOrder
-        }
-        let home: String = try copy.decode(at: 0)
-        guard try copy.decode(at: 1, as: Int64.self) == 0 else {
-            throw Problem(
-                "order-lost", status: 409, title: "Order Lost",
-                detail: "This site was restored from a backup that has neither the order nor its charge.")
-        }
-        throw Problem(
-            "order-at-another-site", status: 409, title: "Order at Another Site",
-            detail: "The order belongs to the site \(home). Open or refund it there.",
-            extensions: ["site": .string(home)])
+        throw try await whyMissing(id) ?? OrderService.unknownOrder
     }
 
     /// Starts the refund of an order, and returns false if it already has one.

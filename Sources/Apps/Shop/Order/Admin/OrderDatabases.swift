@@ -8,7 +8,7 @@ struct OrderDatabases: Sendable {
     private let users: any SQLDatabase
     private let map: PartitionMap
     private let location: DataLocation
-    private var copies: (any SQLDatabase)?
+    private var whyMissing: OrderAdmin.Explanation = { _ in nil }
     /// The file names of the databases that this release has migrated.
     private var migrated: Set<String> = []
 
@@ -24,7 +24,7 @@ struct OrderDatabases: Sendable {
             let tables: [String] = try await stored.database.read { try stored.tables($0) }
             if tables.contains("refunds") { migrated.insert(stored.fileName) }
             if tables.contains("order_copies"), stored.fileName == ShopPart.order.schema.fileName() {
-                copies = stored.database
+                whyMissing = { try await OrderCopies.whyMissing($0, in: stored.database) }
             }
         }
     }
@@ -34,7 +34,7 @@ struct OrderDatabases: Sendable {
             search: { try await search($0) },
             users: { try await buyers(where: "id IN (\(list: $0))") },
             userID: { try await buyers(where: "email = \($0)").first?.id }, beginRefund: { try await beginRefund($0) },
-            copies: copies)
+            whyMissing: whyMissing)
     }
 
     func isShopRunning() async throws -> Bool {

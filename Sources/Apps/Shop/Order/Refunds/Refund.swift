@@ -1,6 +1,6 @@
 import ApusSQL
 
-/// The return of a confirmed order's money, with or without its stock. Only the order's own site has its details.
+/// The return of a confirmed order's money, with or without its stock. A copy of the order does not have its details.
 struct Refund: Codable, Sendable {
     enum Status: String, Codable, Sendable, CaseIterable {
         case pending, done
@@ -25,6 +25,8 @@ struct Refund: Codable, Sendable {
     static let maxReasonLength: Int = 500
     /// The start of every refunded order's reason. It is stored, so it must not change.
     static let reasonPrefix: String = "Refunded"
+    /// The prefix of a duplicate's reason. It is stored, so it must not change.
+    static let duplicateReason: String = "Refunded, because the same request was also taken as order "
 
     let status: Status
     var reason: String?

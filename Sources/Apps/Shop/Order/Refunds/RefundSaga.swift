@@ -18,7 +18,7 @@ enum RefundSaga {
     static func orderID(of id: String) -> String? { id.hasSuffix(idSuffix) ? String(id.dropLast(idSuffix.count)) : nil }
 
     static func definition(
-        restocks: Bool, _ service: OrderService, payments: Peer, inventory: Peer, copies: OrderCopies?
+        restocks: Bool, _ service: OrderService, payments: Peer, inventory: Peer, shared: (any SharedOrders)?
     )
         -> Saga<OrderSagaState>
     {
@@ -34,7 +34,7 @@ enum RefundSaga {
             }
             let reason: String = Refund.orderReason(try await store.refundReason(of: id))
             // After the commit, nothing would retry this.
-            try await copies?.publishRefund(of: id, in: store, reason: reason, restocks: restocks)
+            try await shared?.publishRefund(of: id, in: store, reason: reason, restocks: restocks)
             let ending: OrderStore.Ending = OrderStore.Ending(id: id, time: clock.milliseconds)
             context.atCommit { try OrderStore.endRefund(ending, reason: reason, in: $0) }
         }

@@ -32,7 +32,7 @@ extension OrderStore {
         }
         return try zip(ids, found).compactMap { id, rows -> ExpiredOrder? in
             guard let row = rows.first else { return nil }
-            let isDuplicate: Bool = OrderCopy.Stage(.cancelled, reason: try row.decode(at: 5)) == .duplicate
+            let isDuplicate: Bool = try row.decode(at: 5, as: String?.self)?.hasPrefix(Refund.reasonPrefix) == true
             var order: ExpiredOrder = try ExpiredOrder(
                 id: id, userID: row.decode(at: 2), isConfirmed: row.values[3] == .text("confirmed"),
                 isRefunded: isDuplicate || row.values[7] != .null, restocks: Refund.restocks(row),

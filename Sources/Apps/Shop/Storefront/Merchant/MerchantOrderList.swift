@@ -18,7 +18,7 @@ struct MerchantOrderList: Sendable {
     private func export(_ request: StoreRequest) async throws -> Response {
         let admin: OrderAdmin = OrderAdmin(
             users: users, search: { try await overview.callEach(OrderRPC.search, $0).responses },
-            beginRefund: { _ in throw Problem.forbidden("An export only reads.") }, copies: nil)
+            beginRefund: { _ in throw Problem.forbidden("An export only reads.") })
         let filter: OrderFilter = try OrderFilter(parsing: { request.fields?[$0] })
         return try await OrderCSV(filter, from: admin).download
     }
@@ -45,7 +45,7 @@ struct MerchantOrderList: Sendable {
                 try await request.api.send("GET", .order, "/admin/orders/\(orderID)")
                 return .redirect(MerchantOrderPage.path(of: orderID))
             } catch let problem as Problem where problem.status < 500 {
-                // A 409 names the site that has the order.
+                // A 409 says where the order is.
                 if problem.status != 404 { request.problem = problem }
             }
         }

@@ -10,7 +10,7 @@ struct HeldForm: Sendable {
     /// The URL-encoded fields.
     private let text: String
 
-    /// Takes the submitted fields without passwords. Returns nil if none is left, or if another site has sent them.
+    /// Takes the submitted fields without passwords. Returns nil if none is left, or if they are not from one of the shop's forms.
     init?(of request: StoreRequest) {
         guard request.isPost, request.isOwnForm(bindsSession: false) else { return nil }
         text = request.formText.split(separator: "&").filter { pair in

@@ -58,7 +58,7 @@ struct StoreRoutes {
                 secret: firstSecret)
             let outcome: Outcome = try await Self.outcome(of: &request, access, show: show, submit: submit)
             var response: Response = await Self.response(outcome, to: request, notices: cookies.notice)
-            // A form of another site arrives without the cookie, and must not replace it.
+            // A form from another domain arrives without the cookie, and must not replace it.
             if secret == nil && !request.isPost || request.secret != firstSecret {
                 response.addCookie(cookies.csrf.header(setting: request.secret))
             }

@@ -1,0 +1,61 @@
+import ApusApp
+import ApusSecurity
+import ServiceLifecycle
+
+typealias PeriodicStep = @Sendable () async throws -> Void
+typealias AccountPublisher = @Sendable (_ userID: String) async throws -> Void
+
+/// Connects the components to the other deployments of the same shop. Each `build` asks it for what it shares with them.
+protocol Topology: Sendable {
+    func replicateAccounts(in app: ComponentContext) -> AccountPublisher
+    func replicateCarts(in app: ComponentContext) -> CartReplica
+    func sessions(in app: ComponentContext) -> any SharedSessions
+    func orders(in app: ComponentContext, desk: OrderDesk) -> any SharedOrders
+    func stock(in app: ComponentContext, recall: StockRecall?) -> any SharedSupply
+    /// Returns the table of the home partition, whose rows show this deployment's share of the stock.
+    func stockTable(isLender: Bool) -> StockTable
+    /// Returns periodic work that pauses while the whole shop is idle.
+    func whileActive(_ work: @escaping PeriodicStep) -> PeriodicStep
+}
+
+/// The signing keys and logouts of all deployments. `keys` and `end` are the hooks of `SessionSettings`.
+protocol SharedSessions: Sendable {
+    func keys() async throws -> [JSONWebKeySet.Key]
+    func end(_ sessionID: String, until: Int64) async throws
+    func serve(in app: ComponentContext, keys: SigningKeys) async throws
+}
+
+/// The orders of all deployments. `place`, `orders` and `order` replace those of `OrderService`.
+protocol SharedOrders: Sendable {
+    func place(
+        user: String, card: CardNumber?, to address: Address?, key: IdempotencyKey?, if condition: CartCondition?,
+        door: WaitingRoom
+    ) async throws -> OrderService.Placement
+    func orders(of user: String, limit: Int, after cursor: String?) async throws -> OrderService.Page
+    func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView
+    func publishRefund(of id: String, in orders: OrderStore, reason: String, restocks: Bool) async throws
+    func forget(_ user: String) async throws
+    /// As `OrderAdmin.whyMissing`.
+    func whyMissing(_ id: String) async throws -> Problem?
+    /// Returns a service that runs the sagas once the stock is known.
+    func delaying(_ sagas: any Service) -> any Service
+    func serve(in app: ComponentContext, door: WaitingRoom)
+}
+
+/// The stock of all deployments, as the home partition uses it.
+protocol SharedSupply: StockSource {
+    /// Adds the units that are available elsewhere.
+    func shown(_ products: [Product]) async throws -> [Product]
+    /// Returns when `admits` is true, or throws `Problem` 503.
+    func waitUntilSettled(for orderID: String?) async throws
+    /// Applies the `PendingStock` of these products.
+    func applyPending(_ ids: [String]) async throws
+    func serve(in app: ComponentContext)
+}
+
+extension ComponentContext {
+    static let topologyKey: Dependency<(any Topology)?> = Dependency("topology") { _ in nil }
+
+    /// Nil for a shop on its own, whose requests then pay only for a nil check.
+    var topology: (any Topology)? { try? dependency(Self.topologyKey) }
+}
