@@ -36,6 +36,9 @@ struct ShopSettings: Sendable {
 
     /// Makes a start reject data that these settings do not fit, and create or merge the order shards.
     func checkData(at plan: inout RunPlan) throws {
+        if plan.runtime.usesPostgresEngines, plan.runtime.instances.contains(where: { $0.component == Mailer.name }) {
+            try mail.checkStateless(data: plan.runtime.data.directory)
+        }
         let (conflict, wantsPartitions) = (
             partitionConflict(of: plan.runtime.instances), plan.runtime.data.isPartitioned
         )

@@ -2,7 +2,7 @@ import ApusApp
 
 /// The methods that the user service calls on the mail service.
 enum MailRPC {
-    /// Returns when the mail is durable, as a file or in the SMTP queue.
+    /// Returns when the mail is durable, as a file, in the SMTP queue or at the mail server.
     static let send: RPCMethod<Request, NoContent> = RPCMethod("shop.Mail.Send", .idempotent)
     /// Returns when the request is durable. Every mail instance then erases the account's mails in the background.
     static let forget: RPCMethod<Account, NoContent> = RPCMethod("shop.Mail.Forget", .idempotent)
@@ -24,13 +24,14 @@ enum MailRPC {
         var addressDigest: String?
     }
 
-    static func serve(_ mails: MailService, _ erasures: MailErasures, in app: ComponentContext) {
+    /// - Parameter erasures: nil if no instance keeps files.
+    static func serve(_ mails: MailService, _ erasures: MailErasures?, in app: ComponentContext) {
         app.serve(send) { request in
             try await mails.send(request)
             return NoContent()
         }
         app.serve(forget) { account in
-            try await erasures.add(account)
+            try await erasures?.add(account)
             return NoContent()
         }
     }

@@ -9,18 +9,18 @@ import ServiceLifecycle
 struct MailRelay: Sendable {
     /// The time during which a repeated event is recognized.
     static let receiptLifetime: Duration = .seconds(86_400)
+    /// The time from a mail's first deferral until it is given up (RFC 5321, 4.5.4.1).
+    static let maxDelaySeconds: Double = 5 * 86_400
     private static let batchSize: Int = 512
     private static let pollInterval: Duration = .milliseconds(500)
     private static let outageBackoff: Backoff = Backoff(from: .seconds(1), to: .seconds(30))
     private static let minDeferralSeconds: Double = 2
     private static let maxDeferralSeconds: Double = 1_800
-    /// The time from a mail's first deferral until it is given up (RFC 5321, 4.5.4.1).
-    private static let maxDelaySeconds: Double = 5 * 86_400
     private static let shutdownGrace: Duration = .seconds(3)
 
     /// An empty file for each mail that was sent.
     let receipts: FileSpool
-    private let delays: MailDelays
+    let delays: MailDelays
     private let spools: MailSpools
     private let server: SMTPSettings
     private let sender: MailAddress
@@ -52,10 +52,15 @@ struct MailRelay: Sendable {
     }
 
     /// Updates the gauge on which the alert `MailDelayed` is based.
-    func reportDelay() async throws {
+    static func reportDelay(seconds: Double) {
         ApusObservability.current?.describe(
             "shop_mail_delay_seconds", as: .gauge, "The longest time for which a queued mail has been failing.")
-        Meter(label: "shop_mail_delay_seconds").set(try await delays.longest(at: .now))
+        Meter(label: "shop_mail_delay_seconds").set(seconds)
+    }
+
+    static func reportRejection(of name: String, because reason: String, to logger: Logger) {
+        logger.error("a mail was rejected and is not retried", metadata: ["mail": "\(name)", "error": "\(reason)"])
+        countAbandoned(reason: "rejected")
     }
 
     private func sendBatch(now: @escaping @Sendable () -> Date) async throws {
@@ -92,12 +97,10 @@ struct MailRelay: Sendable {
                 if error.affectsAllMail { throw error }
                 // A shutdown is no failure of this mail.
                 try Task.checkCancellation()
-                // Logs outlive accounts, so they do not get the address.
-                let reason: String = error.description.replacing(recipient.address, with: "the recipient")
+                let reason: String = error.text(hiding: recipient)
                 guard error.isPermanent else { return try await postpone(name, from: now(), because: reason) }
-                logger.error(
-                    "a mail was rejected and is not retried", metadata: ["mail": "\(name)", "error": "\(reason)"])
-                return try await giveUp(name, reason: "rejected")
+                try await giveUp(name)
+                return Self.reportRejection(of: name, because: reason, to: logger)
             }
         }
         try await spools.target.move(name, to: receipts, keepingText: false)
@@ -108,7 +111,8 @@ struct MailRelay: Sendable {
         let metadata: Logger.Metadata = ["mail": "\(name)", "error": "\(reason)"]
         guard delay < Self.maxDelaySeconds else {
             logger.error("a mail has failed for five days and is not retried", metadata: metadata)
-            return try await giveUp(name, reason: "expired")
+            try await giveUp(name)
+            return Self.countAbandoned(reason: "expired")
         }
         // A share of the delay is an exponential backoff that needs no count of the attempts.
         let backoff: Double = min(max(delay / 4, Self.minDeferralSeconds), Self.maxDeferralSeconds)
@@ -116,13 +120,21 @@ struct MailRelay: Sendable {
         logger.warning("a mail was deferred; retrying", metadata: metadata)
     }
 
-    private func giveUp(_ name: String, reason: String) async throws {
+    private func giveUp(_ name: String) async throws {
         try await spools.target.move(name, to: spools.files)
         try await delays.clear(name)
+    }
+
+    private static func countAbandoned(reason: String) {
         ApusObservability.current?.describe(
             "shop_mail_abandoned_total", as: .counter, "Mails that were given up, as rejected or expired.")
         Counter(label: "shop_mail_abandoned_total", dimensions: [("reason", reason)]).increment()
     }
+}
+
+extension SMTPError {
+    /// Returns the description for a log. Logs outlive accounts, so they do not get the address.
+    func text(hiding mailbox: MailAddress) -> String { description.replacing(mailbox.address, with: "the recipient") }
 }
 
 extension MailRelay: Service {

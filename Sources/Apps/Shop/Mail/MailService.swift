@@ -4,7 +4,7 @@ import ApusMail
 import ApusRuntime
 import Foundation
 
-/// Writes the mails to buyers into a spool. Repeating an event or a request has no second effect.
+/// Writes the mails to buyers into a spool, or sends them. Repeating an event or a request has no second effect.
 struct MailService: Sendable {
     private struct Recipient: Sendable {
         let name: String
@@ -17,7 +17,9 @@ struct MailService: Sendable {
     /// The queue is sent oldest first. A reset link would expire behind the mails of a large sale.
     private static let headStartSeconds: Double = 86_400
 
-    let spools: MailSpools
+    /// Nil in a process that keeps no files, which has `direct` instead.
+    let spools: MailSpools?
+    var direct: DirectMail?
     let sender: MailAddress
     var shopName: String = ShopMail.defaultShopName
     var publicURL: PublicURL = PublicURL("http://localhost")
@@ -80,7 +82,9 @@ struct MailService: Sendable {
             id: request.id, userID: request.userID, subject: request.subject, text: request.text,
             unixSeconds: clock.seconds)
         try await write([(mail, Recipient(name: request.name, mailbox: mailbox))])
-        if spools.usesSMTP { try await spools.target.postpone(mail.fileName, until: .now - Self.headStartSeconds) }
+        if spools?.usesSMTP == true {
+            try await spools?.target.postpone(mail.fileName, until: .now - Self.headStartSeconds)
+        }
     }
 
     /// Erases the cached addresses and the mails of deleted accounts at this instance.
@@ -91,7 +95,7 @@ struct MailService: Sendable {
             forgotten.set(true, for: id)
             cache.remove(id)
         }
-        for spool in spools.all {
+        for spool in spools?.all ?? [] {
             try await spool.eraseFiles { file in
                 if let id = ShopMail.userID(in: file.text) { return ids.contains(id) }
                 return ShopMail.recipient(in: file.text).map { digests.contains(ShopMail.digest(of: $0.address)) }
@@ -102,8 +106,13 @@ struct MailService: Sendable {
 
     private func write(_ mails: [(mail: ShopMail, to: Recipient)]) async throws {
         let wanted: [(mail: ShopMail, to: Recipient)] = mails.filter { forgotten[$0.mail.userID] == nil }
-        try await spools.target.add(
-            wanted.map { $0.mail.file(from: sender, to: $0.to.mailbox, named: $0.to.name, signedBy: shopName) })
+        let files: [SpoolFile] = wanted.map {
+            $0.mail.file(from: sender, to: $0.to.mailbox, named: $0.to.name, signedBy: shopName)
+        }
+        for (entry, file) in zip(wanted, files) {
+            try await direct?.send(entry.mail, as: file.text, to: entry.to.mailbox)
+        }
+        try await spools?.target.add(files)
         // An erasure that began in the meantime may have missed these files.
         let late: [MailRPC.Account] = wanted.filter { forgotten[$0.mail.userID] != nil }.map {
             MailRPC.Account(userID: $0.mail.userID)
@@ -136,7 +145,8 @@ struct MailService: Sendable {
             throw PoisonMessage("the user \(user.id) has no valid e-mail address")
         }
         let recipient: Recipient = Recipient(name: user.name, mailbox: mailbox)
-        if forgotten[user.id] == nil { cache.set(recipient, for: user.id, ttl: Self.recipientLifetime) }
+        // Without spools, no instance hears of erasures, so none may keep an address.
+        if spools != nil, forgotten[user.id] == nil { cache.set(recipient, for: user.id, ttl: Self.recipientLifetime) }
         return recipient
     }
 }

@@ -30,6 +30,15 @@ struct MailSettings: Sendable {
         return name.isEmpty ? sender.domain : name
     }
 
+    /// Throws if a process that keeps no files would lose mails, or strand those that are queued in `data`.
+    func checkStateless(data: URL) throws {
+        guard server != nil else { throw AppError.invalid("set SHOP_SMTP: with APUS_STATELESS, mails cannot be files") }
+        let queue: String = data.appending(path: "mail/outgoing").path
+        let names: [String] = (try? FileManager.default.contentsOfDirectory(atPath: queue)) ?? []
+        guard names.contains(where: { $0.hasSuffix(".eml") }) else { return }
+        throw AppError("mails wait in \(queue); run without APUS_STATELESS until they are sent, or move them away")
+    }
+
     func summary(data: URL) -> String {
         server.map { "Mails are sent through \($0), from \(from)." }
             ?? "Mails are written to \(data.appending(path: "mail").path)."

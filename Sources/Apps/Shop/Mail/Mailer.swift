@@ -2,7 +2,6 @@ import ApusApp
 import ApusChannels
 import ApusCluster
 import ApusMail
-import ApusPrimitives
 import Foundation
 import ServiceLifecycle
 
@@ -12,54 +11,74 @@ struct Mailer: Component {
     static let storage: ComponentStorage = .stateless
     static let subscriptions: [any AnyEvent] = [OrderEvent.event]
     static let callPolicy: ResiliencePolicy.Configuration? = .calls
+    private static let untilDone: RetryPolicy = RetryPolicy(maxAttempts: .max, multiplier: 1)
 
     static func build(_ app: ComponentContext) throws {
         let (users, orders) = (app.peer(Users.self), OrderLookup(orders: app.peer(Orders.self)))
         let settings: ShopSettings = try app.dependency(ShopSettings.dependency)
-        let (server, sender) = (settings.mail.server, settings.mail.sender)
-        let (instance, logger) = (app.instance.id, app.logger)
-        let directory: URL = app.dataDirectory ?? FileManager.default.temporaryDirectory.appending(path: "shop-mail")
-        let spools = try MailSpools(in: directory, for: instance, usesSMTP: server != nil)
+        let (server, sender, instance) = (settings.mail.server, settings.mail.sender, app.instance.id)
+        let spools: MailSpools? = try app.dataDirectory.map {
+            try MailSpools(in: $0, for: instance, usesSMTP: server != nil)
+        }
+        let direct = DirectMail(
+            transport: try app.dependency(DirectMail.transport), store: app.store, clock: app.clock, time: app.time,
+            logger: app.logger)
         let service = MailService(
-            spools: spools, sender: sender, shopName: settings.mail.shopName, publicURL: try app.cluster.publicURL,
-            clock: app.clock, findOrders: { await orders.contents(of: $0) }
+            spools: spools, direct: spools == nil ? direct : nil, sender: sender, shopName: settings.mail.shopName,
+            publicURL: try app.cluster.publicURL, clock: app.clock, findOrders: { await orders.contents(of: $0) }
         ) { ids in
             try await RequestPriority.$current.withValue(.background) { try await find(ids, among: users) }
         } findDeleted: { ids in
             try await users.call(UserRPC.deleted, ids)
         }
-        let erasures = MailErasures(store: app.store, instance: instance)
-        let isPrepared: Signal<Void> = Signal()
-        let prepared: Locked<Bool> = Locked(false)
-        app.run([
-            app.repeating("erasing the mails of deleted accounts", every: .seconds(1)) {
-                if !prepared.withLock({ $0 }) {
-                    for spool in spools.all {
-                        let count: Int = try await spool.repair()
-                        if count > 0 { logger.notice("repaired incomplete mails", metadata: ["count": "\(count)"]) }
-                    }
-                    try await erasures.register()
-                    prepared.withLock { $0 = true }
-                    isPrepared.send()
-                }
-                try await erasures.apply(to: service)
+        if let spools {
+            if let retention = settings.retention { app.run([expiry(of: spools.files, after: retention, in: app)]) }
+            if let server {
+                let relay = try MailRelay(
+                    spools, instance: instance, server: server, sender: sender, logger: app.logger)
+                app.run([relay, expiry(of: relay.receipts, after: MailRelay.receiptLifetime, in: app)])
+                measureDelay(in: app) { try await relay.delays.longest(at: .now) }
             }
-        ])
-        if let retention = settings.retention { app.run([expiry(of: spools.files, after: retention, in: app)]) }
-        if let server {
-            let relay = try MailRelay(spools, instance: instance, server: server, sender: sender, logger: logger)
-            app.run([
-                relay, expiry(of: relay.receipts, after: MailRelay.receiptLifetime, in: app),
-                app.repeating("measuring the delay of mails", every: .seconds(15), relay.reportDelay),
-            ])
+            serve(service, from: spools, in: app)
+        } else {
+            if server != nil { measureDelay(in: app) { Double(direct.delaySeconds) } }
+            // Each mail then has its own outcome, and all share one connection.
+            app.onMessages(OrderEvent.event, maxBatchSize: 1) { try await service.send($0) }
+            MailRPC.serve(service, nil, in: app)
         }
+        app.serveBehindGateway()
+    }
 
+    /// Handles events and erasures once the spools are repaired, and the instance can no longer miss an erasure.
+    private static func serve(_ service: MailService, from spools: MailSpools, in app: ComponentContext) {
+        let (erasures, logger) = (MailErasures(store: app.store, instance: app.instance.id), app.logger)
+        let prepared: Signal<Void> = Signal()
+        let erasing: any Service = app.repeating("erasing the mails of deleted accounts", every: .seconds(1)) {
+            try await erasures.apply(to: service)
+        }.starting {
+            try await untilDone.run { error in
+                logger.warning("cannot prepare the mail directory; retrying", metadata: ["error": "\(error)"])
+                return .retry
+            } body: { _ in
+                for spool in spools.all {
+                    let count: Int = try await spool.repair()
+                    if count > 0 { logger.notice("repaired incomplete mails", metadata: ["count": "\(count)"]) }
+                }
+                try await erasures.register()
+            }
+            prepared.send()
+        }
+        app.run([erasing])
         app.onMessages(OrderEvent.event, maxBatchSize: FileSpool.maxWriters) { messages in
-            try await isPrepared.value
+            try await prepared.value
             return try await service.send(messages)
         }
         MailRPC.serve(service, erasures, in: app)
-        app.serveBehindGateway()
+    }
+
+    private static func measureDelay(in app: ComponentContext, _ delay: @escaping @Sendable () async throws -> Double) {
+        let report: @Sendable () async throws -> Void = { MailRelay.reportDelay(seconds: try await delay()) }
+        app.run([app.repeating("measuring the delay of mails", every: .seconds(15), report)])
     }
 
     /// Scans the directory ten times per lifetime, so that the cost for each file is constant.

@@ -1,0 +1,75 @@
+import ApusApp
+import ApusCache
+import ApusChannels
+import ApusCoordination
+import ApusKV
+import ApusMail
+import ApusPrimitives
+import ApusRuntime
+
+/// Sends mails without a queue, for a process that keeps no files. An unsent mail waits as its event or account job.
+struct DirectMail: Sendable {
+    /// Submits a message to the mail server, and returns nil once that has accepted it.
+    struct Transport: Sendable {
+        let send: @Sendable (_ message: [UInt8], _ recipient: MailAddress) async -> SMTPError?
+    }
+
+    /// Only tests run without a server, and there it drops the mails unless it is faked.
+    static let transport: Dependency<Transport> = Dependency("mail") { app in
+        let settings: MailSettings = try app.dependency(ShopSettings.dependency).mail
+        let client: SMTPClient? = settings.server.map { SMTPClient($0) }
+        return Transport { await client?.send($0, from: settings.sender, to: [$1]).values.first }
+    }
+    /// Shorter than the 30 s after which the event would lose an attempt.
+    private static let timeout: Duration = .seconds(20)
+    /// Long enough for the events that a crash repeats. Every process holds the receipts in memory.
+    private static let receiptSeconds: Int64 = 3_600
+    /// The time for which a failure counts as current, which covers the longest backoff of an event.
+    private static let failureSeconds: Int64 = 120
+
+    let transport: Transport
+    let store: any CoordinationStore
+    let clock: WallClock
+    let time: TimeSource
+    let logger: Logger
+    /// The receipts of a minute share a lease.
+    private let leases: LocalCache<Int64, LeaseID> = LocalCache(maxWeight: 64)
+    private let oldestFailure: Locked<(since: Int64, expiry: Int64)> = Locked((since: 0, expiry: 0))
+
+    /// The age of the oldest mail that is failing here.
+    var delaySeconds: Int64 { oldestFailure.withLock { clock.seconds < $0.expiry ? clock.seconds - $0.since : 0 } }
+
+    /// Returns when the server has accepted the mail or rejected it for good, now or earlier.
+    ///
+    /// - Throws: `HandlerOutage`; `AppError`, which costs an event an attempt, if a mail older than five days is deferred.
+    func send(_ mail: ShopMail, as message: [UInt8], to recipient: MailAddress) async throws {
+        let receipt: Bytes = Bytes("shop/mail/sent/\(mail.id)")
+        do {
+            guard try await store.get(receipt) == nil else { return }
+            let error: SMTPError? = try await Deadline.within(Self.timeout, on: time) {
+                await transport.send(message, recipient)
+            }
+            if let error {
+                guard error.isPermanent else { throw error }
+                MailRelay.reportRejection(of: mail.fileName, because: error.text(hiding: recipient), to: logger)
+            }
+        } catch {
+            let (now, since, smtp) = (clock.seconds, mail.unixSeconds, error as? SMTPError)
+            oldestFailure.withLock {
+                if now >= $0.expiry || since <= $0.since { $0 = (since, now + Self.failureSeconds) }
+            }
+            let reason: String = smtp?.text(hiding: recipient) ?? "\(error)"
+            if smtp?.affectsAllMail == false, Double(now - since) > MailRelay.maxDelaySeconds { throw AppError(reason) }
+            throw HandlerOutage(reason)
+        }
+        // An error here would cause the second mail that the receipt is meant to prevent.
+        _ = try? await store.put(receipt, .empty, lease: lease(at: clock.seconds / 60))
+    }
+
+    private func lease(at minute: Int64) async throws -> LeaseID {
+        if let lease = leases[minute] { return lease }
+        let lease: LeaseID = try await store.grantLease(ttlSeconds: Self.receiptSeconds).id
+        leases.set(lease, for: minute)
+        return lease
+    }
+}
