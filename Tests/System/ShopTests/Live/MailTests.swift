@@ -70,6 +70,53 @@ extension LiveTests {
             }
         }
 
+        @Test(.timeLimit(.minutes(5)))
+        func `replicas on PostgreSQL alone send each mail once, after an outage and a crash`() async throws {
+            try await MailServer.run { server in
+                try server.respond(["MAIL": "421 shutting down"])
+                let key = Data(repeating: 7, count: 32).base64EncodedString()
+                let variables = [
+                    "APUS_STATELESS": "1", "DATABASE_URL": try await PostgresServer.shared.newDatabase(),
+                    "SHOP_PAYMENT_KEY": key, "SHOP_ORDER_KEY": key, "SHOP_SMTP": server.url,
+                ]
+                var replicas: [LiveShop] = []
+                for _ in 0..<2 {
+                    let replica = try await LiveShop(arguments: ["--log-level", "warning"], environment: variables)
+                    // Not even root can create a directory in the place of a file.
+                    try Data().write(to: URL(filePath: replica.data))
+                    try await replica.start()
+                    replicas.append(replica)
+                }
+                let (killed, survivor) = (replicas[0], replicas[1])
+                try await Operator(of: killed, client: .shared).makeSignUpCheap()
+                var ada = try await Customer("ada", client: .shared, url: killed.url)
+                for replica in replicas {
+                    ada.doors = Doors([replica.url])
+                    let buyer = ada
+                    _ = try await Customer.untilAnswered { try await buyer.add("nest-box", quantity: 1) }
+                    _ = try await Customer.untilAnswered {
+                        try await buyer.order(card: TestCard.approves.rawValue, key: "\(replica.port)")
+                    }
+                    try await eventually { try await buyer.orders().allSatisfy { $0.status == "confirmed" } }
+                }
+                let orders = try await ada.orders()
+                try await eventually { (killed.log + survivor.log).contains("421 shutting down") }
+                try await killed.kill()
+                try server.respond([:])
+                try await eventually(within: .seconds(120)) { try server.mails().count >= 4 }
+                #expect(try await survivor.stop() == 0, "\(survivor.log)")
+
+                let subjects = try server.mails().map(\.subject)
+                #expect(orders.count == 2 && subjects.count == 4)
+                for order in orders {
+                    let expected = ["placed", "confirmed"].map { "Your order \(order.id) was \($0)" }
+                    #expect(subjects.filter { $0.contains(order.id) } == expected)
+                }
+                let audit = try await survivor.audit()
+                #expect(audit.status == 0, "\(audit.output)")
+            }
+        }
+
         private func wait(for texts: [String], at shop: LiveShop) async throws {
             try await eventually(within: .seconds(120)) {
                 let page = try await Operator(of: shop, client: .shared).page()

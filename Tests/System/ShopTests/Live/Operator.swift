@@ -16,7 +16,7 @@ struct Operator: Sendable {
 
     init(of shop: LiveShop, client: HTTPClient) throws {
         self.client = client
-        guard let port = shop.instances.first(where: { $0.id == "dashboard-1" })?.port else {
+        guard let port = shop.instances.first(where: { $0.id.hasPrefix("dashboard-1") })?.port else {
             throw Customer.Unexpected(description: "there is no dashboard: \(shop.output)")
         }
         url = "http://127.0.0.1:\(port)/internal/settings"

@@ -17,7 +17,7 @@ import Testing
     /// Starts an instance, queues a mail for each name, and sends those that are due after `seconds`.
     private func run(_ url: String, adding names: [String] = [], after seconds: Double) async throws {
         let spools: MailSpools = try MailSpools(in: data.url, for: "mail-1", usesSMTP: true)
-        let sender: MailAddress = try MailSettings().sender()
+        let sender: MailAddress = try MailSettings(smtp: nil, from: nil).sender
         let service: MailService = MailService(
             spools: spools, sender: sender, findUsers: { _ in [] }, findDeleted: { _ in [] })
         for name in names {

@@ -23,7 +23,8 @@ struct MailServiceTests {
     private func service(_ instance: String = "mail-1", name: String = "Ada") throws -> MailService {
         let addresses = ["ada": "ada@example.com", "eve": "eve@example.com\r\nBcc: all"]
         return try MailService(
-            spools: MailSpools(in: data.url, for: instance, usesSMTP: false), sender: MailSettings().sender()
+            spools: MailSpools(in: data.url, for: instance, usesSMTP: false),
+            sender: MailSettings(smtp: nil, from: nil).sender
         ) {
             [lookups] ids in
             lookups.withLock { $0 += ids }

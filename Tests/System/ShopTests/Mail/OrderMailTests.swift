@@ -8,14 +8,14 @@ import Testing
 struct OrderMailTests {
     @Test func `a sender without a name signs with its domain`() throws {
         let names = try ["a@nest.example", "<a@nest.example>", " Nest <a@b.example>"].map {
-            try MailSettings(from: $0).shopName()
+            try MailSettings(smtp: nil, from: $0).shopName
         }
         #expect(names == ["nest.example", "nest.example", "Nest"])
     }
 
     @Test func `every mail of an order has its products, address and link, and the name of the shop`() async throws {
         let parts: [ShopPart] = [.user, .auth, .inventory, .cart, .payment, .order, .mail]
-        try await ServiceBench.run(parts, mail: MailSettings(from: #""Nest, Feder & Cö" <nest@example.com>"#)) {
+        try await ServiceBench.run(parts, variables: ["SHOP_MAIL_FROM": #""Nest, Feder & Cö" <nest@example.com>"#]) {
             bench in
             func file(_ name: String) async throws -> [UInt8] {
                 let url = bench.directory.appending(path: "mail/\(name).eml")
