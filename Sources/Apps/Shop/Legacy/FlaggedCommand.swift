@@ -46,6 +46,9 @@ extension ShopFlags {
     /// Returns an error that names each setting as the operator has given it, and otherwise by its flag.
     func reworded(_ error: any Error) -> any Error {
         var spellings: [String: String] = [:]
+        for (own, standard) in ShopVariables.standardNames where AppVariables.current[own] != nil {
+            spellings[standard] = own
+        }
         for (flag, variable, value) in entries {
             let standard: String = ShopVariables.standardNames[variable] ?? variable
             let given: String? = [variable, standard].first { AppVariables.current[$0] != nil }
@@ -70,13 +73,14 @@ extension ShopFlags {
     }
 }
 
-/// Keeps a cluster off the data of a single process, and ignores the variables that choose the instances of one.
+/// Keeps a cluster off the data of a single process, and ignores the variables that choose and place the instances of one.
 struct ClusterDefaults: ShopFlags {
     func adjust(_ variables: inout AppVariables) {
         if variables["SHOP_DATA"] ?? variables["APUS_DATA"] == nil {
             variables.values["SHOP_DATA"] = "shop-cluster-data"
         }
-        for name in ShopVariables.instanceNames + ["SHOP_ONLY"] { variables.values[name] = nil }
+        let ignored: [String] = ShopVariables.instanceNames + ["SHOP_ONLY", "SHOP_INTERNAL_HOST", "SHOP_ZONE"]
+        for name in ignored { variables.values[name] = nil }
     }
 }
 

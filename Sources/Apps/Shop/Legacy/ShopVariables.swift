@@ -82,6 +82,9 @@ struct ShopVariables: AppExtension {
 
     func configure(_ plan: inout RunPlan) throws {
         let variables: AppVariables = plan.variables
+        guard plan.port.host.wholeMatch(of: /[^\s\/]{1,253}/) != nil else {
+            throw AppError.invalid("APUS_HOST: '\(plan.port.host)' is not an address; use one such as 127.0.0.1")
+        }
         let listed: String = variables.values["SHOP_REPLICAS"] ?? ""
         // The flags are joined by line breaks, because one may have spaces.
         let replicas: [Substring] = listed.split { listed.hasSuffix("\n") ? $0.isNewline : $0.isWhitespace }
