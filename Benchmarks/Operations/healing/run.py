@@ -282,7 +282,7 @@ def purchase(shop, number):
 def deploy(shop: Cluster, fault: Fault) -> float:
     before, start = shop.revision(fault.service), time.time()
     shop.install(f"""#!/bin/sh
-case "$*" in *"--only {fault.service} "*) {RELEASES[fault.name]}
+case "$*" in "run {fault.service}") {RELEASES[fault.name]}
 ;; esac
 exec {shlex.quote(shop.release)} "$@"
 """)
