@@ -34,11 +34,15 @@ extension ComponentContext {
     ///   - key: a field of the input, or the value of the header `Idempotency-Key`.
     ///   - request: is compared as JSON, so it must have no set, and no dictionary with keys other than strings and
     ///     integers, since their order varies.
-    /// - Throws: `Problem` 400 if the key is missing or not an `IdempotencyKey`, and 422 if it was used with another request.
+    /// - Throws: `Problem` 400 if the key is missing or not an `IdempotencyKey`, and 422 if it was used with another request;
+    ///   `AppError` unless `Component.storage` is `.standard`.
     public func once<Output: Codable & Sendable>(
         _ operation: String, key: String?, for request: some Encodable,
         _ body: @escaping @Sendable (any SQLConnection) throws -> Output
     ) async throws -> Output {
+        if let component, !component.hasStandardTables {
+            throw AppError("\(component) uses `once`, which needs the `storage` `.standard`")
+        }
         guard let key = key.flatMap(IdempotencyKey.init) else {
             throw Problem.badRequest(
                 "The idempotency key must have 1 to \(IdempotencyKey.maxLength) visible ASCII characters.")

@@ -27,6 +27,7 @@ public final class ComponentContext: @unchecked Sendable {
         var streams: [DeclaredStream] = []
         var streamHub: StreamHub?
         var jobs: [String] = []
+        var hasBarrierSteps: Bool = false
         var sagaIDRetention: Duration? = .seconds(365 * 86_400)
         var internalRoutes: [(Router<ServiceContext>) throws -> Void] = []
         var internalMiddleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = []
@@ -57,6 +58,10 @@ public final class ComponentContext: @unchecked Sendable {
     /// Runs the jobs and workflows, if there are any. Its handlers hold this context, and the host holds it.
     package internal(set) weak var worker: WorkflowWorker?
     private(set) var partitionKey: PartitionKey?
+    /// Nil for an instance of a program without an `App`.
+    var component: (any Component.Type)?
+    /// False for a stateless component, even where a test or `describe` has given it a database.
+    var hasDatabase: Bool = true
     private var keyedDatabase: KeyedDatabase?
     private var isBuilt: Bool = false
     private let createdRequests: Locked<MarkedTransaction<Void>?> = Locked(nil)
@@ -69,10 +74,10 @@ public final class ComponentContext: @unchecked Sendable {
 
     /// The instance that is being built.
     public var instance: ComponentInstance { environment.instance }
-    /// The component's own database, with its migrations applied. It traps for a component without a `DatabaseSchema`.
+    /// The component's own database, with its migrations applied. For a component without one, every use throws.
     public var database: any SQLDatabase {
         if let keyedDatabase { return keyedDatabase }
-        guard let database = environment.database else { preconditionFailure("\(instance.component) has no database") }
+        guard hasDatabase, let database = environment.database else { return MissingDatabase(of: instance.component) }
         return database
     }
     /// The store that all components share, for locks and elections.

@@ -48,6 +48,8 @@ extension ComponentContext {
     var userOfStandardTables: String? {
         if partitionKey != nil { return "a `partitionKey`" }
         if parts.handlers.contains(where: \.isTransactional) { return "a handler with an inbox" }
+        if parts.hasBarrierSteps { return "a step with a barrier" }
+        if !parts.streams.isEmpty { return "a stream" }
         return parts.names.first { $0.hasPrefix("the job ") || $0.hasPrefix("the saga ") }
     }
 }

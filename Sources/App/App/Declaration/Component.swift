@@ -44,7 +44,7 @@ public enum ComponentStorage: Sendable {
     ///
     /// Apus neither relays its outbox nor purges it, and the declarations that need the tables of Apus fail the start.
     case adopted(@Sendable (inout DatabaseSchema) -> Void)
-    /// No database. `ComponentContext.database` traps.
+    /// No database. Every use of `ComponentContext.database` throws, and `migrations` must be empty.
     case stateless
 }
 
@@ -111,6 +111,9 @@ extension Component {
     }
 
     package static func install(in app: ComponentContext) async throws {
+        guard hasDatabase || migrations.isEmpty else { throw AppError("\(Self.self) is stateless, but has migrations") }
+        app.component = Self.self
+        app.hasDatabase = hasDatabase
         if let partitionKey { app.follow(partitionKey) }
         app.router.add(middleware: CallerProblems(logger: app.logger))
         try await build(app)

@@ -81,6 +81,7 @@ extension ComponentContext {
     }
 
     private func serve<Input>(_ step: StepMethod<Input>, _ handlers: [SagaOperation: StepHandler<Input>]) {
+        declare { $0.hasBarrierSteps = true }
         serveCountingCrashes(step) { [logger, partitionKey] call in
             let operation: SagaOperation = call.branch.operation
             guard let handler = handlers[operation] else {
