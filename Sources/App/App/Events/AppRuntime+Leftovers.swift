@@ -30,7 +30,7 @@ extension AppRuntime {
         var inspector = EventInspector(
             brokers: eventLogs.map { ($0.instance.id, $0.broker) },
             isShared: (events as? SharedBroker)?.servesOthers == true,
-            subscriptions: subscriptions, components: layout.schemas.map(\.name))
+            subscriptions: subscriptions, components: componentNames)
         if events is SharedBroker { inspector.brokers = await events.current() }
         for queue in await inspector.queues().queues
         where !queue.isSubscribed && queue.status.lag + queue.status.deadLetters > 0 {

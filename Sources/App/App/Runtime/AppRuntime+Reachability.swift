@@ -4,7 +4,7 @@ import ServiceLifecycle
 extension AppRuntime {
     /// Returns the service that warns of each instance that this process needs, and that listens on another loopback.
     var reachabilityReport: any Service {
-        let needed: [String] = layout.schemas.map(\.name).filter { name in
+        let needed: [String] = componentNames.filter { name in
             isPartitioned(name) || !settings.instances.contains { $0.component == name }
         }
         return ClosureService { [directory, logger] in

@@ -48,6 +48,10 @@ public struct AppRuntime: Sendable {
     package let logger: Logger
 
     var client: ServiceClient { clients.calls }
+    /// The components of the application, wherever they run, including those without a database.
+    var componentNames: [String] {
+        settings.components.isEmpty ? layout.schemas.map(\.name) : settings.components.map { $0.name }
+    }
 
     /// Locks the data directory, checks that no data is missing, and opens and migrates the databases of the instances.
     ///
@@ -275,9 +279,8 @@ public struct AppRuntime: Sendable {
     static func newRunID() -> String { String(UInt64.random(in: 1 << 44..<1 << 48), radix: 16) }
 
     func makeEnvironment(for instance: ComponentInstance, database: (any SQLDatabase)? = nil) -> ComponentEnvironment {
-        let names: [String] = settings.components.map { $0.name } + layout.schemas.map(\.name)
         var environment = ComponentEnvironment(
-            instance: instance, components: names, database: database, store: store, logger: logger)
+            instance: instance, components: componentNames, database: database, store: store, logger: logger)
         environment.transport = client
         environment.routing = clients.routing
         environment.runtime = { [self] in self }

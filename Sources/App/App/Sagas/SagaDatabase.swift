@@ -81,7 +81,10 @@ struct AppSagaSource<A: App>: SagaDatabaseSource {
         // A list must work even without the variables that the components need.
         do { built = try await A.withBuiltComponents { $0 } } catch { failure = error }
         try await A.layout.withStoredDatabases(data) { databases, map in
-            let all: [SagaDatabase] = databases.filter { names.contains($0.schema.name) }.map { stored in
+            var all: [SagaDatabase] = []
+            for stored in databases where names.contains(stored.schema.name) {
+                // An adopted database may have no sagas.
+                guard try await stored.database.read({ try stored.tables($0).contains("apus_sagas") }) else { continue }
                 var database = SagaDatabase(stored, map: map) { id, _ in KeyedSagaID.key(of: id) }
                 database.registrationError = failure
                 for context in built where context.instance.component == stored.schema.name {
@@ -89,7 +92,7 @@ struct AppSagaSource<A: App>: SagaDatabaseSource {
                         database.coordinator.register(sagasOf: own)
                     }
                 }
-                return database
+                all.append(database)
             }
             try await body(all)
         }

@@ -44,6 +44,7 @@ extension App {
         }
         if !keyed.isEmpty { programs.append(program(of: keyed, instances: partitions, options: options)) }
         var system: SimulatedSystem = SimulatedSystem(programs, layout: dataLayout)
+        system.components = components.map { $0.name }
         system.setUp = options.setUp
         for component in keyed { system.keyColumns[component.name] = component.partitionKey?.tables }
         return system

@@ -148,7 +148,7 @@ public struct ExploredApp: Sendable {
     /// Returns the database of each partition of a component.
     package func databases(of name: String) throws -> [any SQLDatabase] {
         let found: [any SQLDatabase] = world.databases.filter { $0.component == name }.map(\.database)
-        guard !found.isEmpty else { throw AppError("\(name) is missing from the `components` of the application") }
+        guard !found.isEmpty else { throw AppError("\(name) is stateless, or missing from the `components`") }
         return found
     }
 

@@ -34,6 +34,8 @@ package struct SimulatedSystem: Sendable {
 
     let programs: [Program]
     let layout: DataLayout
+    /// The names of the components, including those without a database.
+    var components: [String]
     /// The partitioned tables of each component, with their key columns.
     var keyColumns: [String: [(name: String, id: String)]] = [:]
     /// Runs once, without faults, and every run begins with its result.
@@ -42,6 +44,7 @@ package struct SimulatedSystem: Sendable {
     package init(_ programs: [Program], layout: DataLayout) {
         self.programs = programs
         self.layout = layout
+        components = layout.schemas.map(\.name)
     }
 
     /// Explores the system as `App.explore` describes.
