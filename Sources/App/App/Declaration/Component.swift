@@ -16,6 +16,11 @@ public protocol Component: SendableMetatype {
     static var secrets: [Secret] { get }
     /// The kind of its database. The default is `.standard`.
     static var storage: ComponentStorage { get }
+    /// The names of the sagas that a `SagaCoordinator` may have left unfinished before the component existed.
+    ///
+    /// They must keep their own steps: those of `call`, `tcc` and `transaction` would skip the undo of an earlier action, which
+    /// has no barrier. The first start with `.standard` fails if a saga with another name is unfinished.
+    static var adoptedSagas: [String] { get }
     /// The policy of the calls to this component, which all callers in a process share.
     ///
     /// The default, nil, has a deadline of 10 s, retries with a budget, and a bulkhead of 4,096 calls.
@@ -55,15 +60,19 @@ extension Component {
     public static var partitionKey: PartitionKey? { nil }
     public static var secrets: [Secret] { [] }
     public static var storage: ComponentStorage { .standard }
+    public static var adoptedSagas: [String] { [] }
     public static var callPolicy: ResiliencePolicy.Configuration? { nil }
     public static var policies: [String] { [] }
     public static func resetStaticState() async {}
 
     /// The migrations of a test's database, which always has the tables of Apus.
     package static var allMigrations: [SQLMigration] {
-        if hasStandardTables { return ComponentTables.migrations + migrations }
-        let own: [SQLMigration] = schema.migrations + schema.formatMigrations
-        return own + ComponentTables.migrations.filter { standard in !own.contains { $0.label == standard.label } }
+        // A service that used the libraries by hand has their migrations in its own list.
+        let (first, second): ([SQLMigration], [SQLMigration]) =
+            hasStandardTables
+            ? (ComponentTables.migrations, migrations)
+            : (schema.migrations + schema.formatMigrations, ComponentTables.migrations)
+        return first + second.filter { later in !first.contains { $0.label == later.label } }
     }
 
     static var hasStandardTables: Bool { if case .standard = storage { true } else { false } }
@@ -81,6 +90,9 @@ extension Component {
     static var schema: DatabaseSchema {
         var schema = DatabaseSchema(name, migrations: hasStandardTables ? allMigrations : migrations)
         if hasAuthStore { schema.afterDataLoss = AuthStore.endAllSessions }
+        if hasStandardTables {
+            schema.beforeMigration = { stored in try await stored.database.read { try checkAdoption(of: stored, $0) } }
+        }
         if case .adopted(let complete) = storage { complete(&schema) }
         guard let key = partitionKey else { return schema }
         schema.partitioning = hasBackgroundTables ? BackgroundTables.addingRuns(to: key.partitioning) : key.partitioning

@@ -176,6 +176,11 @@ extension ComponentContext {
     public func saga<State>(_ saga: Saga<State>) -> SagaHandle<State> {
         precondition(
             !saga.name.isEmpty && !saga.name.contains("/"), "the saga name '\(saga.name)' is empty or has a slash")
+        if component?.adoptedSagas.contains(saga.name) == true, let step = saga.steps.first(where: \.onlyReadsState) {
+            let error = AppError(
+                "the step '\(step.name)' would skip the undo of an adopted saga '\(saga.name)'; use it in a new saga")
+            declare { $0.error = $0.error ?? error }
+        }
         var saga: Saga<State> = saga
         // The state is then not decoded and encoded for each step.
         if saga.steps.allSatisfy(\.onlyReadsState) { saga.hasFixedState = true }

@@ -25,8 +25,24 @@ public struct Inbox: Sendable {
 
     /// Creates the inbox of a group. IDs are recorded for each group, so several groups can share a database.
     public init(of group: ConsumerGroup, in database: any SQLDatabase) {
-        (self.database, consumer) = (database, "\(group.topic):\(group.name)".normalizedName)
+        (self.database, consumer) = (database, Self.consumer(group.name, of: group.topic))
     }
+
+    /// Returns a migration, for after `migrations`, by which the group called `name` skips what `group` has handled.
+    ///
+    /// It copies the IDs once, so stop the consumers of `group` before it runs.
+    public static func migration(from group: ConsumerGroup, to name: String) -> SQLMigration {
+        let old: String = Self.consumer(group.name, of: group.topic)
+        let copy: SQLQuery = """
+            INSERT INTO apus_inbox (consumer, id, received_at_ms)
+            SELECT CAST(\(Self.consumer(name, of: group.topic)) AS TEXT), id, received_at_ms FROM apus_inbox
+            WHERE consumer = \(old) ON CONFLICT DO NOTHING
+            """
+        // The name lets a component see whose IDs it takes over. Migrations of one group must differ in their text.
+        return SQLMigration(old, group: "apus-inbox-\(old)", compatibility: .compatible, statements: [copy])
+    }
+
+    private static func consumer(_ group: String, of topic: String) -> String { "\(topic):\(group)".normalizedName }
 
     /// Runs `effect` and records the message's ID in one transaction, unless the ID is already recorded.
     ///
