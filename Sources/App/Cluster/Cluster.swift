@@ -96,7 +96,7 @@ extension Cluster: ClusterExtension {
             notes.append { credentials.instructions(includesControlPlane: runtime.settings.controlPlane == nil) }
         }
         guard process.plan.hasGateway else { return process.announcements += notes }
-        AppProcess.setOrigin(Self.origin(of: process.plan, isPartitioned: runtime.data.isPartitioned))
+        TelemetryRecorder.origin = Self.origin(of: process.plan, isPartitioned: runtime.data.isPartitioned)
         process.announcements.append { [plan = process.plan, notes] in
             var opening: Opening = try await Opening(plan, runtime: runtime, gateway: gateway, routes: routes)
             for note in notes { opening.notes.append(try await note()) }

@@ -7,10 +7,9 @@ extension AppRuntime {
     /// - Parameters:
     ///   - database: a database of `component` with `Outbox.migrations` and `Outbox.setAsideMigration`.
     ///   - interval: how long the relay waits once the outbox is empty.
-    public func outboxRelay(
-        from database: any SQLDatabase, of component: String, interval: Duration = .milliseconds(100),
-        limits: SetAsideLimits = SetAsideLimits(), logger: Logger
-    ) -> OutboxRelay {
+    func outboxRelay(from database: any SQLDatabase, of component: String, interval: Duration, logger: Logger)
+        -> OutboxRelay
+    {
         let partitioning: OutboxRelay.Partitioning? = partition.map { partition in
             OutboxRelay.Partitioning(
                 first: partition.number == 1 ? nil : data.databases(of: component).first,
@@ -21,7 +20,8 @@ extension AppRuntime {
                 })
         }
         var relay = OutboxRelay(
-            from: database, settingAside: limits, partitioning: partitioning, interval: interval, logger: logger
+            from: database, settingAside: SetAsideLimits(), partitioning: partitioning, interval: interval,
+            logger: logger
         ) { [events] messages, topic in
             try events.checkHasSubscriber(of: topic)
             try await events.publish(messages, to: topic)

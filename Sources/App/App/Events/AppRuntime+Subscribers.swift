@@ -9,7 +9,7 @@ extension AppRuntime {
     /// messages that it cannot read.
     ///
     /// - Throws: as `Subscriber.run`.
-    public func run(_ subscriber: Subscriber, of instance: ComponentInstance) async throws {
+    private func run(_ subscriber: Subscriber, of instance: ComponentInstance) async throws {
         guard settings.controlPlane != nil, let logs = events as? RegisteredLogs,
             let own = eventLogs.first(where: { $0.instance == instance })
         else { return try await subscriber.run() }

@@ -14,6 +14,7 @@ public enum AppProcess {
     public static let shutdownTimeout: Duration = .seconds(30)
 
     /// Sets the service and instance under which this process exports metrics. Call it after `ApusObservability.bootstrap`.
+    @available(*, deprecated, message: "Use an App, which names its processes in the telemetry.")
     public static func setOrigin(_ origin: TelemetryOrigin) { TelemetryRecorder.origin = origin }
 
     /// Runs a command. An error becomes one line on standard error, and status 64 for an invalid setting, or else 1.

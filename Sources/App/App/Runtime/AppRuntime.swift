@@ -8,7 +8,8 @@ public import ServiceLifecycle
 
 /// The components of one process, with the store, databases and broker that they share.
 ///
-/// `App` creates one for its `run` command. Use it directly for a program with its own command line: `add` each instance,
+/// `App` creates one for its `run` command. An `App` with an `AppExtension` replaces the direct use of this type, of `AppProcess`
+/// and of `EventSubscription`, even for a program with its own flags. A program that still uses it must `add` each instance,
 /// pass `sharedServices` and `hosts` to `AppProcess.run`, and `close` it afterwards.
 public struct AppRuntime: Sendable {
     /// The store of the registry and the settings.
@@ -26,7 +27,12 @@ public struct AppRuntime: Sendable {
 
     /// The client with which a partition calls the others during a resharding, if that needs credentials. The calls go from and
     /// to the partitioned component whose name is first in the alphabet. Set it before adding that.
-    public var moverClient: ServiceClient?
+    @available(*, deprecated, message: "Use an App with Cluster(), whose calls have the identity of the mesh.")
+    public var moverClient: ServiceClient? {
+        get { customMoverClient }
+        set { customMoverClient = newValue }
+    }
+    private var customMoverClient: ServiceClient?
     package private(set) var contexts: [ComponentContext] = []
     /// The partition whose instances this runtime has; nil for the runtime of the process.
     public private(set) var partition: Partition?
@@ -203,7 +209,7 @@ public struct AppRuntime: Sendable {
         }
         let context = ComponentContext(environment, health: .checking(databases))
         if let partition, instance.component == partition.set.catalog.components.first {
-            PartitionMover.install(for: partition, client: moverClient ?? own.routing, in: context)
+            PartitionMover.install(for: partition, client: customMoverClient ?? own.routing, in: context)
             if let policies { context.run([policies]) }
         }
         try await build(context)

@@ -15,7 +15,7 @@ extension DataLayout {
     ///   - report: is called with a line for each partition.
     /// - Throws: `AppError` if a location is unreachable, lacks the partition's data, or is a copy of data that is still in
     ///   use; `SQLError` if the first partition is unreachable.
-    public func setPartitionLocations(
+    func setPartitionLocations(
         _ settings: DataSettings, to locations: [Int: DataLocation], report: (String) -> Void
     ) async throws {
         guard !locations.isEmpty else { return }

@@ -1,7 +1,7 @@
-public import ArgumentParser
+import ArgumentParser
 
 /// The flags of the `partitions` command. Without any, it only lists the partitions.
-public struct PartitionsOptions: ParsableArguments, Sendable {
+struct PartitionsOptions: ParsableArguments, Sendable {
     // All following words are taken, because the parser's error for a stray URL would quote its password.
     @Option(
         parsing: .upToNextOption,
@@ -12,12 +12,10 @@ public struct PartitionsOptions: ParsableArguments, Sendable {
             valueName: "number=location"))
     var setLocation: [String] = []
 
-    public init() {}
-
     /// Returns the new locations by the number of the partition.
     ///
     /// - Throws: `AppError.invalid`, which never quotes the text: it may hold a password.
-    public func locations() throws -> [Int: DataLocation] {
+    func locations() throws -> [Int: DataLocation] {
         try DataLocation.byPartition(setLocation, from: "--set-location")
     }
 }
