@@ -21,7 +21,7 @@ import Synchronization
 public final class ServiceClient: Sendable {
     package let directory: ServiceDirectory
     let http: HTTPClient
-    let settings: ServiceClientSettings
+    package let settings: ServiceClientSettings
     let time: TimeSource
     let logger: Logger
     let endpoints: Locked<ClientEndpoints>

@@ -26,7 +26,7 @@ final class RequestLimit: MethodMiddleware, RouterMiddleware {
     /// A client is known by its hash, so that a long name takes no more memory than a short one.
     private let limiter: Locked<KeyedRateLimiter<Int>>?
     /// Nil in a test, and without a rate.
-    private let peers: ServiceClient?
+    let peers: ServiceClient?
     private let method: RPCMethod<String, Int64>
 
     var timeout: Duration? { rule.timeoutMilliseconds.map { .milliseconds($0) } }
@@ -41,6 +41,7 @@ final class RequestLimit: MethodMiddleware, RouterMiddleware {
         calls.balancing = .consistentHash
         calls.policy = ResiliencePolicy.Configuration(deadline: .seconds(1))
         let transport: ServiceClient? = rule.rate == nil ? nil : environment.transport as? ServiceClient
+        calls.mutualTLS = transport?.settings.mutualTLS
         peers = transport.map { ServiceClient(directory: $0.directory, settings: calls, logger: environment.logger) }
     }
 
