@@ -14,6 +14,19 @@ extension Cluster {
     static let meshVariable: String = "APUS_MESH"
     static let meshDirectory: String = "mesh"
 
+    package func configureMesh(_ settings: inout RuntimeSettings) throws {
+        let variables: AppVariables = settings.variables
+        guard try variables.flag(Self.meshVariable) == true else { return }
+        if try variables.flag("APUS_STATELESS") == true, try IdentitySettings(environment: variables.values) == nil {
+            throw AppError.invalid("APUS_MESH: with APUS_STATELESS, no directory keeps the keys; set APUS_MESH_AUTHORITY")
+        }
+        guard routes != nil || variables["APUS_MESH_POLICY"] == nil else {
+            throw AppError.invalid("APUS_MESH_POLICY: the policies are in mesh/policy.yaml of the data directory")
+        }
+        settings.directories.append(Self.meshDirectory)
+        settings.eventLogCertificate = { [settings] in try meshCredentials(for: settings)?.certificate }
+    }
+
     package func openMesh(
         for settings: RuntimeSettings, layout: DataLayout, store: any CoordinationStore, logger: Logger
     ) throws -> ProcessMesh? {
@@ -22,7 +35,9 @@ extension Cluster {
         return try Self.namingMesh {
             let proof: IdentitySettings? = try IdentitySettings(environment: settings.variables.values)
             let hasPublicHosts: Bool = try routes == nil && hasGateway(in: settings.variables)
-            guard proof == nil || names == [RunPlan.gateway] || (names.count == 1 && !hasPublicHosts && !settings.data.isPartitioned) else {
+            let hasHosts: Bool = names.contains { $0 != RunPlan.gateway }
+            let hasOneHost: Bool = names.count == 1 && !hasPublicHosts && !settings.data.isPartitioned
+            guard proof == nil || !hasHosts || hasOneHost else {
                 throw AppError("the proof in APUS_MESH_… is that of one instance; run one component without partitions here")
             }
             let directory: URL = settings.data.directory.appending(path: Self.meshDirectory)
@@ -37,20 +52,21 @@ extension Cluster {
                 namespace: layout.application, directory: directory,
                 defaultPolicies: ([strict] + meshPolicies).joined(separator: "\n---\n"), proof: proof, store: store,
                 logger: logger)
-            let own: MeshMember = mesh.member(names.contains(RunPlan.gateway) ? RunPlan.gateway : names[0])
+            let own: MeshMember = mesh.member(names.contains(RunPlan.gateway) ? RunPlan.gateway : names.first ?? "command")
             // The members of a proof share its certificate, which only one of them may renew.
-            let runsOwn: Bool = proof == nil || names == [RunPlan.gateway]
+            let runsOwn: Bool = proof == nil || !hasHosts
             return (mesh.services + (runsOwn ? [own] : []), own, proof == nil, { mesh.member($0) })
         }
     }
 
-    /// Returns nil without the mesh. The processes of a cluster share one certificate, also on an outside control plane.
-    static func meshCredentials(for settings: RuntimeSettings, isCluster: Bool = false) throws -> MeshCredentials? {
-        guard try settings.variables.flag(meshVariable) == true else { return nil }
-        return try namingMesh {
+    /// Returns nil without the mesh.
+    func meshCredentials(for settings: RuntimeSettings, isCluster: Bool = false) throws -> MeshCredentials? {
+        guard try settings.variables.flag(Self.meshVariable) == true else { return nil }
+        return try Self.namingMesh {
+            // With `routes`, the peers may be processes of an earlier release that have no certificate.
             try MeshCredentials(
-                directory: settings.data.directory.appending(path: meshDirectory),
-                createsCertificate: isCluster || settings.controlPlane == nil)
+                directory: settings.data.directory.appending(path: Self.meshDirectory),
+                createsCertificate: routes == nil || isCluster || settings.controlPlane == nil)
         }
     }
 

@@ -39,12 +39,7 @@ public struct Cluster: AppExtension {
     }
 
     public func configure(_ plan: inout RunPlan) throws {
-        let settings: RuntimeSettings = plan.runtime
         if try ConsolePlan(plan.variables) != nil { plan.runtime.directories.append(ConsolePlan.directory) }
-        if try plan.variables.flag(Self.meshVariable) == true {
-            plan.runtime.directories.append(Self.meshDirectory)
-            plan.runtime.eventLogCertificate = { try Self.meshCredentials(for: settings)?.certificate }
-        }
         guard plan.hasGateway else { return }
         _ = try gatewaySettings(for: plan)
         _ = try Self.publicOrigin(in: plan.variables)
@@ -57,7 +52,7 @@ public struct Cluster: AppExtension {
         let variables: AppVariables = settings.variables
         var context = ClusterContext(
             port: HostSettings(environment: variables.values), origin: try Self.publicOrigin(in: variables))
-        context.credentials = try Self.meshCredentials(for: settings)
+        context.credentials = try meshCredentials(for: settings)
         let taken: [Int] = [context.port.port] + settings.instances.flatMap { [$0.port, $0.port + 1, $0.port + 2] }
         context.consolePort =
             try ConsolePlan(variables)?.choosePort(besides: taken)

@@ -46,7 +46,7 @@ struct ClusterCommand: AsyncParsableCommand {
         let logs: [String] = LocalCluster.logOwners(in: plan).flatMap { ["messages/\($0)-1", "messages/\($0)-2"] }
         try directory.check(directories: settings.directories + nodes + logs, files: files)
 
-        let credentials: MeshCredentials? = try Cluster.meshCredentials(for: settings, isCluster: true)
+        let credentials: MeshCredentials? = try own.meshCredentials(for: settings, isCluster: true)
         var cluster = try await LocalCluster(plan, as: own, apus: apus, token: credentials?.token)
         // Migrating here reports an error once, instead of in the log of every process.
         cluster.isPartitioned = try await plan.migrate(logger: logger)

@@ -130,9 +130,11 @@ struct AppEnvironment: Sendable {
         var settings = RuntimeSettings(instances: [], data: try data)
         settings.variables = variables
         settings.allowsFaults = try variables.flag("APUS_FAULTS") == true
+        let cluster: (any ClusterExtension)? = extensions.compactMap { $0 as? any ClusterExtension }.first
+        var wanted: [String] = try ["APUS_MESH", "APUS_GATEWAY"].filter { try variables.flag($0) == true }
+        if variables["APUS_CONSOLE_PORT"] != nil { wanted.append("APUS_CONSOLE_PORT") }
         // Ignoring one would leave ports unprotected, or closed, that the operator counts on.
-        for name in ["APUS_MESH", "APUS_GATEWAY"] where try variables.flag(name) == true {
-            guard !extensions.contains(where: { $0 is any ClusterExtension }) else { break }
+        if cluster == nil, let name = wanted.first {
             throw AppError.invalid("\(name): add `Cluster()`, of the product ApusCluster, to `App.extensions`")
         }
         settings.broker = try url("BROKER_URL").map { try RuntimeSettings.broker($0, from: "BROKER_URL") }
@@ -156,6 +158,7 @@ struct AppEnvironment: Sendable {
         settings.host.deregistrationDelay = min(settings.host.deregistrationDelay, HostSettings().deregistrationDelay)
         // Their addresses would be mistaken for that of the public port.
         if variables["APUS_LOG_LEVEL"] == nil { settings.hostLogLevel = .notice }
+        try cluster?.configureMesh(&settings)
         return settings
     }
 

@@ -7,6 +7,9 @@ import ServiceLifecycle
 
 /// Copies the registry to the data directory for commands, which cannot reach the embedded store or that of `apus dev`.
 struct RegistryCopy: Service {
+    /// Without it, a command would create a mesh of its own. Only the key in the data directory can unseal it.
+    private static let trustKey: Bytes = "apus/mesh-identity/trust"
+
     let runtime: AppRuntime
 
     /// Returns a store with the copy, or nil if no process keeps that current.
@@ -28,7 +31,8 @@ struct RegistryCopy: Service {
         await cancelWhenGracefulShutdown {
             for await _ in runtime.directory.changes() {
                 guard let list = try? await runtime.store.list(prefix: ServiceInstance.keyPrefix) else { continue }
-                let copy: [String: String] = Dictionary(list.kvs.map { ($0.key.text, $0.value.text) }) { $1 }
+                var copy: [String: String] = Dictionary(list.kvs.map { ($0.key.text, $0.value.text) }) { $1 }
+                copy[Self.trustKey.text] = try? await runtime.store.get(Self.trustKey)?.value.text
                 try? files.write(JSONCoding.encode(copy), to: "registry.json")
             }
         }

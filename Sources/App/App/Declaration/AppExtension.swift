@@ -71,7 +71,9 @@ package typealias ProcessMesh = (
 package protocol ClusterExtension: AppExtension {
     /// Returns whether the application's public port is a gateway.
     func hasGateway(in variables: AppVariables) throws -> Bool
-    /// Returns nil unless `APUS_MESH` is set.
+    /// Adds the directory of the mesh and the certificate of the event logs, for every command.
+    func configureMesh(_ settings: inout RuntimeSettings) throws
+    /// Returns nil unless `APUS_MESH` is set. Without instances, the process is a command beside the application.
     func openMesh(for settings: RuntimeSettings, layout: DataLayout, store: any CoordinationStore, logger: Logger)
         throws -> ProcessMesh?
     /// Adds the gateway and the console to a process whose components are built.

@@ -36,7 +36,8 @@ extension EventInspector {
             for id in Set(local).union(registered.keys).sorted() {
                 do {
                     let directory: URL? = local.contains(id) ? EventLog.url(of: id, in: settings.data.directory) : nil
-                    inspector.brokers.append((id, try broker(in: directory, registeredAt: registered[id], logger)))
+                    let log = try broker(in: directory, registeredAt: registered[id], settings, logger)
+                    inspector.brokers.append((id, log))
                 } catch {
                     gaps.append("The broker \(id) cannot be read: \(error)")
                 }
@@ -54,9 +55,9 @@ extension EventInspector {
     }
 
     /// Opens a log, or connects to the process that has it open.
-    private static func broker(in directory: URL?, registeredAt registered: HostPort?, _ logger: Logger) throws
-        -> any MessageBroker
-    {
+    private static func broker(
+        in directory: URL?, registeredAt registered: HostPort?, _ settings: RuntimeSettings, _ logger: Logger
+    ) throws -> any MessageBroker {
         if let directory {
             do {
                 return try EmbeddedBroker(directory: directory.path(percentEncoded: false), logger: logger)
@@ -67,7 +68,9 @@ extension EventInspector {
         guard let address = registered ?? directory.flatMap(EventLog.address(in:)) else {
             throw AppError("its process has not announced a port yet")
         }
-        return RemoteBroker(host: address.host, port: address.port)
+        var remote = RemoteBroker(host: address.host, port: address.port)
+        remote.certificate = try settings.eventLogCertificate()
+        return remote
     }
 
     private static func logs(of app: any App.Type, in access: ControlPlaneAccess, _ logger: Logger) async throws
