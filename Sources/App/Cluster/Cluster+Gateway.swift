@@ -6,6 +6,7 @@ import ApusPrimitives
 import ApusTraffic
 import NIOCore
 import NIOPosix
+import ServiceLifecycle
 
 extension Cluster {
     /// Returns the name under which the public port of a component registers behind a gateway.
@@ -16,7 +17,16 @@ extension Cluster {
         settings.listeners = [
             GatewayListener(name: GatewayPolicy.listener, host: plan.port.host, port: plan.port.port, tls: plan.port.tls)
         ]
-        if routes == nil { settings.allowedOrigins = ["*"] }
+        if routes == nil {
+            let port: HostSettings = plan.port
+            guard port.rpcPort == nil else { throw AppError.invalid("APUS_RPC_PORT: a gateway has only an HTTP port") }
+            // The ports behind it check the origin.
+            settings.allowedOrigins = ["*"]
+            settings.trustForwarded = port.trustedProxies > 0
+            (settings.maxHeaderBytes, settings.maxTargetBytes) = (port.maxHeaderBytes, port.maxTargetBytes)
+            (settings.idleTimeout, settings.drainTimeout) = (port.idleTimeout, port.drainTimeout)
+            settings.shutdownDelay = port.deregistrationDelay
+        }
         settings.allowedHosts = plan.port.allowedHosts
         settings.maxConnections = plan.port.maxConnections
         settings.connectsInProcess = true
@@ -28,7 +38,7 @@ extension Cluster {
     /// Adds the ports behind the gateway, and returns the gateway if this process runs it.
     func addGateway(to process: inout RunningProcess) async throws -> Gateway? {
         let runtime: AppRuntime = process.assembly.runtime
-        if routes == nil { try await addPublicHosts(to: &process) }
+        let hosts: [ServiceHost] = routes == nil ? try await addPublicHosts(to: &process) : []
         guard process.plan.parts.contains(RunPlan.gateway) else { return nil }
         var settings: GatewaySettings = try gatewaySettings(for: process.plan)
         settings.mutualTLS = (runtime.mesh?.own as? MeshMember)?.tls
@@ -44,24 +54,27 @@ extension Cluster {
             }
             gateway = Gateway(
                 policy: try GatewayPolicy(forwarding: upstreams, hasDocument: true), directory: runtime.directory, settings: settings,
-                metrics: ApusObservability.current, logger: runtime.logger)
+                metrics: ApusObservability.current, health: Self.health(of: runtime), logger: runtime.logger)
         }
-        try runtime.immediateContext.cluster.boundPort.withLock { $0 = { try await gateway.boundAddress.port } }
-        process.services.append(runtime.whenReady(gateway.starting { try await runtime.mesh?.own.waitUntilReady() }))
+        try runtime.immediateContext.cluster.gateway.withLock { $0 = gateway }
+        let service: any Service = gateway.starting {
+            try await runtime.mesh?.own.waitUntilReady()
+            for host in hosts { try await host.waitUntilReady() }
+        }
+        process.services.append(runtime.whenReady(service))
         return gateway
     }
 
     /// Gives each component a public port of its own on the private address, so that the gateway finds it by its name.
-    private func addPublicHosts(to process: inout RunningProcess) async throws {
+    private func addPublicHosts(to process: inout RunningProcess) async throws -> [ServiceHost] {
         let runtime: AppRuntime = process.assembly.runtime
-        var variables: AppVariables = process.plan.variables
-        // The gateway appends to X-Forwarded-For, by which requests are limited.
-        variables.values["APUS_TRUSTED_PROXIES"] = "\(1 + (try variables.number("APUS_TRUSTED_PROXIES", in: 0...99) ?? 0))"
         let document: [UInt8] = try await process.plan.app.openAPIDocument()
         var hosts: [ServiceHost] = []
         for context in process.assembly.contexts {
             let (instance, name) = (context.instance, Self.publicName(of: context.instance.component))
-            var settings: HostSettings = try process.plan.publicHost(with: variables)
+            var settings: HostSettings = process.plan.port
+            // The gateway appends to X-Forwarded-For, by which requests are limited.
+            settings.trustedProxies += 1
             (settings.host, settings.port, settings.tls) = (instance.host, 0, nil)
             (settings.rpcPort, settings.advertisedHost, settings.openAPIDocument) = (nil, nil, document)
             settings.deregistrationDelay = runtime.settings.host.deregistrationDelay
@@ -74,6 +87,7 @@ extension Cluster {
             for host in hosts { try await host.waitUntilReady() }
             return ""
         }
+        return hosts
     }
 
     private static func health(of runtime: AppRuntime) -> HealthRegistry {

@@ -50,8 +50,7 @@ public struct Cluster: AppExtension {
     public func attach(to process: inout ProcessContext) async throws {
         let settings: RuntimeSettings = process.runtime.settings
         let variables: AppVariables = settings.variables
-        var context = ClusterContext(
-            port: HostSettings(environment: variables.values), origin: try Self.publicOrigin(in: variables))
+        var context = ClusterContext(port: settings.host, origin: try Self.publicOrigin(in: variables))
         context.credentials = try meshCredentials(for: settings)
         let taken: [Int] = [context.port.port] + settings.instances.flatMap { [$0.port, $0.port + 1, $0.port + 2] }
         context.consolePort =

@@ -1,7 +1,9 @@
 public import ApusApp
 public import ApusConsole
+import ApusGateway
 public import ApusMesh
 import ApusPrimitives
+import NIOCore
 
 /// The facts about the gateway, the console and the mesh that a component may need. Tests get the defaults.
 public struct ClusterContext: Sendable {
@@ -16,8 +18,7 @@ public struct ClusterContext: Sendable {
 
     let port: HostSettings
     let origin: String?
-    /// Returns the port that the gateway of this process has bound.
-    let boundPort: Locked<@Sendable () async throws -> Int?> = Locked({ nil })
+    let gateway: Locked<Gateway?> = Locked(nil)
     let additions: Locked<ConsoleAdditions> = Locked(ConsoleAdditions())
 
     init(port: HostSettings, origin: String?) {
@@ -27,7 +28,9 @@ public struct ClusterContext: Sendable {
 
     /// `APUS_PUBLIC_URL`, or else the address of the gateway.
     public var publicURL: PublicURL {
-        origin.map(PublicURL.init) ?? PublicURL(host: port.host, port: port.port) { try await boundPort.withLock { $0 }() }
+        origin.map(PublicURL.init) ?? PublicURL(host: port.host, port: port.port) {
+ try await gateway.withLock { $0 }?.boundAddress.port
+}
     }
 
     /// Adds pages or settings to the console, if this process has one. Call it in `Component.build`.

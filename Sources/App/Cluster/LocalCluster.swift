@@ -135,9 +135,13 @@ struct LocalCluster: Sendable {
         plans.append(
             ServicePlan(RunPlan.gateway, replicas: Self.replicas, after: after) { number in
                 let url: String = AppProcess.url(host: plan.port.host, port: gatewayPorts[number - 1])
-                return .server(command(of: (RunPlan.gateway, [RunPlan.gateway]), number)) {
+                var server: ProcessPlan = .server(command(of: (RunPlan.gateway, [RunPlan.gateway]), number)) {
                     String(url.trimmingPrefix("http://"))
                 }
+                // The certificate is for the public name, and a gateway listens only once it is ready.
+                let probe: Probe = .tcp(host: plan.port.host, port: gatewayPorts[number - 1])
+                if plan.port.tls != nil { server.isReady = { await probe.failure(within: Self.probeInterval) == nil } }
+                return server
             })
         return (ground + plans).map { plan in
             var plan: ServicePlan = plan

@@ -121,7 +121,7 @@ public struct HostSettings: Sendable {
     /// Whether dates in the JSON of responses have milliseconds.
     package var hasMillisecondDates: Bool = false
     /// The number of proxies in front of the host that append to `X-Forwarded-For`.
-    var trustedProxies: Int = 0
+    package var trustedProxies: Int = 0
     /// Whether `RequestRules` limits bodies in place of the connection, which knows neither routes nor origins.
     var limitsBodiesInRouter: Bool { !routeLimits.isEmpty || corsHeaders != nil }
     var needsRequestRules: Bool { hasMillisecondDates || limitsBodiesInRouter }

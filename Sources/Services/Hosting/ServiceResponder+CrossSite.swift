@@ -4,7 +4,7 @@ import Hummingbird
 import NIOCore
 
 extension HostSettings {
-    /// The name in `Via` of the gateway of `apus dev`, which checks `Host`, but leaves the origin to the service.
+    /// The name in `Via` of an application's own gateway, which checks `Host`, but leaves the origin to the service.
     package static let developmentGateway: String = "apus-dev"
 }
 
@@ -12,7 +12,9 @@ extension ServiceResponder {
     /// Returns why the `CrossSiteGuard` rejects a request, or nil.
     func crossSiteRejection(of request: Request, on channel: any Channel) -> CrossSiteGuard.Rejection? {
         let head = request.head
-        var isBehindDev: Bool { head.headerFields[.via] == "1.1 \(HostSettings.developmentGateway)" }
+        var isBehindDev: Bool {
+            ["1.0", "1.1", "2"].contains { head.headerFields[.via] == "\($0) \(HostSettings.developmentGateway)" }
+        }
         return crossSite.rejection(
             authority: head.authority ?? "", isRead: head.method == .get || head.method == .head,
             checksHost: head.scheme == "http" && channel.localAddress?.isLoopback == true && !isBehindDev

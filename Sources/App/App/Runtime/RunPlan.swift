@@ -44,11 +44,6 @@ public struct RunPlan: Sendable {
         return known.filter { names.isEmpty || names.contains($0) }
     }
 
-    /// Returns the settings that a public port would have with other variables.
-    package func publicHost(with variables: AppVariables) throws -> HostSettings {
-        try AppEnvironment(of: app.name, variables.values).publicHost
-    }
-
     /// Checks and migrates the databases as a start would, and closes them again. Returns whether they are partitioned.
     package func migrate(logger: Logger) async throws -> Bool {
         var settings: DataSettings = runtime.data

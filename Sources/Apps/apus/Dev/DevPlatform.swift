@@ -11,9 +11,10 @@ struct DevPlatform: Sendable {
     static let host: String = "127.0.0.1"
     static let startTimeout: Duration = .seconds(60)
     private static let probeTimeout: Duration = .seconds(2)
-    /// The prefixes of the variables that would point the servers or the application to another cluster or collector.
+    /// The prefixes of the variables that would point the servers or the application to another cluster or collector, or
+    /// change which parts a process runs.
     private static let droppedPrefixes: [String] = [
-        "ETCD_", "ETCDCTL_", "APUSCTL_", "APUS_CONSOLE_", "OTEL_EXPORTER_OTLP_",
+        "ETCD_", "ETCDCTL_", "APUSCTL_", "APUS_CONSOLE_", "OTEL_EXPORTER_OTLP_", "APUS_GATEWAY", "APUS_COMPONENTS",
     ]
 
     /// No component can have this name.

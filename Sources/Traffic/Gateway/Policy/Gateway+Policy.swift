@@ -8,9 +8,8 @@ package import Logging
 extension Gateway {
     package convenience init(
         policy: GatewayPolicy, directory: ServiceDirectory?, settings: GatewaySettings, metrics: PrometheusRegistry?,
-        logger: Logger
+        health: HealthRegistry = HealthRegistry(), logger: Logger
     ) {
-        let health = HealthRegistry()
         if let directory { health.register(directory) }
         self.init(
             routing: Routing(policy), instances: { directory?.instances(named: $0) ?? [] }, settings: settings,
