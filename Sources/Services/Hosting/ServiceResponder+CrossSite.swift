@@ -8,18 +8,23 @@ extension HostSettings {
     package static let developmentGateway: String = "apus-dev"
 }
 
+extension Request {
+    /// Whether that gateway is the only proxy. `Via` begins with the client's version of HTTP.
+    var isBehindOwnGateway: Bool {
+        headers[.via]?.drop { $0 != " " }.dropFirst().elementsEqual(HostSettings.developmentGateway) == true
+    }
+}
+
 extension ServiceResponder {
     /// Returns why the `CrossSiteGuard` rejects a request, or nil.
     func crossSiteRejection(of request: Request, on channel: any Channel) -> CrossSiteGuard.Rejection? {
         let head = request.head
-        var isBehindDev: Bool {
-            ["1.0", "1.1", "2"].contains { head.headerFields[.via] == "\($0) \(HostSettings.developmentGateway)" }
-        }
         return crossSite.rejection(
             authority: head.authority ?? "", isRead: head.method == .get || head.method == .head,
-            checksHost: head.scheme == "http" && channel.localAddress?.isLoopback == true && !isBehindDev
+            checksHost: head.scheme == "http" && channel.localAddress?.isLoopback == true && !request.isBehindOwnGateway
         ) { name in
-            name == "via" && isBehindDev ? nil : head.headerFields.first { $0.name.canonicalName == name }?.value
+            name == "via" && request.isBehindOwnGateway
+                ? nil : head.headerFields.first { $0.name.canonicalName == name }?.value
         }
     }
 

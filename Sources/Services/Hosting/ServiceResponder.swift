@@ -82,7 +82,8 @@ final class ServiceResponder: Sendable {
         let context = ServiceContext(
             source: source, trace: arrival.trace, deadline: arrival.deadline, maxUploadSize: maxBodyBytes)
         let rejection: CrossSiteGuard.Rejection? =
-            peer?.identity == nil ? crossSiteRejection(of: request, on: source.channel) : nil
+            peer?.identity == nil || request.isBehindOwnGateway
+            ? crossSiteRejection(of: request, on: source.channel) : nil
         let cors: HTTPFields? = rejection == .crossSite ? await corsHeaders(for: request, context) : nil
         let terms = Terms(
             control: control, peer: peer, rejection: cors == nil ? rejection : nil,
