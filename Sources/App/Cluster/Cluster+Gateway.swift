@@ -15,7 +15,8 @@ extension Cluster {
     func gatewaySettings(for plan: RunPlan) throws -> GatewaySettings {
         var settings: GatewaySettings = routes == nil ? .passingAll : GatewaySettings()
         settings.listeners = [
-            GatewayListener(name: GatewayPolicy.listener, host: plan.port.host, port: plan.port.port, tls: plan.port.tls)
+            GatewayListener(
+                name: GatewayPolicy.listener, host: plan.port.host, port: plan.port.port, tls: plan.port.tls)
         ]
         if routes == nil {
             let port: HostSettings = plan.port
@@ -53,7 +54,8 @@ extension Cluster {
                 return ($0.routes, UpstreamCluster(name: name, source: .registry(service: name, labels: [:])))
             }
             gateway = Gateway(
-                policy: try GatewayPolicy(forwarding: upstreams, hasDocument: true), directory: runtime.directory, settings: settings,
+                policy: try GatewayPolicy(forwarding: upstreams, hasDocument: true), directory: runtime.directory,
+                settings: settings,
                 metrics: ApusObservability.current, health: Self.health(of: runtime), logger: runtime.logger)
         }
         try runtime.immediateContext.cluster.gateway.withLock { $0 = gateway }

@@ -18,7 +18,8 @@ extension Cluster {
         let variables: AppVariables = settings.variables
         guard try variables.flag(Self.meshVariable) == true else { return }
         if try variables.flag("APUS_STATELESS") == true, try IdentitySettings(environment: variables.values) == nil {
-            throw AppError.invalid("APUS_MESH: with APUS_STATELESS, no directory keeps the keys; set APUS_MESH_AUTHORITY")
+            throw AppError.invalid(
+                "APUS_MESH: with APUS_STATELESS, no directory keeps the keys; set APUS_MESH_AUTHORITY")
         }
         guard routes != nil || variables["APUS_MESH_POLICY"] == nil else {
             throw AppError.invalid("APUS_MESH_POLICY: the policies are in mesh/policy.yaml of the data directory")
@@ -38,7 +39,8 @@ extension Cluster {
             let hasHosts: Bool = names.contains { $0 != RunPlan.gateway }
             let hasOneHost: Bool = names.count == 1 && !hasPublicHosts && !settings.data.isPartitioned
             guard proof == nil || !hasHosts || hasOneHost else {
-                throw AppError("the proof in APUS_MESH_… is that of one instance; run one component without partitions here")
+                throw AppError(
+                    "the proof in APUS_MESH_… is that of one instance; run one component without partitions here")
             }
             let directory: URL = settings.data.directory.appending(path: Self.meshDirectory)
             try DataDirectory(layout, at: directory)
@@ -52,7 +54,8 @@ extension Cluster {
                 namespace: layout.application, directory: directory,
                 defaultPolicies: ([strict] + meshPolicies).joined(separator: "\n---\n"), proof: proof, store: store,
                 logger: logger)
-            let own: MeshMember = mesh.member(names.contains(RunPlan.gateway) ? RunPlan.gateway : names.first ?? "command")
+            let own: MeshMember = mesh.member(
+                names.contains(RunPlan.gateway) ? RunPlan.gateway : names.first ?? "command")
             // The members of a proof share its certificate, which only one of them may renew.
             let runsOwn: Bool = proof == nil || !hasHosts
             return (mesh.services + (runsOwn ? [own] : []), own, proof == nil, { mesh.member($0) })

@@ -23,7 +23,9 @@ struct ClusterCommand: AsyncParsableCommand {
     /// A debug build starts slowly on a busy machine.
     private static let startTimeout: Duration = .seconds(180)
 
-    @Option(help: ArgumentHelp("The program of the nodes. Default: `apus` beside this one, or in the PATH.", valueName: "path"))
+    @Option(
+        help: ArgumentHelp(
+            "The program of the nodes. Default: `apus` beside this one, or in the PATH.", valueName: "path"))
     var apus: String?
     @Flag(help: "Let `apus chaos` inject faults into the processes.") var chaos: Bool = false
 
@@ -74,7 +76,8 @@ struct ClusterCommand: AsyncParsableCommand {
             var opening: Opening = try await cluster.opening(of: instances, registry: registry)
             if let console { opening.notes.append(try await console.announcement()) }
             if let credentials { opening.notes.append(credentials.instructions(includesControlPlane: !nodes.isEmpty)) }
-            opening.notes.append("Kill any of these processes, and it is restarted. Their logs are in \(supervisor.logs).")
+            opening.notes.append(
+                "Kill any of these processes, and it is restarted. Their logs are in \(supervisor.logs).")
             StandardStream.output.print(opening.text(greeting: own.greeting))
         }
         try await runServer(

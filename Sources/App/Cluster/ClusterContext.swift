@@ -28,9 +28,10 @@ public struct ClusterContext: Sendable {
 
     /// `APUS_PUBLIC_URL`, or else the address of the gateway.
     public var publicURL: PublicURL {
-        origin.map(PublicURL.init) ?? PublicURL(host: port.host, port: port.port) {
- try await gateway.withLock { $0 }?.boundAddress.port
-}
+        origin.map(PublicURL.init)
+            ?? PublicURL(host: port.host, port: port.port) {
+                try await gateway.withLock { $0 }?.boundAddress.port
+            }
     }
 
     /// Adds pages or settings to the console, if this process has one. Call it in `Component.build`.

@@ -56,12 +56,15 @@ struct LocalCluster: Sendable {
         self.plan = plan
         self.cluster = cluster
         let (host, port, data) = (plan.port.host, plan.port.port, plan.runtime.data.directory)
-        guard port < 65_535 else { throw AppError.invalid("APUS_PORT: the second gateway uses the next port; use at most 65534") }
+        guard port < 65_535 else {
+            throw AppError.invalid("APUS_PORT: the second gateway uses the next port; use at most 65534")
+        }
         // The known ports come first, because nothing listens on them yet.
         LoopbackPorts.reserve([port, port + 1])
         let program: String? = plan.runtime.controlPlane == nil ? try Self.apus(apus) : nil
         let directory: URL = data.appending(path: Self.nodeDirectory)
-        let nodePorts: LocalControlPlane.Ports? = try program.map { _ in try .kept(in: directory, count: Self.nodeCount) }
+        let nodePorts: LocalControlPlane.Ports? = try program.map { _ in try .kept(in: directory, count: Self.nodeCount)
+        }
         let console: ConsolePlan? = try ConsolePlan(plan.variables)
         consolePort = try console?.choosePort(besides: [port, port + 1])
         gatewayPorts = port == 0 ? try LoopbackPorts.free(Self.replicas) : [port, port + 1]
@@ -72,14 +75,16 @@ struct LocalCluster: Sendable {
         }
         for name in [ConsolePlan.variable, "APUS_HEAL", "APUS_PLAYBOOKS"] { shared[name] = nil }
         if let consolePort {
-            shared = LocalConsole.environment(shared, port: consolePort, hasHealer: console?.healing != nil, token: token)
+            shared = LocalConsole.environment(
+                shared, port: consolePort, hasHealer: console?.healing != nil, token: token)
             shared[Self.consoleVariable] = "\(consolePort)"
         }
         let certificate: String? =
             token.map { _ in MeshCredentials.certificateFile(in: data.appending(path: Cluster.meshDirectory)) }
         nodes = nodePorts.map {
             LocalControlPlane(
-                plan.app.name, apus: ProcessCommand(program ?? "", environment: shared.filter { !Self.isOfApp($0.key) }),
+                plan.app.name,
+                apus: ProcessCommand(program ?? "", environment: shared.filter { !Self.isOfApp($0.key) }),
                 directory: directory.path(percentEncoded: false), ports: $0, certificateFile: certificate)
         }
         var own = ControlPlaneAccess(endpoints: nodes?.nodes.map(\.url) ?? [])
@@ -153,7 +158,8 @@ struct LocalCluster: Sendable {
 
     /// Waits for the partitions, and describes the processes.
     func opening(of instances: [DeployedInstance], registry: ServiceDirectory) async throws -> Opening {
-        let partitioned: [String] = isPartitioned ? plan.app.components.filter { $0.isPartitionable }.map { $0.name } : []
+        let partitioned: [String] =
+            isPartitioned ? plan.app.components.filter { $0.isPartitionable }.map { $0.name } : []
         try? await Deadline.within(Self.partitionTimeout) {
             for await _ in registry.changes() where partitioned.allSatisfy({ registry.partitions(of: $0).isComplete }) {
                 return

@@ -69,7 +69,8 @@ extension AppCommand {
             instance: ComponentInstance(app.name), components: names, database: nil, store: store, logger: logger)
         var beside: RuntimeSettings = settings
         beside.instances = []
-        let mesh: ProcessMesh? = try app.cluster?.openMesh(for: beside, layout: app.layout, store: store, logger: logger)
+        let mesh: ProcessMesh? = try app.cluster?.openMesh(
+            for: beside, layout: app.layout, store: store, logger: logger)
         var calls = ServiceClientSettings()
         mesh?.own.joinClient(&calls)
         environment.routing = ServiceClient(directory: directory, settings: calls, logger: logger)

@@ -36,7 +36,8 @@ extension EventInspector {
             for id in Set(local).union(registered.keys).sorted() {
                 do {
                     let directory: URL? = local.contains(id) ? EventLog.url(of: id, in: settings.data.directory) : nil
-                    let log = try broker(in: directory, registeredAt: registered[id], settings, logger)
+                    let log: any MessageBroker = try broker(
+                        in: directory, registeredAt: registered[id], settings, logger)
                     inspector.brokers.append((id, log))
                 } catch {
                     gaps.append("The broker \(id) cannot be read: \(error)")
