@@ -570,6 +570,7 @@ house.program(
 
 house.enter("Tests/Programs")
 house.program("ChannelsStress", product: "channels-stress", on: ["Primitives", "Channels"])
+house.program("ClusterTickets", product: "cluster-tickets", on: ["App", "Cluster"])
 house.program("ShardMover", product: "shard-mover", on: ["SQL", "Sharding", "Postgres"])
 house.program(
     "MessageWorker", product: "message-worker",
@@ -811,7 +812,8 @@ house.tests("Example", on: ["bank", "courses", "Testing"], support: ["TestSuppor
 
 house.enter("Tests/System")
 house.tests(
-    "Tutorial", on: ["tickets", "apus", "Testing", "App", "Coordination", "Primitives"],
+    "Tutorial",
+    on: ["tickets", "cluster-tickets", "apus", "Testing", "App", "Cluster", "Coordination", "Gateway", "Primitives"],
     support: ["TestSupport", "TestTiers"],
     using: [.argumentParser, .lifecycle])
 house.tests("Dev", on: ["tickets", "apus", "Cluster", "Patterns", "Storage"], support: ["TestSupport", "TestTiers"])

@@ -96,7 +96,7 @@ import Testing
 
     @Test func `the libraries of applications may not reach the heavy modules`() throws {
         let tree = try PlantedTree()
-        let heavy = ["Console", "ControlPlane", "Deployment", "Documents", "Gateway", "Identity"]
+        let heavy = ["Cluster", "Console", "ControlPlane", "Deployment", "Documents", "Gateway", "Identity", "Mesh"]
         let manifest = """
             house.adapter("App", on: \(heavy))
             house.adapter("Testing", on: ["App"])

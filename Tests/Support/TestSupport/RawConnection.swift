@@ -40,9 +40,13 @@ public final class RawConnection: Sendable {
 
     /// Connects with TLS, and accepts any certificate. The connection is closed if the handshake fails.
     ///
-    /// - Parameter protocols: offered by ALPN.
-    public static func connect(port: Int, serverName: String?, protocols: [String] = []) async throws -> RawConnection {
-        var tls = TLSConfiguration.makeClientConfiguration()
+    /// - Parameters:
+    ///   - protocols: offered by ALPN.
+    ///   - own: the certificate and key to show, in PEM.
+    public static func connect(
+        port: Int, serverName: String?, protocols: [String] = [], own: (certificate: String, key: String)? = nil
+    ) async throws -> RawConnection {
+        var tls = try TestCertificates.forClient(own: own)
         tls.certificateVerification = .none
         tls.trustRoots = .certificates([])
         tls.applicationProtocols = protocols

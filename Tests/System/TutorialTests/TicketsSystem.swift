@@ -9,10 +9,14 @@ final class TicketsSystem {
     var variables: [String: String]
     /// The public port of each process.
     let ports: [Int]
+    /// The text by which a process says that it is ready.
+    var readyText = "is ready at"
+    private let program: String
     private let groups: [[String]]
     private var processes: [Int: BackgroundProgram] = [:]
 
-    init(separately: Bool = false) async throws {
+    init(program: String = "tickets", separately: Bool = false) async throws {
+        self.program = program
         let components = ["seats", "bookings", "mailer"]
         groups = separately ? components.map { [$0] } : [components]
         directory = try TemporaryDirectory()
@@ -25,7 +29,7 @@ final class TicketsSystem {
         for (index, components) in groups.enumerated() where processes[index] == nil {
             processes[index] = try BackgroundProgram(words(["run"] + components, ["PORT=\(ports[index])"]))
         }
-        for process in processes.values { try await process.wait(for: "is ready at") }
+        for process in processes.values { try await process.wait(for: readyText) }
     }
 
     /// Runs the processes for the duration of `body`, and expects a clean shutdown. An error includes their logs.
@@ -79,8 +83,8 @@ final class TicketsSystem {
         try #require(groups.firstIndex { $0.contains(component) })
     }
 
-    private func words(_ arguments: [String], _ overrides: [String]) throws -> [String] {
+    func words(_ arguments: [String], _ overrides: [String]) throws -> [String] {
         let environment: [String] = ["-i"] + variables.map { "\($0)=\($1)" } + overrides
-        return environment + [try BuiltProgram.url("tickets").path] + arguments
+        return environment + [try BuiltProgram.url(program).path] + arguments
     }
 }
