@@ -88,7 +88,7 @@ struct CartReplicaTests {
         #expect(try await here.order("o1") == ["mug": 3, "pen": 1])
         try await pair.meet()
         let late = try await CartServiceTests.problem {
-            _ = try await there.checkout(.init(orderID: "o2", version: seenThere), userID: "u")
+            _ = try await there.checkOut(.init(orderID: "o2", version: seenThere), userID: "u")
         }
         #expect(late.slug == "cart-changed")
         _ = try await here.restore(.init(orderID: "o1"), userID: "u")
@@ -156,5 +156,20 @@ struct CartReplicaTests {
         let settings = try CartReplication(AppVariables(["SHOP_CARTS": "crdt", "SHOP_CART_PEERS": "a:1+a:2, b:1"]))
         #expect(settings?.peers.map(\.addresses.count) == [2, 1])
         #expect(try CartReplication(AppVariables()) == nil)
+    }
+}
+
+extension CartService {
+    fileprivate func put(_ lines: KeyValuePairs<String, Int64>) async throws {
+        for (product, quantity) in lines { _ = try await add(.init(productID: product, quantity: quantity), to: "u") }
+    }
+
+    fileprivate func pieces() async throws -> [String: Int64] {
+        Dictionary(uniqueKeysWithValues: try await cart(of: "u").lines.map { ($0.productID, $0.quantity) })
+    }
+
+    fileprivate func order(_ id: String) async throws -> [String: Int64] {
+        let taken = try await checkOut(.init(orderID: id, version: try await cartToOrder(of: "u").version), userID: "u")
+        return Dictionary(uniqueKeysWithValues: taken.lines.map { ($0.productID, $0.quantity) })
     }
 }

@@ -68,13 +68,13 @@ import Testing
         let service = try await service()
         let cart = try await service.add(.init(productID: "mug", quantity: 2), to: "u")
         let request = CartAPI.CheckoutRequest(orderID: "o1", version: cart.version)
-        let taken = try await service.checkout(request, userID: "u")
+        let taken = try await service.checkOut(request, userID: "u")
         #expect(taken.lines == [Cart.Line(productID: "mug", quantity: 2)])
         #expect(try await service.cart(of: "u").lines.isEmpty)
         _ = try await service.add(.init(productID: "pen", quantity: 1), to: "u")
-        #expect(try await service.checkout(request, userID: "u") == taken)
+        #expect(try await service.checkOut(request, userID: "u") == taken)
         #expect(try await service.cart(of: "u").lines.map(\.productID) == ["pen"])
-        let foreign = try await Self.problem { _ = try await service.checkout(request, userID: "v") }
+        let foreign = try await Self.problem { _ = try await service.checkOut(request, userID: "v") }
         #expect(foreign.slug == "order-of-another-user")
     }
 
@@ -83,12 +83,12 @@ import Testing
         let seen = try await service.add(.init(productID: "mug", quantity: 2), to: "u")
         _ = try await service.add(.init(productID: "pen", quantity: 1), to: "u")
         let changed = try await Self.problem {
-            _ = try await service.checkout(.init(orderID: "o1", version: seen.version), userID: "u")
+            _ = try await service.checkOut(.init(orderID: "o1", version: seen.version), userID: "u")
         }
         #expect(changed.slug == "cart-changed")
         #expect(changed.extensions["version"] == 2)
         let empty = try await Self.problem {
-            _ = try await service.checkout(.init(orderID: "o2", version: 0), userID: "nobody")
+            _ = try await service.checkOut(.init(orderID: "o2", version: 0), userID: "nobody")
         }
         #expect(empty.slug == "cart-empty")
     }
@@ -98,7 +98,7 @@ import Testing
         _ = try await service.add(.init(productID: "mug", quantity: 999), to: "u")
         let cart = try await service.add(.init(productID: "pen", quantity: 1), to: "u")
         let request = CartAPI.CheckoutRequest(orderID: "o1", version: cart.version)
-        _ = try await service.checkout(request, userID: "u")
+        _ = try await service.checkOut(request, userID: "u")
         _ = try await service.add(.init(productID: "mug", quantity: 3), to: "u")
         for _ in 0..<2 { _ = try await service.restore(.init(orderID: "o1"), userID: "u") }
         let restored = try await service.cart(of: "u")
@@ -106,7 +106,7 @@ import Testing
             Dictionary(uniqueKeysWithValues: restored.lines.map { ($0.productID, $0.quantity) }) == [
                 "mug": 1000, "pen": 1,
             ])
-        let late = try await Self.problem { _ = try await service.checkout(request, userID: "u") }
+        let late = try await Self.problem { _ = try await service.checkOut(request, userID: "u") }
         #expect(late.slug == "cart-restored")
     }
 
@@ -115,7 +115,7 @@ import Testing
         let cart = try await service.add(.init(productID: "mug", quantity: 2), to: "u")
         _ = try await service.restore(.init(orderID: "o1"), userID: "u")
         let late = try await Self.problem {
-            _ = try await service.checkout(.init(orderID: "o1", version: cart.version), userID: "u")
+            _ = try await service.checkOut(.init(orderID: "o1", version: cart.version), userID: "u")
         }
         #expect(late.slug == "cart-restored")
         #expect(try await service.cart(of: "u").lines.count == 1)

@@ -24,7 +24,7 @@ import Testing
     static func request(
         _ service: PaymentService, _ card: TestCard, order: String = "o1", amount: Int64 = 1000
     ) async throws -> PaymentAPI.ChargeRequest {
-        let token = try await service.keep(.init(cardNumber: card.rawValue)).cardToken
+        let token = try await service.tokenize(.init(cardNumber: card.rawValue)).cardToken
         return PaymentAPI.ChargeRequest(
             orderID: order, amount: Money(amount), currency: Money.currency, cardToken: token)
     }
@@ -64,7 +64,7 @@ import Testing
 
     @Test func `a card that no bank knows is declined`() async throws {
         let service = try await service()
-        let token = try await service.keep(.init(cardNumber: "4111 1111-1111 1111")).cardToken
+        let token = try await service.tokenize(.init(cardNumber: "4111 1111-1111 1111")).cardToken
         let request = PaymentAPI.ChargeRequest(
             orderID: "o1", amount: Money(1), currency: "EUR", cardToken: token)
         #expect(try await Self.slug { _ = try await service.charge(request, token: .init(1)) } == "card-declined")
@@ -167,7 +167,7 @@ import Testing
     func `what is no card number is refused by name`(number: String) async throws {
         let service = try await service()
         let problem = try await #require(throws: Problem.self) {
-            try await service.keep(.init(cardNumber: number))
+            try await service.tokenize(.init(cardNumber: number))
         }
         #expect(problem.status == 422)
         #expect(problem.extensions["field"] == "card_number")

@@ -33,7 +33,7 @@ enum CartRPC {
             return NoContent()
         }
         app.serve(get) { try await carts.cartToOrder(of: try checked($0, in: partition)) }
-        app.serve(checkOut) { try await carts.checkout($0.request, userID: try checked($0.userID, in: partition)) }
+        app.serve(checkOut) { try await carts.checkOut($0.request, userID: try checked($0.userID, in: partition)) }
         app.serve(restore) { try await carts.restore($0.request, userID: try checked($0.userID, in: partition)) }
     }
 

@@ -51,7 +51,7 @@ struct CartRoutes: Sendable {
         }
         router.post("/internal/carts/:user/checkout") { request, context in
             let body = try await request.decodeStrictly(as: CartAPI.CheckoutRequest.self, context: context)
-            return try Response.json(try await service.checkout(body, userID: try context.identifier("user")))
+            return try Response.json(try await service.checkOut(body, userID: try context.identifier("user")))
         }
         router.post("/internal/carts/:user/restore") { request, context in
             let body = try await request.decodeStrictly(as: CartAPI.RestoreRequest.self, context: context)

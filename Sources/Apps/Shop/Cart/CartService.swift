@@ -128,14 +128,14 @@ final class CartService: Sendable {
 
     /// - Throws: `Problem`: 422 naming the field or `cart-empty`, 409 `cart-changed`, `cart-restored` or
     ///   `order-of-another-user`.
-    func checkout(_ request: CartAPI.CheckoutRequest, userID: String) async throws -> CartAPI.CheckoutResponse {
+    func checkOut(_ request: CartAPI.CheckoutRequest, userID: String) async throws -> CartAPI.CheckoutResponse {
         var errors = FieldErrors()
         errors.check(Identifiers.isRecordID(request.orderID), "order_id", "must be an identifier")
         errors.check(request.version >= 0, "version", "must not be negative")
         try errors.throwIfAny()
         let outcome = try await changing(userID) {
             try await gate.run(for: request.orderID) {
-                try await store.checkout(
+                try await store.checkOut(
                     .init(
                         orderID: request.orderID, userID: userID, version: request.version, now: clock.milliseconds,
                         generation: $0))

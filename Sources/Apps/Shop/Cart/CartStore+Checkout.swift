@@ -28,7 +28,7 @@ extension CartStore {
         var retiredGeneration: Int64? { if case .retired(let generation) = self { generation } else { nil } }
     }
 
-    @Sendable static func checkout(_ checkouts: [Checkout], _ connection: any SQLConnection) throws -> [CheckoutOutcome]
+    @Sendable static func checkOut(_ checkouts: [Checkout], _ connection: any SQLConnection) throws -> [CheckoutOutcome]
     {
         var records = try CheckoutRecords(of: checkouts.map(\.orderID), connection)
         var book = try CartBook(of: checkouts.map(\.userID), connection)

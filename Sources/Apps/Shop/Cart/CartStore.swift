@@ -10,7 +10,7 @@ final class CartStore: Sendable {
     /// Empties the cart of a user, and deletes its idempotency keys.
     let forget: CartWriter<String, Void>
     /// Moves the lines of a cart to an order. It is idempotent for each order.
-    let checkout: CartWriter<Checkout, CheckoutOutcome>
+    let checkOut: CartWriter<Checkout, CheckoutOutcome>
     /// Returns the lines of an order to the cart, and rejects a checkout of that order that arrives later.
     ///
     /// Lines that were added in the meantime stay. Anything beyond the limits of a cart is dropped.
@@ -25,7 +25,7 @@ final class CartStore: Sendable {
         add = CartWriter(database, replica, user: { $0.userID }, body: Self.add)
         remove = CartWriter(database, replica, user: { $0.userID }, body: Self.remove)
         forget = CartWriter(database, replica, user: { $0 }, body: Self.forget)
-        checkout = CartWriter(database, replica, user: { $0.userID }, body: Self.checkout)
+        checkOut = CartWriter(database, replica, user: { $0.userID }, body: Self.checkOut)
         restore = CartWriter(database, replica, user: { $0.userID }, body: Self.restore)
         workingRecords = WorkingRecords(
             database: database, table: "checkouts", linesTable: "checkout_lines", userColumn: "user_id",

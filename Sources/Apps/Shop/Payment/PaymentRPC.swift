@@ -19,7 +19,7 @@ enum PaymentRPC {
             try await payments.store.forgetCards(ofOrders: ids)
             return NoContent()
         }
-        app.serve(tokenize) { try await payments.keep($0) }
+        app.serve(tokenize) { try await payments.tokenize($0) }
         app.serve(charge) { try await payments.charge($0.request, token: $0.token).state }
         app.serve(refund) { try await payments.refund(orderID: $0.request, token: $0.token).state }
     }

@@ -8,7 +8,7 @@ struct PaymentRoutes: Sendable {
     func add(to router: Router<ServiceContext>) {
         router.post("/internal/cards") { request, context in
             let body = try await request.decodeStrictly(as: PaymentAPI.CardRequest.self, context: context)
-            return try Response.json(try await service.keep(body), status: .created)
+            return try Response.json(try await service.tokenize(body), status: .created)
         }
         router.post("/internal/charges") { request, context in
             let token = try request.fencingToken()

@@ -35,7 +35,7 @@ final class PaymentService: Sendable {
     /// Exchanges a card number for a short-lived token.
     ///
     /// - Throws: `Problem` 422 for an invalid card number.
-    func keep(_ request: PaymentAPI.CardRequest) async throws -> PaymentAPI.CardResponse {
+    func tokenize(_ request: PaymentAPI.CardRequest) async throws -> PaymentAPI.CardResponse {
         guard let number = CardNumber(request.cardNumber) else {
             throw FieldErrors.fail("card_number", "must be a card number of 12 to 19 digits with a valid check digit")
         }

@@ -38,7 +38,7 @@ struct LiveAuditorTests {
         let attempt = IdempotencyKey(id).map { OrderStore.Attempt(key: $0, fingerprint: []) }
         _ = try await database.transaction { try OrderStore.insert(order, attempt: attempt, in: $0) }
         _ = try await inventory.reserve(InventoryServiceTests.request(id, [("wind-vane", 2)]), token: token)
-        let card = try await payment.keep(.init(cardNumber: TestCard.approves.rawValue)).cardToken
+        let card = try await payment.tokenize(.init(cardNumber: TestCard.approves.rawValue)).cardToken
         _ = try await payment.charge(
             .init(orderID: id, amount: Money(10), currency: "EUR", cardToken: card), token: token)
         #expect(try await breaches() == [])

@@ -101,8 +101,8 @@ import Testing
                         now: round + Int64($0))
                 }
                 seen.formUnion(
-                    try await twins.compare(checkouts, batch: CartStore.checkout) {
-                        try CartOracle(connection: $1).checkout(
+                    try await twins.compare(checkouts, batch: CartStore.checkOut) {
+                        try CartOracle(connection: $1).checkOut(
                             orderID: $0.orderID, userID: $0.userID, version: $0.version, now: $0.now)
                     })
             default:

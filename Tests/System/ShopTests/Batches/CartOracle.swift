@@ -31,7 +31,7 @@ struct CartOracle {
         return true
     }
 
-    func checkout(
+    func checkOut(
         orderID: String, userID: String, version: Int64, now: Int64
     ) throws -> CartStore.CheckoutOutcome {
         if let found = try Self.find(orderID, connection) {

@@ -13,7 +13,7 @@ import Testing
     /// Fills a cart for each ID, and takes it through an order with the same ID.
     private static func buy(_ ids: [String], _ connection: any SQLConnection) throws {
         _ = try CartStore.add(ids.map { .init(userID: $0, productID: "sky-notebook", quantity: 1) }, connection)
-        _ = try CartStore.checkout(ids.map { .init(orderID: $0, userID: $0, version: 1, now: 0) }, connection)
+        _ = try CartStore.checkOut(ids.map { .init(orderID: $0, userID: $0, version: 1, now: 0) }, connection)
         try run(.reserve(lines, expiresAt: nil, waiting: nil), ids, connection)
         try run(.commit, ids, connection)
     }

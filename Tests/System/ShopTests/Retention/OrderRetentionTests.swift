@@ -31,7 +31,7 @@ import Testing
             { _ = try await shop.inventory.reserve(RetainingShop.request(id), token: ClaimToken(1)) },
             { _ = try await shop.inventory.commit(orderID: id, token: ClaimToken(1)) },
             { _ = try await shop.inventory.release(orderID: id, token: ClaimToken(1)) },
-            { _ = try await shop.carts.checkout(.init(orderID: id, version: 2), userID: id) },
+            { _ = try await shop.carts.checkOut(.init(orderID: id, version: 2), userID: id) },
             { _ = try await shop.carts.restore(.init(orderID: id), userID: id) },
         ]
         for call in calls { await #expect(throws: RetentionGate.orderEnded) { try await call() } }
@@ -42,7 +42,7 @@ import Testing
     @Test func `a stuck order, and one after the clock was set back, are sold below the watermark`() async throws {
         let shop = try await RetainingShop(.sqlite)
         let stuck = try await shop.accept()
-        _ = try await shop.carts.checkout(.init(orderID: stuck, version: 1), userID: stuck)
+        _ = try await shop.carts.checkOut(.init(orderID: stuck, version: 1), userID: stuck)
         try await shop.sell()
         try await shop.pass()
         #expect(try await shop.counts() == [1, 0, 1])

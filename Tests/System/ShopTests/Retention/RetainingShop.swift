@@ -50,7 +50,7 @@ struct RetainingShop: Sendable {
     @discardableResult
     func sell(_ accepted: String? = nil) async throws -> String {
         let id: String = if let accepted { accepted } else { try await accept() }
-        _ = try await carts.checkout(.init(orderID: id, version: 1), userID: id)
+        _ = try await carts.checkOut(.init(orderID: id, version: 1), userID: id)
         _ = try await inventory.reserve(Self.request(id), token: ClaimToken(1))
         _ = try await inventory.commit(orderID: id, token: ClaimToken(1))
         try await orders.confirm(id, at: clock.milliseconds)
