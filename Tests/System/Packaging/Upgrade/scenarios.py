@@ -14,6 +14,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[2] / "SiteLab"))
+import compensation  # noqa: E402
 import control_plane  # noqa: E402
 import mesh  # noqa: E402
 import shop  # noqa: E402
@@ -28,6 +29,7 @@ SCENARIOS: dict[str, Callable[[Rollout, Path, Network], None]] = {
     "control-plane": control_plane.upgrade,
     "shop": shop.upgrade,
     "shop-rollback": functools.partial(shop.upgrade, goes_back=True),
+    "shop-compensation": compensation.compensate,
     "shop-mesh": functools.partial(shop.upgrade, flags=("--mesh",)),
     "shop-postgres": functools.partial(shop.upgrade, on_postgres=True),
     "tickets": tickets.upgrade,

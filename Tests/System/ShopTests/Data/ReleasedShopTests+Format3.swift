@@ -1,3 +1,4 @@
+import ApusSQL
 import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
@@ -59,6 +60,30 @@ extension ReleasedShopTests {
             #expect(login.status == 200, "\(login.text)")
             #expect(try await shop.stop() == 0, "\(shop.log)")
         }
+    }
+
+    @Test func `an open order that format 3 has charged is refunded once when it is cancelled`() async throws {
+        let id = "01MB8J9WFVYKW1GER8SAV30W19"
+        let shop = try await open("format-3/shop-data")
+        // The sample was killed while the bank had Ada's charge, so the test adds the bank's approval.
+        let payments = try SQLiteDatabase(path: shop.data + "/payment.db")
+        try await payments.execute("UPDATE charges SET state = 'approved' WHERE order_id = \(id)")
+        try await payments.execute("INSERT INTO ledger VALUES (\(id), \(id), 'charge', 5000, 'EUR', 1798805189175)")
+        payments.close()
+        let cancel = try await shop.command(["sagas", "cancel", id])
+        try #require(cancel.status == 0, "\(cancel.output)")
+
+        try await shop.start()
+        let ada = try await Customer("ada", client: .shared, url: shop.url)
+        try await eventually { try await ada.orders().contains { $0.id == id && $0.status == "cancelled" } }
+        let cart = try await ada.getWhenReady("/cart").decode(Customer.Cart.self)
+        #expect(cart.lines.map(\.product) == ["blue-mug"])
+        try await stopAndAudit(shop)
+        let ledger = try SQLiteDatabase(path: shop.data + "/payment.db")
+        defer { ledger.close() }
+        let rows = try await ledger.query("SELECT amount FROM ledger WHERE order_id = \(id) ORDER BY kind")
+        let amounts: [Int64] = try rows.map { try $0.decode(at: 0) }
+        #expect(amounts == [5000, -5000])
     }
 
     @Test func `a shop of format 3 with three partitions opens whole`() async throws {
