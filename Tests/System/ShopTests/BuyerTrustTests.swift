@@ -75,8 +75,8 @@ struct BuyerTrustTests {
 
     @Test(arguments: ["unknown-card-token", "cart-changed", "charge-differs"])
     func `a buyer does not read what one service tells another`(slug: String) throws {
-        let refusal = try #require(Problem(slug, status: 409, detail: "internal").asStepError as? OrderRefusal)
-        #expect(refusal.reason.hasSuffix("order again."))
+        let rejection = try #require(Problem(slug, status: 409, detail: "internal").asStepError as? SagaAbort)
+        #expect(rejection.reason.hasSuffix("order again."))
         #expect(Problem(slug, status: 409, detail: "internal").isUnexpectedRejection == (slug == "charge-differs"))
     }
 }

@@ -7,10 +7,8 @@ enum InventoryRPC {
     static let products = RPCMethod<[String], InventoryAPI.ProductList>("shop.Inventory.Products", .safe)
     /// Like `products`, with the units of the whole shop. Only the home partition knows those.
     static let totals: RPCMethod<[String], InventoryAPI.ProductList> = RPCMethod("shop.Inventory.Totals", .safe)
+    /// The try of a TCC: a reservation without a lease.
     static let reserve = RPCMethod<Fenced<InventoryAPI.ReserveRequest>, Reservation.State>(
-        "shop.Inventory.Reserve", .idempotent)
-    /// The try of a TCC: a reservation without a lease. It is a separate method so that an older inventory rejects it.
-    static let hold = RPCMethod<Fenced<InventoryAPI.ReserveRequest>, Reservation.State>(
         "shop.Inventory.Hold", .idempotent)
     static let commit = RPCMethod<Fenced<String>, Reservation.State>("shop.Inventory.Commit", .idempotent)
     static let release = RPCMethod<Fenced<String>, Reservation.State>("shop.Inventory.Release", .idempotent)
@@ -41,8 +39,8 @@ enum InventoryRPC {
             InventoryAPI.ProductList(products: try await inventory.products(ids: $0, isLocal: true))
         }
         app.serve(totals) { InventoryAPI.ProductList(products: try await inventory.products(ids: $0)) }
-        app.serve(reserve) { try await inventory.reserve($0.request, token: $0.token, waits: true).state }
-        app.serve(hold) {
+        app.serve(reserveWithLease) { try await inventory.reserve($0.request, token: $0.token, waits: true).state }
+        app.serve(reserve) {
             try await inventory.reserve($0.request, token: $0.token, waits: true, isTry: true).state
         }
         app.serve(commit) { try await inventory.commit(orderID: $0.request, token: $0.token).state }

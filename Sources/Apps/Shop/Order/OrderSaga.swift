@@ -1,32 +1,39 @@
 import ApusApp
 import ApusSecurity
 
-/// The saga of an order: create → reserve → charge → confirm, with compensation if a step is rejected.
+/// The saga of an order: check out → reserve → charge → commit, with compensation if a step is rejected.
 ///
-/// The stock is a TCC branch, whose try is `reserve`. An order that was stored before TCC was introduced keeps the same
-/// four steps as plain actions: its reservation has a lease, and its confirm can be rejected.
+/// The stock is a TCC branch, whose confirm runs after all other steps.
 enum OrderSaga {
-    /// The names that customers and the dashboard see. They are stored, so they must not change.
-    enum Step: String, CaseIterable, Sendable {
-        case create, reserve, charge, confirm
+    /// The raw values are stored, and customers and the dashboard see them, so they must not change.
+    enum Step: String, Sendable {
+        case checkOut = "create"
+        case reserve, charge
+        case commit = "confirm"
     }
 
-    static func definition(_ steps: OrderSteps) -> Saga<OrderSagaState> {
-        let (sell, confirmations) = (body(steps.confirm), SagaWrites<OrderStore.Ending>(OrderStore.confirm))
-        let confirm: SagaStep<OrderSagaState>.Body = { state, context in
-            try await sell(&state, context)
-            context.atCommit(confirmations, OrderStore.Ending(id: state.orderID, time: steps.clock.milliseconds))
+    /// - Parameter steps: nil in a process that does not run the saga.
+    static func definition(_ steps: OrderSteps?) -> Saga<OrderSagaState> {
+        let confirmations = SagaWrites<OrderStore.Ending>(OrderStore.confirm)
+        let commit: Body = critical { order, context in
+            guard let steps else { return }
+            try await steps.commit(order, context)
+            context.atCommit(confirmations, OrderStore.Ending(id: order.orderID, time: steps.clock.milliseconds))
         }
-        var saga = Saga(
+        var saga = Saga<OrderSagaState>(
             "order",
             steps: [
-                step(.create, steps.takeCart, undo: steps.returnCart),
+                step(
+                    .checkOut, action: critical { try await steps?.checkOut($0, $1) },
+                    undo: critical { order, _ in try await steps?.restore(order) }),
                 .tcc(
-                    Step.reserve.rawValue, retry: retry, deadline: patience, endRetry: untilAnswered,
-                    classify: classify,
-                    confirmStep: Step.confirm.rawValue, try: body(steps.reserve), confirm: confirm,
-                    cancel: body(steps.unreserve)),
-                step(.charge, steps.charge, undo: steps.uncharge),
+                    Step.reserve.rawValue, retry: retry, deadline: stepTimeout, endRetry: untilDone,
+                    classify: classify, confirmStep: Step.commit.rawValue,
+                    try: critical { try await steps?.reserve($0, $1) }, confirm: commit,
+                    cancel: critical { try await steps?.release($0, $1) }),
+                step(
+                    .charge, action: critical { try await steps?.charge($0, $1) },
+                    undo: critical { try await steps?.refund($0, $1) }),
             ])
         saga.hasFixedState = true
         saga.checkpoints = .decisions
@@ -39,36 +46,30 @@ enum OrderSaga {
         maxAttempts: 8, baseDelay: .milliseconds(200), multiplier: 2, maxDelay: .seconds(10), jitter: .full)
 
     /// Compensations and confirms are retried forever, with a capped backoff because a customer's money may be held.
-    static let untilAnswered = RetryPolicy(
+    static let untilDone = RetryPolicy(
         maxAttempts: .max, baseDelay: .milliseconds(200), multiplier: 2, maxDelay: .seconds(30), jitter: .full)
 
     /// The deadline of a step that can be compensated, from its first attempt. After it, the order is cancelled.
-    static let patience = Duration.seconds(120)
+    static let stepTimeout = Duration.seconds(120)
 
-    private typealias Body = @Sendable (OrderSagaState, OrderPeers.Call) async throws -> Void
+    private typealias Body = SagaStep<OrderSagaState>.Body
 
-    /// The default timeout is that of a call, which therefore needs no task and no timer of its own.
-    private static func step(_ name: Step, _ action: @escaping Body, undo: @escaping Body) -> SagaStep<OrderSagaState> {
+    /// The default timeout of an attempt is that of a call, which therefore needs no task and no timer of its own.
+    private static func step(_ name: Step, action: @escaping Body, undo: @escaping Body) -> SagaStep<OrderSagaState> {
         SagaStep(
-            name.rawValue, retry: retry, deadline: patience, compensationRetry: untilAnswered,
-            classify: classify, action: body(action), compensation: body(undo))
+            name.rawValue, retry: retry, deadline: stepTimeout, compensationRetry: untilDone, classify: classify,
+            action: action, compensation: undo)
     }
 
-    private static func body(_ body: @escaping Body) -> SagaStep<OrderSagaState>.Body {
-        { state, context in
-            let call = OrderPeers.Call(
-                fencingToken: context.fencingToken, isFirst: context.attempt == 1 && context.fencingToken == 1,
-                operation: context.operation)
-            do {
-                // Money and stock depend on this call, so it takes precedence over calls for display.
-                try await RequestPriority.$current.withValue(.critical) { [state] in try await body(state, call) }
-            } catch let refusal as OrderRefusal {
-                throw SagaAbort(refusal.reason, isFinal: refusal.isUndone)
-            }
+    /// Money and stock depend on a step's call, so it takes precedence over calls for display.
+    private static func critical(_ body: @escaping @Sendable (OrderSagaState, SagaContext) async throws -> Void) -> Body
+    {
+        { order, context in
+            try await RequestPriority.$current.withValue(.critical) { [order] in try await body(order, context) }
         }
     }
 
-    /// Every error is retried, because a missing response is not a rejection. A rejection is an `OrderRefusal`.
+    /// Every error is retried, because a missing response is not a rejection. A rejection is a `SagaAbort`.
     static let classify: @Sendable (any Error) -> RetryDecision = { error in
         if case .retryAfter(let delay) = RetryDecision.standard(error) { return .retryAfter(delay) }
         if let delay = (error as? Problem)?.retryAfter { return .retryAfter(delay) }

@@ -11,8 +11,8 @@ extension OrderService {
     /// - Throws: `Problem` 502 without a response of the cart service; the draft then stays.
     func settle(_ draft: OrderDraft) async throws {
         do {
-            try await peers.checkOut(draft.state, OrderPeers.Call(fencingToken: 0))
-        } catch is OrderRefusal {
+            try await sagaSteps.checkOut(draft.state)
+        } catch is SagaAbort {
             try await store.database.transaction { connection in
                 if try draft.delete(in: connection), draft.hasAddress == true {
                     try OrderStore.deleteAddress(of: draft.order, in: connection)

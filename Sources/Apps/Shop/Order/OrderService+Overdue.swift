@@ -50,8 +50,8 @@ extension OrderService {
     /// Ends the order if the resolved step would have ended it, because an operator cannot do that by hand.
     static func endOrder(_ id: String, resolving step: String, at now: Int64, in connection: any SQLConnection) throws {
         switch OrderSaga.Step(rawValue: step) {
-        case .create: try OrderStore.cancel(id, reason: OrderSteps.unknownReason, at: now, in: connection)
-        case .confirm: try OrderStore.confirm([.init(id: id, time: now)], in: connection)
+        case .checkOut: try OrderStore.cancel(id, reason: OrderSteps.unknownReason, at: now, in: connection)
+        case .commit: try OrderStore.confirm([.init(id: id, time: now)], in: connection)
         case .reserve, .charge, nil: break
         }
     }

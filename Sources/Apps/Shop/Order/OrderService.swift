@@ -1,11 +1,12 @@
 import ApusApp
+import ApusCoordination
 import ApusSecurity
 
 /// The operations on the orders of one database, independent of HTTP.
 final class OrderService: Sendable {
     let store: OrderStore
     let open: OpenOrders
-    let peers: OrderPeers
+    let sagaSteps: OrderSteps
     let coordinator: SagaCoordinator
     let saga: Saga<OrderSagaState>
     private let starter: SagaStarter<OrderSagaState, OrderStore.NewOrder, OrderStore.Obstacle>
@@ -15,22 +16,29 @@ final class OrderService: Sendable {
     /// Nil unless `store` is one of several.
     let shards: OrderShards?
 
-    init(
-        store: OrderStore, open: OpenOrders, peers: OrderPeers, coordinator: SagaCoordinator,
-        saga: Saga<OrderSagaState>, fingerprint: CardFingerprint, clock: WallClock,
-        settings: @escaping @Sendable () -> OrderSettings, shards: OrderShards?
-    ) {
-        self.store = store
-        self.open = open
-        self.peers = peers
-        self.coordinator = coordinator
-        self.saga = saga
-        self.fingerprint = fingerprint
-        self.clock = clock
-        self.settings = settings
+    /// Each shard has its own coordinator and queue, so that an unavailable shard does not delay the others.
+    init(steps: OrderSteps, shards: OrderShards?, config: ConfigCenter, retention: Duration?, in app: ComponentContext)
+    {
+        sagaSteps = steps
         self.shards = shards
+        store = steps.store
+        clock = steps.clock
+        fingerprint = CardFingerprint(key: app.key)
+        settings = OrderSettings.reader(of: config, sharedAmong: shards?.count ?? 1)
+        var limits = SagaCoordinator.Settings()
+        // `OrderRetention` must come first, because it checks a saga against its order.
+        limits.retention = Self.sagaRetention + (retention ?? .zero)
+        limits.maxConcurrent = settings().maxRunning
+        coordinator = SagaCoordinator(
+            database: steps.store.database, owner: app.sagaOwner, settings: limits,
+            wallClock: { steps.clock.milliseconds }, logger: app.logger)
+        saga = OrderSaga.definition(steps)
+        coordinator.register(saga)
+        app.partition?.admit(sagasOf: coordinator) { OrderSagaState.userID(in: $1) }
+        self.open = OpenOrders(store: steps.store, concurrency: limits.maxConcurrent)
+        coordinator.onEnd(open.ended)
         starter = coordinator.batchedStart(saga, key: { $0.order.userID }, OrderStore.accept)
-        coordinator.onResolve { try Self.endOrder($1, resolving: $0, at: clock.milliseconds, in: $2) }
+        coordinator.onResolve { try Self.endOrder($1, resolving: $0, at: steps.clock.milliseconds, in: $2) }
     }
 
     struct Placement: Sendable {
@@ -41,6 +49,8 @@ final class OrderService: Sendable {
         let place: QueueEstimate.Place?
     }
 
+    /// How long the steps of a finished order remain visible.
+    private static let sagaRetention: Duration = .seconds(90 * 86_400)
     /// How often a request starts again because of concurrent requests of the same user.
     private static let maxRounds = 8
 
@@ -97,14 +107,18 @@ final class OrderService: Sendable {
             try await checkCapacity(settings)
         }
         let cart: CartSnapshot
-        do { cart = try await peers.cart(user) } catch { throw Self.notTaken(after: error, of: "cart") }
+        do {
+            cart = CartSnapshot(try await sagaSteps.carts.call(CartRPC.get, user))
+        } catch { throw Self.notTaken(after: error, of: "cart") }
         if condition != nil || cart.lines.isEmpty || !cart.isSound {
             try await check(cart, of: user, against: condition)
         }
         var token: String = ""
         if cart.total > 0 {
             guard let card else { throw Self.cardIsMissing }
-            do { token = try await peers.tokenize(card) } catch { throw Self.notTaken(after: error, of: "payment") }
+            do {
+                token = try await sagaSteps.payments.call(PaymentRPC.tokenize, .init(cardNumber: card.digits)).cardToken
+            } catch { throw Self.notTaken(after: error, of: "payment") }
         }
         let order = Order(
             id: Identifiers.next(at: clock), userID: user, status: .pending, reason: nil, total: cart.total,
@@ -114,14 +128,14 @@ final class OrderService: Sendable {
         let new = OrderStore.NewOrder(
             order: order, attempt: attempt, limits: settings.limits, slot: try shards?.place(of: user).slot,
             place: place, address: address)
-        guard condition == nil else { return try await acceptAfterTakingCart(new, state) }
+        guard condition == nil else { return try await acceptAfterCheckOut(new, state) }
         // Before the commit, because the saga may end before this task continues. Nobody can know the ID of an order that is not stored.
         if place == nil, address == nil { open.remember(order) }
         if let obstacle = try await starter(id: order.id, state: state, new) {
             return try await resolve(obstacle, attempt)
         }
         open.accepted()
-        if place != nil { await takeCartEarly(state) }
+        if place != nil { await checkOutEarly(state) }
         return Placement(order: order, isNew: true, place: place)
     }
 
@@ -139,7 +153,7 @@ final class OrderService: Sendable {
     }
 
     @inline(never)
-    private func acceptAfterTakingCart(_ new: OrderStore.NewOrder, _ state: OrderSagaState) async throws -> Placement? {
+    private func acceptAfterCheckOut(_ new: OrderStore.NewOrder, _ state: OrderSagaState) async throws -> Placement? {
         let draft = OrderDraft(
             order: new.order, state: state, key: new.attempt?.key.text, fingerprint: new.attempt?.fingerprint ?? [],
             hasAddress: new.address != nil)
@@ -174,10 +188,8 @@ final class OrderService: Sendable {
 
     /// A queued buyer may change the cart, which would cancel the order. The saga repeats the call and handles errors.
     @inline(never)
-    private func takeCartEarly(_ state: OrderSagaState) async {
-        try? await Deadline.within(.seconds(1)) {
-            try await peers.checkOut(state, OrderPeers.Call(fencingToken: 0))
-        }
+    private func checkOutEarly(_ state: OrderSagaState) async {
+        try? await Deadline.within(.seconds(1)) { try await sagaSteps.checkOut(state) }
     }
 
     private func repeated(_ order: Order, _ fingerprint: [UInt8], _ attempt: OrderStore.Attempt?) async throws
@@ -193,15 +205,15 @@ final class OrderService: Sendable {
     @inline(never)
     private static func notTaken(after error: any Error, of service: String) -> any Error {
         guard let problem = error as? Problem, problem.status >= 500 || problem.status == 429 else { return error }
-        var refusal = Problem(
+        var rejection = Problem(
             "order-not-taken", status: 503, title: "Order Not Taken",
             detail: "The order was not placed and nothing was charged, because a required service is unavailable. "
                 + "Retry with the same Idempotency-Key.")
         // The service that failed may be a dependency of the one that was called.
-        refusal.failedService = problem.failedService ?? service
-        refusal.extensions["policy"] = problem.extensions["policy"]
-        refusal.headers[ServiceResponse.failedServiceHeader] = problem.headers[ServiceResponse.failedServiceHeader]
-        return refusal.retrying(after: problem.retryAfter ?? .seconds(1))
+        rejection.failedService = problem.failedService ?? service
+        rejection.extensions["policy"] = problem.extensions["policy"]
+        rejection.headers[ServiceResponse.failedServiceHeader] = problem.headers[ServiceResponse.failedServiceHeader]
+        return rejection.retrying(after: problem.retryAfter ?? .seconds(1))
     }
 
     @inline(never)

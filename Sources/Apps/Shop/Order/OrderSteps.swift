@@ -1,5 +1,5 @@
+import ApusApp
 import ApusSecurity
-import ApusTransactions
 
 /// The actions and compensations of an order's saga.
 ///
@@ -10,101 +10,128 @@ import ApusTransactions
 ///
 /// After a crash the saga repeats steps that had succeeded, so later steps may have run before any call but the first.
 final class OrderSteps: Sendable {
-    let peers: OrderPeers
+    static let unknownReason: String = "We could not process your order in time. Please order again."
+
+    let carts: Peer
+    let inventory: Peer
+    let payments: Peer
     let store: OrderStore
     let clock: WallClock
+    private let logger: Logger
 
-    init(peers: OrderPeers, store: OrderStore, clock: WallClock) {
-        self.peers = peers
+    init(carts: Peer, inventory: Peer, payments: Peer, store: OrderStore, clock: WallClock, logger: Logger) {
+        self.carts = carts
+        self.inventory = inventory
+        self.payments = payments
         self.store = store
         self.clock = clock
+        self.logger = logger
     }
 
-    /// Takes the cart, if it is still the one that the order shows.
-    func takeCart(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await refusable(state, call, undoesItself: call.isFirst) {
-            try await peers.checkOut(state, call)
+    func checkOut(_ order: OrderSagaState, _ context: SagaContext) async throws {
+        try await rejectable(order, context, undoesItself: context.isFirst) {
+            try await checkOut(order)
         } undo: {
             // No earlier step exists whose compensation could cancel the order.
-            try await returnCart(state, call)
+            try await restore(order)
         }
+    }
+
+    /// Takes the cart, if it is still the one that the order shows. The order's saga need not have begun.
+    @inline(__always)
+    func checkOut(_ order: OrderSagaState) async throws {
+        let request = CartAPI.CheckoutRequest(orderID: order.orderID, version: order.cartVersion)
+        try await call(carts, CartRPC.checkOut, .init(userID: order.userID, request: request))
     }
 
     /// The last compensation, which restores the cart and cancels the order.
-    func returnCart(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await peers.restoreCart(state, call)
-        try await store.cancel(state.orderID, reason: Self.unknownReason, at: clock.milliseconds)
+    func restore(_ order: OrderSagaState) async throws {
+        let request = CartAPI.RestoreRequest(orderID: order.orderID)
+        try await call(carts, CartRPC.restore, .init(userID: order.userID, request: request))
+        try await store.cancel(order.orderID, reason: Self.unknownReason, at: clock.milliseconds)
     }
 
-    func reserve(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await refusable(state, call) {
-            try await peers.reserve(state, call)
+    func reserve(_ order: OrderSagaState, _ context: SagaContext) async throws {
+        try await rejectable(order, context) {
+            let method = context.operation == .try ? InventoryRPC.reserve : InventoryRPC.reserveWithLease
+            try await call(inventory, method, context.fenced(order.reservation))
         } undo: {
-            try await peers.release(state, call)
+            try await release(order, context)
         }
     }
 
-    func unreserve(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await peers.release(state, call)
+    func release(_ order: OrderSagaState, _ context: SagaContext) async throws {
+        try await call(inventory, InventoryRPC.release, context.fenced(order.orderID))
     }
 
-    func charge(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await refusable(state, call) {
-            if state.total > 0 { try await peers.charge(state, call) }
+    func charge(_ order: OrderSagaState, _ context: SagaContext) async throws {
+        try await rejectable(order, context) {
+            guard order.total > 0 else { return }
+            let request = PaymentAPI.ChargeRequest(
+                orderID: order.orderID, amount: Money(order.total), currency: order.currency, cardToken: order.cardToken
+            )
+            try await call(payments, PaymentRPC.charge, context.fenced(request))
         } undo: {
-            try await uncharge(state, call)
+            try await refund(order, context)
         }
     }
 
-    func uncharge(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
+    func refund(_ order: OrderSagaState, _ context: SagaContext) async throws {
+        guard order.total > 0 else { return }
         // A resumed saga also undoes a charge that it never began, which says nothing about the buyer.
-        guard state.total > 0, try await peers.refund(state, call) != .cancelled else { return }
-        try await store.noteUnpaid(state.orderID, of: state.userID, at: clock.milliseconds)
+        guard try await call(payments, PaymentRPC.refund, context.fenced(order.orderID)) != .cancelled else { return }
+        try await store.noteUnpaid(order.orderID, of: order.userID, at: clock.milliseconds)
     }
 
-    /// The point of no return: the goods are sold. The commit that ends the saga then confirms the order.
-    ///
-    /// It is retried until there is a response. As a plain action, on a reservation with a lease, it can find the goods out of
-    /// stock, which cancels the order (`unreserve` then rejects late calls).
-    func confirm(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        if call.operation == .confirm {
-            try await peers.commit(state, call)
-        } else {
-            try await refusable(state, call) {
-                try await peers.commit(state, call)
-            } undo: {
-            }
-        }
+    /// Sells the goods, which is the point of no return. It is retried until there is a response.
+    func commit(_ order: OrderSagaState, _ context: SagaContext) async throws {
+        guard context.operation == .confirm else { return try await commitWithLease(order, context) }
+        try await call(inventory, InventoryRPC.commit, context.fenced(order.orderID))
     }
 
     /// - Parameter undoesItself: false leaves the undo to the saga, which first undoes the later steps.
-    private func refusable(
-        _ state: OrderSagaState, _ call: OrderPeers.Call, undoesItself: Bool = true, _ body: () async throws -> Void,
+    func rejectable(
+        _ order: OrderSagaState, _ context: SagaContext, undoesItself: Bool = true, _ action: () async throws -> Void,
         undo: () async throws -> Void
     ) async throws {
-        if !call.isFirst, let noted = try await store.refusal(of: state.orderID) { throw noted }
+        if !context.isFirst, let reason = try await store.rejection(of: order.orderID) {
+            throw SagaAbort(reason, isFinal: false)
+        }
         do {
-            try await body()
-        } catch var refusal as OrderRefusal {
-            try await store.note(refusal, for: state.orderID)
-            if undoesItself {
-                try await undo()
-                refusal.isUndone = true
-            }
-            throw refusal
+            try await action()
+        } catch let rejection as SagaAbort {
+            try await store.recordRejection(rejection.reason, of: order.orderID)
+            if undoesItself { try await undo() }
+            throw SagaAbort(rejection.reason, isFinal: undoesItself)
         }
     }
 
-    static let unknownReason = "We could not process your order in time. Please order again."
+    /// - Throws: `Problem.asStepError`, or any error with an unknown outcome.
+    @discardableResult
+    func call<Input, Output>(_ peer: Peer, _ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
+        do { return try await peer.call(method, input) } catch { throw stepError(of: error, from: peer) }
+    }
+
+    /// Not inlined, because a problem would enlarge the async frame of every call.
+    @inline(never)
+    private func stepError(of error: any Error, from peer: Peer) -> any Error {
+        guard let problem = error as? Problem else { return error }
+        if problem.isUnexpectedRejection {
+            logger.warning(
+                "a service rejected a step of an order",
+                metadata: [
+                    "service": "\(peer.name)", "status": "\(problem.status)", "title": "\(problem.title)",
+                    "detail": "\(problem.detail ?? "")",
+                ])
+        }
+        return problem.asStepError
+    }
 }
 
-/// A final rejection by a service: the card is declined, the stock is gone, the cart has changed.
-struct OrderRefusal: Error, Equatable {
-    /// For the customer.
-    let reason: String
-    /// Whether the step has been undone already, so that the service rejects a duplicate of its call too.
-    var isUndone = false
-}
+extension SagaContext {
+    /// Whether this is the step's first attempt under the saga's first claim, so that no rejection can precede it.
+    fileprivate var isFirst: Bool { attempt == 1 && fencingToken == 1 }
 
-/// Another coordinator has taken over this saga, so this one must stop working on it.
-struct OrderClaimLost: Error, Equatable {}
+    /// Adds the token with which a service rejects the calls of an earlier coordinator.
+    func fenced<Input>(_ input: Input) -> Fenced<Input> { Fenced(request: input, fencingToken: fencingToken) }
+}

@@ -95,19 +95,15 @@ struct OrderStore: Sendable {
     }
 
     /// Records a rejection before any compensation runs, so that the saga never moves forward again.
-    func note(_ refusal: OrderRefusal, for id: String) async throws {
+    func recordRejection(_ reason: String, of id: String) async throws {
         try await database.execute(
-            """
-            UPDATE orders SET reason = COALESCE(reason, \(refusal.reason))
-            WHERE id = \(id) AND status = 'pending'
-            """)
+            "UPDATE orders SET reason = COALESCE(reason, \(reason)) WHERE id = \(id) AND status = 'pending'")
     }
 
-    /// Returns the recorded rejection, if any.
-    func refusal(of id: String) async throws -> OrderRefusal? {
+    /// Returns the reason of the recorded rejection, if any.
+    func rejection(of id: String) async throws -> String? {
         try await database.read { connection in
-            try connection.queryOne("SELECT reason FROM orders WHERE id = \(id)")?
-                .decode("reason", as: String?.self).map { OrderRefusal(reason: $0) }
+            try connection.queryOne("SELECT reason FROM orders WHERE id = \(id)")?.decode("reason", as: String?.self)
         }
     }
 

@@ -23,11 +23,14 @@ struct Orders: Component {
         let config: ConfigCenter = try app.operatorSettings(OrderSettings.all, check: OrderSettings.flaw)
         let retention: Duration? = try app.dependency(ShopSettings.dependency).retention
         let shards: OrderShards? = try app.dependency(OrderShards.dependency)
-        let peers = OrderPeers(carts: carts, inventory: inventory, payments: payments, logger: app.logger)
         let databases: [any SQLDatabase] = try shards?.databases ?? [app.database]
-        let desk = OrderDesk(
-            services: databases.map { service(on: $0, of: shards, in: app, peers, config, retention: retention) },
-            shards: shards)
+        let services: [OrderService] = databases.map { database in
+            let steps = OrderSteps(
+                carts: carts, inventory: inventory, payments: payments,
+                store: OrderStore(database: database, partition: app.partition), clock: app.clock, logger: app.logger)
+            return OrderService(steps: steps, shards: shards, config: config, retention: retention, in: app)
+        }
+        let desk = OrderDesk(services: services, shards: shards)
         let budget = ResiliencePolicy.Configuration(retryBudget: SagaCoordinator.Settings().retryBudget)
         app.policies?.add("order-steps", builtIn: budget) {
             for service in desk.services { service.coordinator.update(retryBudget: $0.retryBudget) }
@@ -80,31 +83,6 @@ struct Orders: Component {
         app.serveBehindGateway(buyers: verifier)
     }
 
-    /// Each shard has its own coordinator and queue, so that an unavailable shard does not delay the others.
-    private static func service(
-        on database: any SQLDatabase, of shards: OrderShards?, in app: ComponentContext, _ peers: OrderPeers,
-        _ config: ConfigCenter, retention: Duration?
-    ) -> OrderService {
-        let store = OrderStore(database: database, partition: app.partition)
-        let saga = OrderSaga.definition(OrderSteps(peers: peers, store: store, clock: app.clock))
-        var settings = SagaCoordinator.Settings()
-        // `OrderRetention` must come first, because it checks a saga against its order.
-        settings.retention = sagaRetention + (retention ?? .zero)
-        let current = OrderSettings.reader(of: config, sharedAmong: shards?.count ?? 1)
-        settings.maxConcurrent = current().maxRunning
-        let coordinator = SagaCoordinator(
-            database: database, owner: app.sagaOwner, settings: settings,
-            wallClock: { [clock = app.clock] in clock.milliseconds }, logger: app.logger)
-        coordinator.register(saga)
-        app.partition?.admit(sagasOf: coordinator) { OrderSagaState.userID(in: $1) }
-        let open = OpenOrders(store: store, concurrency: settings.maxConcurrent)
-        coordinator.onEnd(open.ended)
-        return OrderService(
-            store: store, open: open, peers: peers, coordinator: coordinator, saga: saga,
-            fingerprint: CardFingerprint(key: app.key), clock: app.clock,
-            settings: current, shards: shards)
-    }
-
     /// Follows the settings `max_running` and `overdue_seconds`.
     private struct Pace: Service {
         let config: ConfigCenter
@@ -128,7 +106,4 @@ struct Orders: Component {
     private static let relayInterval = Duration.milliseconds(100)
     /// A partition has only a share of the events, so its batches take longer to fill.
     private static let partitionRelayInterval: Duration = .milliseconds(400)
-
-    /// How long the steps of a finished order remain visible.
-    private static let sagaRetention = Duration.seconds(90 * 86_400)
 }

@@ -136,7 +136,7 @@ extension SiteOrders {
         if stage == .pending, copy.stage != .pending {
             // A restored saga runs again, but its customer may have seen the cancellation and placed a new order.
             guard let reason = copy.order.reason, copy.order.status == .cancelled else { return }
-            return try await desk.service(of: copy.order.userID).store.note(OrderRefusal(reason: reason), for: id)
+            return try await desk.service(of: copy.order.userID).store.recordRejection(reason, of: id)
         }
         if let own, let stage, stage > copy.stage {
             return try await copies.publish(OrderCopy(own, key: copy.key, home: site.name))

@@ -1,13 +1,16 @@
+import ApusCoordination
 import ApusPrimitives
-import ApusRPC
+import ApusSecurity
+import Logging
 
+@testable import ApusApp
 @testable import shop
 
-/// Cart, inventory and payment as far as one order sees them, behind a network that loses, delays and doubles.
+/// Cart, inventory and payment as far as one order sees them, behind a network that loses, delays and duplicates.
 ///
 /// They keep to the rules of the real ones: everything is idempotent, an undo works on what never happened, and what
-/// comes after an undo is refused.
-final class FakePeers: Sendable {
+/// comes after an undo is rejected.
+final class FakePeers: PeerTransport {
     enum Cart: Sendable { case untouched, taken, restored }
     enum Stock: Sendable { case untouched, held, sold, expired, released }
     enum Money: Sendable { case untouched, taken, declined, givenBack, calledOff }
@@ -16,6 +19,7 @@ final class FakePeers: Sendable {
     enum Fault: CaseIterable, Sendable { case none, requestLost, answerLost, late, doubled }
 
     struct Lost: Error {}
+    struct UnknownMethod: Error {}
 
     struct State: Sendable {
         var random: SeededRandom
@@ -25,6 +29,7 @@ final class FakePeers: Sendable {
         /// Of ten tries to reserve, how many find the stock gone; it may be back at the next.
         var outOfStockInTen = 0
         var declines = false
+        /// Whether a reservation with a lease expires before its commit.
         var expires = false
 
         var cart = Cart.untouched
@@ -58,7 +63,7 @@ final class FakePeers: Sendable {
         state.withLock { $0.faultsInTen = 0 }
     }
 
-    private func call(_ body: @escaping @Sendable (inout State) throws -> Void) throws {
+    private func send(_ body: @escaping @Sendable (inout State) throws -> Void) throws {
         try state.withLock { state in
             if !state.underway.isEmpty, Int.random(in: 0..<3, using: &state.random) == 0 {
                 let late = state.underway.remove(at: Int.random(in: 0..<state.underway.count, using: &state.random))
@@ -81,28 +86,56 @@ final class FakePeers: Sendable {
         }
     }
 
-    var peers: OrderPeers {
-        OrderPeers(
-            cart: { _ in throw Lost() }, tokenize: { _ in throw Lost() },
-            checkOut: { _, _ in try self.call(Self.checkOut) }, restoreCart: { _, _ in try self.call(Self.restore) },
-            reserve: { _, _ in try self.call(Self.reserve) }, release: { _, _ in try self.call(Self.release) },
-            charge: { _, _ in try self.call(Self.charge) },
-            refund: { _, _ in
-                try self.call(Self.refund)
-                return self.state.withLock {
-                    $0.money == .calledOff ? .cancelled : $0.money == .declined ? .declined : .refunded
-                }
-            },
-            commit: { _, _ in try self.call(Self.commit) })
+    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, at component: String) async throws
+        -> Output
+    {
+        guard let output = try respond(to: method.signature.name, at: component) as? Output else {
+            throw UnknownMethod()
+        }
+        return output
+    }
+
+    /// The names are spelled out, because other releases serve them too.
+    private func respond(to method: String, at component: String) throws -> Any {
+        switch (component, method) {
+        case ("cart", "shop.Carts.CheckOut"):
+            try send(Self.checkOut)
+            return CartAPI.CheckoutResponse(orderID: "A", lines: [])
+        case ("cart", "shop.Carts.Restore"):
+            try send(Self.restore)
+            return CartAPI.RestoreResponse(orderID: "A", version: 2)
+        case ("inventory", "shop.Inventory.Hold"):
+            state.withLock { $0.expires = false }
+            try send(Self.reserve)
+            return Reservation.State.held
+        case ("inventory", "shop.Inventory.Reserve"):
+            try send(Self.reserve)
+            return Reservation.State.held
+        case ("inventory", "shop.Inventory.Release"):
+            try send(Self.release)
+            return Reservation.State.released
+        case ("inventory", "shop.Inventory.Commit"):
+            try send(Self.commit)
+            return Reservation.State.committed
+        case ("payment", "shop.Payments.Charge"):
+            try send(Self.charge)
+            return Charge.State.approved
+        case ("payment", "shop.Payments.Refund"):
+            try send(Self.refund)
+            let money = state.withLock { $0.money }
+            let charge: Charge.State = money == .calledOff ? .cancelled : money == .declined ? .declined : .refunded
+            return charge
+        default: throw UnknownMethod()
+        }
     }
 
     private static func checkOut(_ state: inout State) throws {
         switch state.cart {
         case .untouched:
-            if state.cartChanged { throw OrderRefusal(reason: "the cart has changed") }
+            if state.cartChanged { throw Problem("cart-changed", status: 409, detail: "changed") }
             state.cart = .taken
         case .taken: break
-        case .restored: throw OrderRefusal(reason: "the cart was given back")
+        case .restored: throw Problem("cart-restored", status: 409, detail: "restored")
         }
     }
 
@@ -112,11 +145,11 @@ final class FakePeers: Sendable {
         switch state.stock {
         case .untouched, .expired:
             if Int.random(in: 0..<10, using: &state.random) < state.outOfStockInTen {
-                throw OrderRefusal(reason: "out of stock")
+                throw Problem("out-of-stock", status: 409, detail: "out of stock")
             }
             state.stock = .held
         case .held, .sold: break
-        case .released: throw OrderRefusal(reason: "released")
+        case .released: throw Problem("reservation-released", status: 409, detail: "released")
         }
     }
 
@@ -126,10 +159,10 @@ final class FakePeers: Sendable {
         switch state.money {
         case .untouched:
             state.money = state.declines ? .declined : .taken
-            if state.declines { throw OrderRefusal(reason: "card declined") }
+            if state.declines { throw Problem("card-declined", status: 402, detail: "card declined") }
         case .taken: break
-        case .declined: throw OrderRefusal(reason: "card declined")
-        case .givenBack, .calledOff: throw OrderRefusal(reason: "called off")
+        case .declined: throw Problem("card-declined", status: 402, detail: "card declined")
+        case .givenBack, .calledOff: throw Problem("charge-called-off", status: 409, detail: "cancelled")
         }
     }
 
@@ -145,10 +178,23 @@ final class FakePeers: Sendable {
         switch state.stock {
         case .held where state.expires:
             state.stock = .expired
-            throw OrderRefusal(reason: "sold to somebody else meanwhile")
+            throw Problem("out-of-stock", status: 409, detail: "sold to somebody else meanwhile")
         case .held: state.stock = .sold
         case .sold: break
-        case .untouched, .expired, .released: throw OrderRefusal(reason: "nothing is reserved")
+        case .untouched, .expired, .released:
+            throw Problem("no-reservation", status: 404, detail: "nothing is reserved")
         }
     }
+}
+
+/// Returns the steps of an order, with peers whose calls go to `transport`.
+func orderSteps(over transport: any PeerTransport, store: OrderStore, clock: WallClock) -> OrderSteps {
+    let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+    var environment = ComponentEnvironment(
+        instance: ComponentInstance(Orders.name), components: [], database: nil, store: EmbeddedStore(), logger: logger)
+    environment.transport = transport
+    return OrderSteps(
+        carts: Peer(Carts.name, key: nil, from: environment),
+        inventory: Peer(Inventory.name, key: nil, from: environment),
+        payments: Peer(Payments.name, key: nil, from: environment), store: store, clock: clock, logger: logger)
 }

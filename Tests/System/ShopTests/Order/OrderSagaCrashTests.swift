@@ -1,3 +1,4 @@
+import ApusApp
 import ApusChannels
 import ApusPrimitives
 import ApusSQL
@@ -19,7 +20,8 @@ struct OrderSagaCrashTests {
 
         init(_ scenario: Scenario) async throws {
             store = OrderStore(
-                database: try await Fixtures.database(ShopPart.order.migrations + ShopPart.order.formatMigrations))
+                database: try await Fixtures.database(
+                    Orders.migrations + [Outbox.batchMigration, SagaCoordinator.compactMigration]))
             fake.state.withLock { state in
                 state.cartChanged = scenario == .cartChanged
                 state.outOfStockInTen = scenario == .outOfStock ? 10 : 0
@@ -33,12 +35,12 @@ struct OrderSagaCrashTests {
         /// - Returns: whether the saga ended.
         func coordinate(placing: Bool, crashAt: Int?) async throws -> Bool {
             let (stopped, passed) = (Signal<Bool>(), Locked(0))
-            let peers = peers {
+            let peers = CrashingPeers(fake: fake) {
                 guard passed.withLock({ exchange(&$0, with: $0 + 1) }) == crashAt else { return }
                 stopped.send(false)
                 try await Signal<Void>().value
             }
-            let saga = OrderSaga.definition(OrderSteps(peers: peers, store: store, clock: .system))
+            let saga = OrderSaga.definition(orderSteps(over: peers, store: store, clock: .system))
             let coordinator = SagaCoordinator(
                 database: store.database, owner: "order-1",
                 logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
@@ -61,28 +63,27 @@ struct OrderSagaCrashTests {
             let start = coordinator.batchedStart(saga, key: { $0.order.userID }, OrderStore.accept)
             _ = try await start(id: "A", state: state, OrderStore.NewOrder(order: order))
         }
+    }
 
-        private func peers(point: @escaping @Sendable () async throws -> Void) -> OrderPeers {
-            func guarded<Value>(_ call: @escaping @Sendable (OrderSagaState, OrderPeers.Call) async throws -> Value)
-                -> @Sendable (OrderSagaState, OrderPeers.Call) async throws -> Value
-            {
-                { state, context in
-                    try await point()
-                    let result: Result<Value, any Error>
-                    do { result = .success(try await call(state, context)) } catch { result = .failure(error) }
-                    try await point()
-                    return try result.get()
-                }
+    /// Passes a point before and after each call.
+    private struct CrashingPeers: PeerTransport {
+        let fake: FakePeers
+        let point: @Sendable () async throws -> Void
+
+        func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, at component: String) async throws
+            -> Output
+        {
+            try await point()
+            if method.signature.name == CartRPC.restore.signature.name {
+                let isUndone = fake.state.withLock { $0.stock != .held && $0.money != .taken }
+                #expect(isUndone, "the order is cancelled only after everything else is undone")
             }
-            let (fake, plain) = (fake, fake.peers)
-            return OrderPeers(
-                cart: plain.cart, tokenize: plain.tokenize, checkOut: guarded(plain.checkOut),
-                restoreCart: guarded { state, call in
-                    let isUndone = fake.state.withLock { $0.stock != .held && $0.money != .taken }
-                    #expect(isUndone, "the order is cancelled only after everything else is undone")
-                    try await plain.restoreCart(state, call)
-                }, reserve: guarded(plain.reserve), release: guarded(plain.release), charge: guarded(plain.charge),
-                refund: guarded(plain.refund), commit: guarded(plain.commit))
+            let result: Result<Output, any Error>
+            do { result = .success(try await fake.call(method, input, at: component)) } catch {
+                result = .failure(error)
+            }
+            try await point()
+            return try result.get()
         }
     }
 
@@ -95,7 +96,7 @@ struct OrderSagaCrashTests {
             let run = try await Run(scenario)
             let hasEnded = try await run.coordinate(placing: true, crashAt: point)
             if !hasEnded {
-                if isRejectedMeanwhile { try await run.store.note(OrderRefusal(reason: "elsewhere"), for: "A") }
+                if isRejectedMeanwhile { try await run.store.recordRejection("elsewhere", of: "A") }
                 #expect(try await run.coordinate(placing: false, crashAt: nil))
             }
             let status = try #require(try await run.store.order("A")).status

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPrimitives
 import ApusSQL
 import ApusSecurity
@@ -30,32 +31,32 @@ struct OrderStepsTests {
         let peers = FakePeers(seed: seed, faultsInTen: faultsInTen)
         let state = OrderSagaState(order, cartVersion: 1, cardToken: "token")
         return Run(
-            peers: peers, store: store, steps: OrderSteps(peers: peers.peers, store: store, clock: Self.clock),
+            peers: peers, store: store, steps: orderSteps(over: peers, store: store, clock: Self.clock),
             state: state)
     }
 
-    private typealias Body = @Sendable (OrderSagaState, OrderPeers.Call) async throws -> Void
+    private typealias Body = @Sendable (OrderSagaState, SagaContext) async throws -> Void
 
-    /// Tries as a saga does: up to four times, then back; `confirm` and every undo until they succeed.
+    /// Tries as a saga does: up to four times, then back; `commit` and every undo until they succeed.
     private func drive(_ run: Run, isTCC: Bool = true) async throws {
+        let restore: Body = { [steps = run.steps] state, _ in try await steps.restore(state) }
         let steps: [(forward: Body, undo: Body?, attempts: Int)] = [
-            (run.steps.takeCart, run.steps.returnCart, 4), (run.steps.reserve, run.steps.unreserve, 4),
-            (run.steps.charge, run.steps.uncharge, 4), (run.steps.confirm, nil, 10_000),
+            (run.steps.checkOut(_:_:), restore, 4), (run.steps.reserve, run.steps.release, 4),
+            (run.steps.charge, run.steps.refund, 4), (run.steps.commit, nil, 10_000),
         ]
-        // The reservation of a try has no lease.
-        if isTCC { run.peers.state.withLock { $0.expires = false } }
         var undone: [Body] = []
         for (step, operation) in zip(steps, [SagaOperation.action, .try, .action, .confirm]) {
-            let call = OrderPeers.Call(fencingToken: 1, operation: isTCC ? operation : .action)
             var isDone = false
             var isUncertain = false
-            attempts: for _ in 1...step.attempts {
+            attempts: for attempt in 1...step.attempts {
+                let context = SagaContext(
+                    sagaID: "A", step: "", operation: isTCC ? operation : .action, attempt: attempt)
                 do {
-                    try await step.forward(run.state, call)
+                    try await step.forward(run.state, context)
                     isDone = true
                     break attempts
-                } catch let refusal as OrderRefusal {
-                    if !refusal.isUndone { isUncertain = true }
+                } catch let rejection as SagaAbort {
+                    if rejection.isFinal == false { isUncertain = true }
                     break attempts
                 } catch is FakePeers.Lost {
                     isUncertain = true
@@ -68,11 +69,11 @@ struct OrderStepsTests {
     }
 
     private func compensate(_ undone: [Body], _ run: Run) async throws {
-        let call = OrderPeers.Call(fencingToken: 1)
+        let context = SagaContext(sagaID: "A", step: "", operation: .compensation)
         for undo in undone.reversed() {
             for attempt in 1... {
                 do {
-                    try await undo(run.state, call)
+                    try await undo(run.state, context)
                     break
                 } catch is FakePeers.Lost {
                     if attempt == 10_000 { throw FakePeers.Lost() }
@@ -105,7 +106,7 @@ struct OrderStepsTests {
         #expect(ends == [.confirmed, .cancelled])
     }
 
-    @Test func theReasonIsTheFirstRefusal() async throws {
+    @Test func theReasonIsTheFirstRejection() async throws {
         let run = try await begin(seed: 1, faultsInTen: 0)
         run.peers.state.withLock { ($0.cartChanged, $0.outOfStockInTen, $0.declines) = (false, 0, true) }
         try await drive(run)
@@ -119,8 +120,12 @@ struct OrderStepsTests {
         run.peers.state.withLock { $0.cartChanged = true }
         try await drive(run)
         let order = try #require(try await run.store.order("A", of: "ada"))
-        #expect(order.reason == "the cart has changed")
+        #expect(order.reason?.hasPrefix("Your cart has changed") == true)
         #expect(run.peers.state.withLock { $0.stock } == .untouched)
+    }
+
+    @Test func `a stale fencing token does not cancel the order`() {
+        #expect(Problem.staleFencingToken(given: 1, highest: 2).asStepError is Problem)
     }
 
     @Test func anEndedOrderKeepsItsEnd() async throws {

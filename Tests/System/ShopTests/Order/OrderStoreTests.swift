@@ -101,9 +101,9 @@ struct OrderStoreTests {
     @Test func theFirstReasonStays() async throws {
         let store = try await Self.makeStore()
         _ = try await Self.insert(Self.order("A"), into: store)
-        try await store.note(OrderRefusal(reason: "declined"), for: "A")
-        try await store.note(OrderRefusal(reason: "something else"), for: "A")
-        #expect(try await store.refusal(of: "A")?.reason == "declined")
+        try await store.recordRejection("declined", of: "A")
+        try await store.recordRejection("something else", of: "A")
+        #expect(try await store.rejection(of: "A") == "declined")
         try await store.cancel("A", reason: "unknown", at: 5)
         #expect(try await store.order("A", of: "ada")?.reason == "declined")
     }
@@ -119,11 +119,12 @@ struct OrderStoreTests {
     }
 
     @Test func aCartIsCheckedAgain() {
-        func cart(_ lines: [OrderLine], _ total: Int64) -> Bool {
-            CartSnapshot(lines: lines, total: total, version: 1).isSound
+        func cart(_ lines: [CartAPI.Line], _ total: Int64) -> Bool {
+            CartSnapshot(.init(lines: lines, total: Money(total), currency: "EUR", version: 1)).isSound
         }
-        func line(_ price: Int64, _ quantity: Int64, _ total: Int64) -> OrderLine {
-            OrderLine(productID: "mug", name: "Mug", unitPrice: price, quantity: quantity, total: total)
+        func line(_ price: Int64, _ quantity: Int64, _ total: Int64) -> CartAPI.Line {
+            CartAPI.Line(
+                productID: "mug", name: "Mug", unitPrice: Money(price), quantity: quantity, total: Money(total))
         }
         #expect(cart([line(150, 2, 300), line(5, 1, 5)], 305))
         #expect(!cart([line(150, 2, 300)], 301))

@@ -14,13 +14,7 @@ extension DataOptions: SagaDatabaseSource {
 
     private static func sagas(in stored: StoredDatabase, map: PartitionMap) -> SagaDatabase {
         let database = SagaDatabase(stored, map: map) { OrderSagaState.userID(in: $1) }
-        let error = AppError("a command runs no steps")
-        let step: @Sendable (OrderSagaState, OrderPeers.Call) async throws -> Void = { _, _ in throw error }
-        let peers = OrderPeers(
-            cart: { _ in throw error }, tokenize: { _ in throw error }, checkOut: step, restoreCart: step,
-            reserve: step, release: step, charge: step, refund: { _, _ in throw error }, commit: step)
-        let store = OrderStore(database: stored.database)
-        database.register(OrderSaga.definition(OrderSteps(peers: peers, store: store, clock: .system)))
+        database.register(OrderSaga.definition(nil))
         for restocks in [true, false] { database.register(RefundSaga.outline(restocks: restocks)) }
         return database
     }

@@ -61,7 +61,7 @@ enum RefundSaga {
         Saga(
             name(restocks: restocks),
             steps: [("repay", repay), (restocks ? "restock" : "cancel", end)].map {
-                SagaStep($0, retry: OrderSaga.untilAnswered, classify: OrderSaga.classify, action: $1)
+                SagaStep($0, retry: OrderSaga.untilDone, classify: OrderSaga.classify, action: $1)
             })
     }
 }
