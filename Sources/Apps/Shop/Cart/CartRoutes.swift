@@ -4,7 +4,7 @@ import HTTPTypes
 struct CartRoutes: Sendable {
     let service: CartService
     let verifier: TokenVerifier
-    let door: WaitingRoom
+    let waitingRoom: WaitingRoom
 
     func add(to app: ComponentContext) {
         let router: RouteCollection<ServiceContext> = app.router
@@ -18,14 +18,14 @@ struct CartRoutes: Sendable {
             let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
             let body = try await request.decodeQuickly(as: CartAPI.AddRequest.self, context: context)
             let key: IdempotencyKey? = try request.idempotencyKey()
-            return Self.tagged(try await door.admit { try await service.add(body, to: caller.user, key: key) })
+            return Self.tagged(try await waitingRoom.admit { try await service.add(body, to: caller.user, key: key) })
         }
         router.put("/cart/:product_id") { request, context in
             let user: String = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue).user
             let body: CartAPI.SetRequest = try await request.decodeQuickly(
                 as: CartAPI.SetRequest.self, context: context)
             let id: String = try context.productID("product_id")
-            return Self.tagged(try await door.admit { try await service.set(body.quantity, of: id, for: user) })
+            return Self.tagged(try await waitingRoom.admit { try await service.set(body.quantity, of: id, for: user) })
         }
         router.delete("/cart/:product_id") { request, context in
             let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)

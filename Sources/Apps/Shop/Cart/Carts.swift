@@ -37,7 +37,7 @@ struct Carts: Component {
 
         let verifier: TokenVerifier = try app.verifier()
         CartRPC.serve(service, in: app)
-        CartRoutes(service: service, verifier: verifier, door: WaitingRoom(in: app)).add(to: app)
+        CartRoutes(service: service, verifier: verifier, waitingRoom: WaitingRoom(in: app)).add(to: app)
         app.serveBehindGateway(buyers: verifier)
     }
 }

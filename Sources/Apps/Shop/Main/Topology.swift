@@ -10,7 +10,7 @@ protocol Topology: Sendable {
     func replicateAccounts(in app: ComponentContext) -> AccountPublisher
     func replicateCarts(in app: ComponentContext) -> CartReplica
     func sessions(in app: ComponentContext) -> any SharedSessions
-    func orders(in app: ComponentContext, desk: OrderDesk) -> any SharedOrders
+    func orders(in app: ComponentContext, manager: OrderManager) -> any SharedOrders
     func stock(in app: ComponentContext, recall: StockRecall?) -> any SharedSupply
     /// Returns the table of the home partition, whose rows show this deployment's share of the stock.
     func stockTable(isLender: Bool) -> StockTable
@@ -29,7 +29,7 @@ protocol SharedSessions: Sendable {
 protocol SharedOrders: Sendable {
     func place(
         user: String, card: CardNumber?, to address: Address?, key: IdempotencyKey?, if condition: CartCondition?,
-        door: WaitingRoom
+        waitingRoom: WaitingRoom
     ) async throws -> OrderService.Placement
     func orders(of user: String, limit: Int, after cursor: String?) async throws -> OrderService.Page
     func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView
@@ -39,7 +39,7 @@ protocol SharedOrders: Sendable {
     func whyMissing(_ id: String) async throws -> Problem?
     /// Returns a service that runs the sagas once the stock is known.
     func delaying(_ sagas: any Service) -> any Service
-    func serve(in app: ComponentContext, door: WaitingRoom)
+    func serve(in app: ComponentContext, waitingRoom: WaitingRoom)
 }
 
 /// The stock of all deployments, as the home partition uses it.

@@ -13,7 +13,7 @@ struct OrderContents: Codable, Sendable {
     var address: Address?
 }
 
-extension OrderDesk {
+extension OrderManager {
     /// Returns the contents of as many orders as fit into a response, without those of other partitions and unavailable shards.
     ///
     /// - Throws: `Problem` 422 for too many keys; the error of a shard, if there is nothing else to return.

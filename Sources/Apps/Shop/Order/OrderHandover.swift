@@ -7,7 +7,7 @@ struct OrderHandover: Service {
     private static let interval: Duration = .milliseconds(100)
 
     let health: HealthRegistry
-    let desk: OrderDesk
+    let manager: OrderManager
     let auditor: LiveAuditor
 
     func run() async throws {
@@ -16,7 +16,7 @@ struct OrderHandover: Service {
         try? await cancelWhenGracefulShutdown {
             while !health.isDraining { try await Task.sleep(for: Self.interval) }
         }
-        for service in desk.services { service.open.endWaits() }
+        for service in manager.services { service.open.endWaits() }
         try? await gracefulShutdown()
     }
 }

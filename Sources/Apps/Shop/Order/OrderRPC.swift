@@ -25,12 +25,12 @@ enum OrderRPC {
     /// A method of its own, because 0.2.0 would ignore the request's `restock`, and must reject the call instead.
     static let refundWithoutRestock: RPCMethod<Refund.Request, Bool> = RPCMethod(
         "shop.Orders.RefundWithoutRestock", .idempotent)
-    /// See `OrderDesk.contents`.
+    /// See `OrderManager.contents`.
     static let contents: RPCMethod<[OrderKey], [OrderContents]> = RPCMethod("shop.Orders.Contents", .safe)
     /// Takes the ID of a deleted user, at that user's partition. It fails with 409 while the user has an open order.
     static let forget: RPCMethod<String, NoContent> = RPCMethod("shop.Orders.Forget", .idempotent)
 
-    static func serve(_ orders: OrderDesk, _ auditor: LiveAuditor, in app: ComponentContext) {
+    static func serve(_ orders: OrderManager, _ auditor: LiveAuditor, in app: ComponentContext) {
         app.serve(sale) { _ in try await orders.sale(audit: auditor.status) }
         app.serve(recent) { try await orders.recent(limit: min(max($0, 1), OrderRoutes.maxRecent)) }
         app.serve(overdue) { try await orders.overdue(limit: min($0, OrderRoutes.maxRecent)) }

@@ -7,19 +7,19 @@ final class OrderRoutes: Sendable {
     /// The maximum `wait_ms`, which is below the deadline of a request.
     static let maxWaitMilliseconds = 8_000
 
-    let desk: OrderDesk
-    let door: WaitingRoom
+    let manager: OrderManager
+    let waitingRoom: WaitingRoom
     /// Nil for a shop on its own.
     let shared: (any SharedOrders)?
     /// Returns the user ID of the request's bearer token.
     let authenticate: @Sendable (Request) async throws -> String
 
     init(
-        desk: OrderDesk, door: WaitingRoom, shared: (any SharedOrders)?,
+        manager: OrderManager, waitingRoom: WaitingRoom, shared: (any SharedOrders)?,
         authenticate: @escaping @Sendable (Request) async throws -> String
     ) {
-        self.desk = desk
-        self.door = door
+        self.manager = manager
+        self.waitingRoom = waitingRoom
         self.shared = shared
         self.authenticate = authenticate
     }
@@ -32,7 +32,7 @@ final class OrderRoutes: Sendable {
         app.internalRoutes { router in
             router.get("/internal/orders/recent") { request, _ in
                 let limit = try request.queryNumber("limit", in: 1...Self.maxRecent) ?? 20
-                return try Response.json(try await self.desk.recent(limit: limit))
+                return try Response.json(try await self.manager.recent(limit: limit))
             }
         }
     }
@@ -50,10 +50,12 @@ final class OrderRoutes: Sendable {
             tags: try CartTag.parse(ifMatch: request.headers[values: .ifMatch]), total: body.expectedTotal)
         let placement =
             if let shared {
-                try await shared.place(user: user, card: card, to: address, key: key, if: condition, door: door)
+                try await shared.place(
+                    user: user, card: card, to: address, key: key, if: condition, waitingRoom: waitingRoom)
             } else {
-                try await door.admit { [desk] in
-                    try await desk.service(of: user).place(user: user, card: card, to: address, key: key, if: condition)
+                try await waitingRoom.admit { [manager] in
+                    try await manager.service(of: user).place(
+                        user: user, card: card, to: address, key: key, if: condition)
                 }
             }
         var response = Response.json(encoded: placement.json, status: placement.isNew ? .created : .ok)
@@ -63,7 +65,7 @@ final class OrderRoutes: Sendable {
 
     private func list(_ request: Request) async throws -> Response {
         let user = try await authenticate(request)
-        let service = try desk.service(of: user)
+        let service = try manager.service(of: user)
         let most = service.settings().maxPage
         let limit = try request.queryNumber("limit", in: 1...most) ?? min(OrderSettings.defaultPage, most)
         let cursor = try request.queryCode("cursor")
@@ -85,7 +87,7 @@ final class OrderRoutes: Sendable {
             if let shared {
                 try await shared.order(id, of: user, waiting: .milliseconds(wait))
             } else {
-                try await desk.service(of: user).order(id, of: user, waiting: .milliseconds(wait))
+                try await manager.service(of: user).order(id, of: user, waiting: .milliseconds(wait))
             }
         return Response.json(encoded: view.json)
     }

@@ -30,15 +30,15 @@ struct Orders: Component {
                 store: OrderStore(database: database, partition: app.partition), clock: app.clock, logger: app.logger)
             return OrderService(steps: steps, shards: shards, config: config, retention: retention, in: app)
         }
-        let desk = OrderDesk(services: services, shards: shards)
+        let manager = OrderManager(services: services, shards: shards)
         let budget = ResiliencePolicy.Configuration(retryBudget: SagaCoordinator.Settings().retryBudget)
         app.policies?.add("order-steps", builtIn: budget) {
-            for service in desk.services { service.coordinator.update(retryBudget: $0.retryBudget) }
+            for service in manager.services { service.coordinator.update(retryBudget: $0.retryBudget) }
         }
-        let shared: (any SharedOrders)? = app.topology?.orders(in: app, desk: desk)
-        app.run([Pace(config: config, desk: desk)])
+        let shared: (any SharedOrders)? = app.topology?.orders(in: app, manager: manager)
+        app.run([Pace(config: config, manager: manager)])
         if let shards { app.run([shards.set]) }
-        for service in desk.services {
+        for service in manager.services {
             for restocks in [true, false] {
                 service.coordinator.register(
                     RefundSaga.definition(
@@ -55,11 +55,11 @@ struct Orders: Component {
                 of: service.store.database, every: app.partition == nil ? relayInterval : partitionRelayInterval)
             app.run([shared.map { app.afterPeers($0.delaying(service.coordinator)) } ?? service.coordinator])
         }
-        let stores: [OrderStore] = desk.services.map(\.store)
+        let stores: [OrderStore] = manager.services.map(\.store)
         let auditor = LiveAuditor(
             stores: stores, peers: .init(inventory: inventory, payments: payments), clock: app.clock, logger: app.logger
         )
-        if app.partition != nil { app.run([OrderHandover(health: app.health, desk: desk, auditor: auditor)]) }
+        if app.partition != nil { app.run([OrderHandover(health: app.health, manager: manager, auditor: auditor)]) }
         app.run([
             app.repeating("the live audit", every: auditor.nextPause) {
                 if OrderSettings(SettingValues(config)).isAuditing { try await auditor.round() }
@@ -72,26 +72,26 @@ struct Orders: Component {
             app.run([app.repeating("retention", every: passes.interval) { try await passes.pass() }])
         }
 
-        let (verifier, door) = (try app.verifier(), WaitingRoom(in: app))
-        OrderRPC.serve(desk, auditor, in: app)
-        OrderRoutes(desk: desk, door: door, shared: shared) {
+        let (verifier, waitingRoom) = (try app.verifier(), WaitingRoom(in: app))
+        OrderRPC.serve(manager, auditor, in: app)
+        OrderRoutes(manager: manager, waitingRoom: waitingRoom, shared: shared) {
             try await verifier.caller(of: $0, needing: ShopScope.orders.rawValue).user
         }.add(to: app)
-        let admin: OrderAdmin = .serving(desk, shared: shared, payments: payments, in: app)
+        let admin: OrderAdmin = .serving(manager, shared: shared, payments: payments, in: app)
         OrderAdminRoutes(admin: admin, merchants: MerchantGuard(in: app, verifier: verifier)).add(to: app.router)
-        shared?.serve(in: app, door: door)
+        shared?.serve(in: app, waitingRoom: waitingRoom)
         app.serveBehindGateway(buyers: verifier)
     }
 
     /// Follows the settings `max_running` and `overdue_seconds`.
     private struct Pace: Service {
         let config: ConfigCenter
-        let desk: OrderDesk
+        let manager: OrderManager
 
         func run() async {
             await cancelWhenGracefulShutdown {
                 for await _ in config.changes() {
-                    for service in desk.services {
+                    for service in manager.services {
                         let count = service.settings().maxRunning
                         service.open.update(concurrency: count)
                         service.coordinator.update(maxConcurrent: count)

@@ -37,9 +37,9 @@ extension SiteOrders {
     func forget(_ user: String) async throws { try await copies.forget(user) }
     func whyMissing(_ id: String) async throws -> Problem? { try await OrderCopies.whyMissing(id, in: copies.database) }
 
-    func serve(in app: ComponentContext, door: WaitingRoom) {
+    func serve(in app: ComponentContext, waitingRoom: WaitingRoom) {
         app.router.get(RouterPath(LocalSite.path)) { [site] _, _ in try Response.json(site.summary) }
-        var publishing = desk.services.flatMap { service in
+        var publishing = manager.services.flatMap { service in
             app.sweeps("replicating orders", at: site) { try await publish(after: $0, in: service.store) }
         }
         publishing.append(
@@ -57,7 +57,7 @@ extension SiteOrders {
             client: client, key: { $0.user },
             work: { request in
                 try await replica.admit()
-                return try await door.admit { try await take(request) }
+                return try await waitingRoom.admit { try await take(request) }
             })
         let rpc = RPCService("shop.SiteOrders") { service in
             for method in Self.placeMethods { service.on(method) { try await place($0) } }
@@ -89,14 +89,14 @@ extension SiteOrders {
         if let partition { ended = ended.filter { partition.serves($0.value) } }
         // An open order can end at any time, without a request.
         if !ended.isEmpty { site.activity.record() }
-        for service in desk.services where !ended.isEmpty {
+        for service in manager.services where !ended.isEmpty {
             for id in try await service.store.openIDs(upTo: .max) { ended[id] = nil }
         }
         let ids = ended.keys.sorted()
         for start in stride(from: 0, to: ids.count, by: RowSweep.pageRows) {
             try await withThrowingDiscardingTaskGroup { [ended] group in
                 for id in ids[start...].prefix(RowSweep.pageRows) {
-                    group.addTask { try await publish([id], in: desk.service(of: ended[id] ?? "").store) }
+                    group.addTask { try await publish([id], in: manager.service(of: ended[id] ?? "").store) }
                 }
             }
         }
@@ -129,14 +129,14 @@ extension SiteOrders {
     private func check(_ copy: OrderCopy) async throws {
         let id = copy.order.id
         // A replica might not have it yet.
-        let own = try await desk.service(of: copy.order.userID).store.database.transaction {
+        let own = try await manager.service(of: copy.order.userID).store.database.transaction {
             try OrderStore.find(id, in: $0)?.order
         }
         let stage = own.map { OrderCopy.Stage($0.status, reason: $0.reason) }
         if stage == .pending, copy.stage != .pending {
             // A restored saga runs again, but its customer may have seen the cancellation and placed a new order.
             guard let reason = copy.order.reason, copy.order.status == .cancelled else { return }
-            return try await desk.service(of: copy.order.userID).store.recordRejection(reason, of: id)
+            return try await manager.service(of: copy.order.userID).store.recordRejection(reason, of: id)
         }
         if let own, let stage, stage > copy.stage {
             return try await copies.publish(OrderCopy(own, key: copy.key, home: site.name))
@@ -161,11 +161,11 @@ extension SiteOrders {
         let request: Refund.Request = Refund.Request(
             order: order, reason: reason, requestedBy: "site \(site.name)", restock: restock)
         do {
-            guard try await desk.refund(request) else { return }
+            guard try await manager.refund(request) else { return }
             logger.notice("refunding an order to agree with the other sites", metadata: ["order": "\(order.id)"])
         } catch let problem as Problem where problem.slug == "order-cancelled" {
             // An earlier release has refunded it, and stopped before it published that.
-            try await publish([order.id], in: desk.service(of: order.userID).store)
+            try await publish([order.id], in: manager.service(of: order.userID).store)
         }
     }
 }

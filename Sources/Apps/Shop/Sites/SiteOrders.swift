@@ -41,7 +41,7 @@ struct SiteOrders: SharedOrders {
     /// When the cache of home sites reaches this size, it is cleared.
     private static let maxHomes = 100_000
 
-    let desk: OrderDesk
+    let manager: OrderManager
     let copies: OrderCopies
     let replica: SiteReplica
     let logger: Logger
@@ -54,13 +54,13 @@ struct SiteOrders: SharedOrders {
 
     var site: LocalSite { replica.site }
 
-    init(_ app: ComponentContext, at site: LocalSite, desk: OrderDesk) {
-        (self.desk, client, logger) = (desk, app.client, app.logger)
+    init(_ app: ComponentContext, at site: LocalSite, manager: OrderManager) {
+        (self.manager, client, logger) = (manager, app.client, app.logger)
         (carts, users) = (app.optionalPeer(Carts.self), app.optionalPeer(Users.self))
         partition = app.partition
         copies = OrderCopies(app, at: site)
         replica = SiteReplica(
-            copies.store, id: app.part.replicaID, at: site, logger: logger, load: { try await desk.load() }
+            copies.store, id: app.part.replicaID, at: site, logger: logger, load: { try await manager.load() }
         ) {
             [stock = app.optionalPeer(Inventory.self), copies, partition, stockIsKnown] in
             // Until it is ready, the inventory may count units that were sold after a backup.
@@ -84,7 +84,7 @@ struct SiteOrders: SharedOrders {
     @inline(never)
     func place(
         user: String, card: CardNumber?, to address: Address?, key: IdempotencyKey?, if condition: CartCondition?,
-        door: WaitingRoom
+        waitingRoom: WaitingRoom
     )
         async throws
         -> OrderService.Placement
@@ -92,7 +92,7 @@ struct SiteOrders: SharedOrders {
         var request = Request(
             user: user, card: card?.digits ?? "", key: key?.text, condition: condition, address: address)
         guard let other = try await destination(of: request, key: key) else {
-            return try await door.admit { [request] in try await take(request).placement }
+            return try await waitingRoom.admit { [request] in try await take(request).placement }
         }
         request.cart = try await call(SiteCarts.pack, user, of: carts) ?? []
         // The rest needs none of the partition's rows, and a slow site must not delay a resharding.
@@ -125,7 +125,7 @@ struct SiteOrders: SharedOrders {
         guard Identifiers.isRecordID(request.user), card != nil || request.card.isEmpty, key?.text == request.key else {
             throw Problem.badRequest("The user, the card or the key is malformed.")
         }
-        let service = try desk.service(of: request.user)
+        let service = try manager.service(of: request.user)
         if let key, let copy = try await attempt(of: request.user, key: key).copy {
             return Reply(copy: copy, isNew: false, place: nil)
         }
@@ -164,7 +164,7 @@ struct SiteOrders: SharedOrders {
 
     /// Finds the order with this key, here or else as `copy`. Of several, one that was not cancelled is preferred.
     private func attempt(of user: String, key: IdempotencyKey) async throws -> (isHere: Bool, copy: OrderCopy?) {
-        let own = try await desk.service(of: user).store.order(of: user, key: key)?.order
+        let own = try await manager.service(of: user).store.order(of: user, key: key)?.order
         if let own, own.status != .cancelled { return (true, nil) }
         let found = try await copies.foreign(
             of: user, where: "idempotency_key = \(key.text)", limit: site.others.count + 1)

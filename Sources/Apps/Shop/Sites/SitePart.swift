@@ -29,7 +29,9 @@ extension LocalSite: Topology {
     }
 
     func sessions(in app: ComponentContext) -> any SharedSessions { SiteSessions(app, at: self) }
-    func orders(in app: ComponentContext, desk: OrderDesk) -> any SharedOrders { SiteOrders(app, at: self, desk: desk) }
+    func orders(in app: ComponentContext, manager: OrderManager) -> any SharedOrders {
+        SiteOrders(app, at: self, manager: manager)
+    }
     func stockTable(isLender: Bool) -> StockTable { StockLedger.table(at: name, isLender: isLender) }
 
     func stock(in app: ComponentContext, recall: StockRecall?) -> any SharedSupply {

@@ -19,7 +19,7 @@ extension OrderAdmin {
     }
 
     /// Serves searches, refunds and the deletion of accounts, each at the buyer's partition.
-    static func serving(_ desk: OrderDesk, shared: (any SharedOrders)?, payments: Peer, in app: ComponentContext)
+    static func serving(_ manager: OrderManager, shared: (any SharedOrders)?, payments: Peer, in app: ComponentContext)
         -> OrderAdmin
     {
         func serve<Input, Output>(
@@ -31,18 +31,18 @@ extension OrderAdmin {
             app.serve(method) { try await keyed.receive($0) }
             return keyed
         }
-        let refund = serve(OrderRPC.refund, key: { $0.order.userID }, desk.refund)
-        let refundWithoutRestock = serve(OrderRPC.refundWithoutRestock, key: { $0.order.userID }, desk.refund)
+        let refund = serve(OrderRPC.refund, key: { $0.order.userID }, manager.refund)
+        let refundWithoutRestock = serve(OrderRPC.refundWithoutRestock, key: { $0.order.userID }, manager.refund)
         _ = serve(OrderRPC.forget, key: { $0 }) { user in
-            try await OrderEraser(desk: desk, shared: shared, payments: payments).forget(user)
+            try await OrderEraser(manager: manager, shared: shared, payments: payments).forget(user)
             return NoContent()
         }
-        app.serve(OrderRPC.search, desk.search)
+        app.serve(OrderRPC.search, manager.search)
         let (orders, isPartitioned) = (app.optionalPeer(Orders.self), app.partition != nil)
         return OrderAdmin(
             users: app.optionalPeer(Users.self),
             search: { filter in
-                guard isPartitioned else { return [try await desk.search(filter)] }
+                guard isPartitioned else { return [try await manager.search(filter)] }
                 return try await orders.callEach(OrderRPC.search, filter, timeout: partitionTimeout).responses
             }, beginRefund: { try await ($0.restock == false ? refundWithoutRestock : refund)($0) },
             whyMissing: { try await shared?.whyMissing($0) })

@@ -14,7 +14,7 @@ struct RetentionGate: Sendable {
     static let orderEnded: Problem = Problem(
         "order-ended", status: 409, title: "Order Ended", detail: "The order has ended, and its records were removed.")
 
-    /// See `OrderDesk.status`.
+    /// See `OrderManager.status`.
     var status: @Sendable (_ orderID: String) async throws -> Order.Status = { _ in .cancelled }
 
     /// Runs a step, and repeats it with the generation that has stopped it, as long as the order has the expected status.
@@ -39,7 +39,7 @@ extension RetentionGate {
     }
 }
 
-extension OrderDesk {
+extension OrderManager {
     /// Returns the status of an order as its steps see it: `pending` from its draft to the end of its saga, and `cancelled` if
     /// it does not exist.
     func status(of orderID: String) async throws -> Order.Status {

@@ -3,7 +3,7 @@ import ApusSecurity
 import ApusSharding
 
 /// The order service of an instance. It has an `OrderService` for each shard, and the operations that span them.
-struct OrderDesk: Sendable {
+struct OrderManager: Sendable {
     /// At least one.
     let services: [OrderService]
     let shards: OrderShards?
