@@ -37,7 +37,9 @@ extension Cluster {
             let proof: IdentitySettings? = try IdentitySettings(environment: settings.variables.values)
             let hasPublicHosts: Bool = try routes == nil && hasGateway(in: settings.variables)
             let hasHosts: Bool = names.contains { $0 != RunPlan.gateway }
-            let hasOneHost: Bool = names.count == 1 && !hasPublicHosts && !settings.data.isPartitioned
+            let hasPartitions: Bool =
+                settings.data.isPartitioned && layout.schemas.contains { names == [$0.name] && $0.partitioning != nil }
+            let hasOneHost: Bool = names.count == 1 && !hasPublicHosts && !hasPartitions
             guard proof == nil || !hasHosts || hasOneHost else {
                 throw AppError(
                     "the proof in APUS_MESH_… is that of one instance; run one component without partitions here")

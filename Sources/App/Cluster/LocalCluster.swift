@@ -84,7 +84,7 @@ struct LocalCluster: Sendable {
         nodes = nodePorts.map {
             LocalControlPlane(
                 plan.app.name,
-                apus: ProcessCommand(program ?? "", environment: shared.filter { !Self.isOfApp($0.key) }),
+                apus: ProcessCommand(program ?? "", environment: shared.filter { !Self.isOfApp($0.key, plan.app) }),
                 directory: directory.path(percentEncoded: false), ports: $0, certificateFile: certificate)
         }
         var own = ControlPlaneAccess(endpoints: nodes?.nodes.map(\.url) ?? [])
@@ -186,9 +186,10 @@ struct LocalCluster: Sendable {
         return opening
     }
 
-    /// The nodes would take some of these for their own.
-    private static func isOfApp(_ variable: String) -> Bool {
-        variable.hasPrefix("APUS_") && !variable.hasPrefix("APUS_TRACES_")
+    /// The nodes would take some of these for their own, and must not get the passwords in others.
+    private static func isOfApp(_ variable: String, _ app: any App.Type) -> Bool {
+        ["APUS_", "\(app.name.uppercased())_", "DATABASE_URL", "BROKER_URL"].contains(where: variable.hasPrefix)
+            && !variable.hasPrefix("APUS_TRACES_")
     }
 
     private static func apus(_ given: String?) throws -> String {

@@ -122,10 +122,10 @@ public final class PostgresStore: CoordinationStore, Service {
         _ = try await Self.translating(isWrite: true) { try await log.append(floor: revision) { _ in [] } }
     }
 
-    /// Returns whether any lease was renewed in time. Those of killed processes stay in the store while no process runs it.
-    package func hasLiveLease() async throws -> Bool {
-        let query: SQLQuery = "SELECT 1 FROM apus_store_leases WHERE renewed + ttl * 1000000 > \(StoreTables.now)"
-        return try await log.transaction([query]) { !$1.isEmpty }
+    /// Returns whether one of `ids` was renewed in time. Those of killed processes stay in the store while no process runs it.
+    package func hasLiveLease(among ids: [LeaseID]) async throws -> Bool {
+        let query: SQLQuery = "SELECT id FROM apus_store_leases WHERE renewed + ttl * 1000000 > \(StoreTables.now)"
+        return try await log.transaction([query]) { try $1.contains { ids.contains(LeaseID(try $0.decode(at: 0))) } }
     }
 
     public func watch(_ request: WatchRequest) async throws -> CoordinationWatch {

@@ -44,7 +44,7 @@ extension AppCommand {
         let engines: PostgresEngines? = try await .existing(app.layout, settings: settings.data, logger: logger)
         defer { engines?.close() }
         let registered: [KeyValue] = try await engines?.store.list(prefix: ServiceInstance.keyPrefix).kvs ?? []
-        let isLive: Bool = try await engines?.store.hasLiveLease() == true
+        let isLive: Bool = try await engines?.store.hasLiveLease(among: registered.map(\.lease)) == true
         // Killed replicas would get the calls until this process has run for as long as their leases last.
         for entry in registered where !isLive { try? await engines?.store.revokeLease(entry.lease) }
         let stores: [(any CoordinationStore & Service)?] = [

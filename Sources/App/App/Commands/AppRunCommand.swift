@@ -11,7 +11,8 @@ struct AppRunCommand<A: App>: AsyncParsableCommand {
     func run() async throws {
         Allocator.mapWholeHeaps()
         let plan: RunPlan = try await RunPlan(A.self, running: components)
-        ApusObservability.bootstrap(service: A.name, instance: plan.id, logLevel: plan.port.logLevel)
+        // Behind a gateway, the log lines have the instances of the components.
+        ApusObservability.bootstrap(service: A.name, instance: plan.hasGateway ? nil : plan.id, logLevel: plan.port.logLevel)
         let logger = Logger(label: A.name)
         try await plan.checkAddresses()
         let process: RunningProcess = try await RunningProcess(plan, logger: logger)

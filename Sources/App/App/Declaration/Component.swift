@@ -76,6 +76,7 @@ extension Component {
     }
 
     static var hasStandardTables: Bool { if case .standard = storage { true } else { false } }
+    static var isAdopted: Bool { hasDatabase && !hasStandardTables }
     package static var hasDatabase: Bool { if case .stateless = storage { false } else { true } }
     /// Whether it runs in partitions, by its key or by its adopted schema.
     package static var isPartitionable: Bool { schema.partitioning != nil }

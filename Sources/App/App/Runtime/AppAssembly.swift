@@ -45,8 +45,11 @@ package struct AppAssembly: Sendable {
             if hasCommands, Simulation.world == nil, isPrivate || settings.hasTemporaryControlPlane {
                 own.insert(RegistryCopy(runtime: runtime), at: 0)
             }
-            services += process.services + own.map { $0.starting { try await app.reserveNames(in: store) } }
-            services += process.frontServices
+            // The program from before the components reserved no names, and served while the store was unavailable.
+            if !app.components.contains(where: { $0.isAdopted }) {
+                own = own.map { $0.starting { try await app.reserveNames(in: store) } }
+            }
+            services += process.services + own + process.frontServices
         } catch {
             await runtime.close()
             throw error

@@ -65,6 +65,9 @@ public struct RunPlan: Sendable {
         if !hasGateway || parts.contains(Self.gateway) {
             try await AppProcess.checkAddress(port.host, port.port, names: ("APUS_HOST", "APUS_PORT"))
         }
-        try await AppProcess.checkAddress(runtime.instances[0].host, 0, names: ("APUS_INTERNAL_HOST", ""))
+        let first: ComponentInstance = runtime.instances[0]
+        for port in first.component == Self.gateway ? [0] : Set([first.port, first.port(at: 1)]).sorted() {
+            try await AppProcess.checkAddress(first.host, port, names: ("APUS_INTERNAL_HOST", "--internal-port"))
+        }
     }
 }

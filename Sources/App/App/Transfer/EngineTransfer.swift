@@ -19,13 +19,15 @@ struct EngineTransfer: Service {
     /// The broker of the process, if that is not PostgreSQL.
     let successor: (any MessageBroker)?
 
-    /// Throws if a process without a database has followed a move to a server that has the events and settings.
+    /// Throws if an `App` would run on a store or broker of its own while its server has the events and settings.
     static func checkLocalEngines(_ layout: DataLayout, settings: RuntimeSettings, data: AppData) async throws {
-        guard settings.data.prefersPostgresEngines, settings.broker == nil || settings.controlPlane == nil,
+        let isApp: Bool = settings.data.prefersPostgresEngines || !settings.components.isEmpty
+        guard isApp, settings.broker == nil || settings.controlPlane == nil,
             let location = settings.instances.flatMap({ data.databases(of: $0.component) }).first?.location,
             let server = try await EngineMove(layout, at: location, like: settings.data).server()
         else { return }
-        throw AppError("the events and settings have moved to \(server); set \(layout.terms.databaseSetting)")
+        let setting: String = settings.data.database == nil ? layout.terms.databaseSetting : "APUS_STATELESS=1"
+        throw AppError("the events and settings have moved to \(server); set \(setting)")
     }
 
     /// Carries all that can be carried. Call it before anything is served or relayed.
