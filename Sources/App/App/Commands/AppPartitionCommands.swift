@@ -22,13 +22,22 @@ struct AppPartitionsCommand<A: App>: AsyncParsableCommand {
             commandName: "partitions", abstract: "List the partitions with their owners, or change the address of one.")
     }
 
-    @OptionGroup var options: PartitionsOptions
+    // All following words are taken, because the parser's error for a stray URL would quote its password.
+    @Option(
+        parsing: .upToNextOption,
+        help: ArgumentHelp(
+            "Change the address or the password of a partition; may be repeated.",
+            discussion: "The postgres:// URL or directory must already have the partition's data. A password is stored "
+                + "only if the URL has it; see its parameters passfile and password_env.",
+            valueName: "number=location"))
+    var setLocation: [String] = []
 
     func run() async throws {
         let layout: DataLayout = try A.partitionedLayout()
         let settings: DataSettings = try AppEnvironment(for: A.self).data
-        try await layout.setPartitionLocations(settings, to: options.locations()) { print($0) }
-        if options.setLocation.isEmpty { print(try await layout.describePartitions(settings)) }
+        let locations: [Int: DataLocation] = try DataLocation.byPartition(setLocation, from: "--set-location")
+        try await layout.setPartitionLocations(settings, to: locations) { print($0) }
+        if setLocation.isEmpty { print(try await layout.describePartitions(settings)) }
     }
 }
 

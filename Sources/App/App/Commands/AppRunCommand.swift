@@ -12,7 +12,8 @@ struct AppRunCommand<A: App>: AsyncParsableCommand {
         Allocator.mapWholeHeaps()
         let plan: RunPlan = try await RunPlan(A.self, running: components)
         // Behind a gateway, the log lines have the instances of the components.
-        ApusObservability.bootstrap(service: A.name, instance: plan.hasGateway ? nil : plan.id, logLevel: plan.port.logLevel)
+        ApusObservability.bootstrap(
+            service: A.name, instance: plan.hasGateway ? nil : plan.id, logLevel: plan.port.logLevel)
         let logger = Logger(label: A.name)
         try await plan.checkAddresses()
         let process: RunningProcess = try await RunningProcess(plan, logger: logger)
@@ -23,13 +24,5 @@ struct AppRunCommand<A: App>: AsyncParsableCommand {
                 return texts.filter { !$0.isEmpty }.joined(separator: "\n")
             }
         }
-    }
-}
-
-extension App {
-    /// Returns the components with these names, in any case; all of them for no names.
-    static func components(named names: [String]) throws -> [any Component.Type] {
-        let chosen: [String] = try RunPlan.choose(names, among: components.map { $0.name })
-        return components.filter { chosen.contains($0.name) }
     }
 }

@@ -11,9 +11,13 @@ extension ComponentContext {
     /// The registered instances of all processes; none in `App.test`.
     public var directory: ServiceDirectory { client.directory }
     /// The 32 bytes of `DatabaseSchema.hasKey`, which are zeros in `App.test`.
-    public var key: [UInt8] { environment.runtime()?.data.key(of: instance.component) ?? Array(repeating: 0, count: 32) }
+    public var key: [UInt8] {
+        environment.runtime()?.data.key(of: instance.component) ?? Array(repeating: 0, count: 32)
+    }
     /// The main database and its further shards; those of the first partition in all partitions. None in `App.test`.
-    public var storedDatabases: [ComponentDatabase] { environment.runtime()?.data.databases(of: instance.component) ?? [] }
+    public var storedDatabases: [ComponentDatabase] {
+        environment.runtime()?.data.databases(of: instance.component) ?? []
+    }
     /// The brokers of the application's events; nil in `App.test`.
     public var brokers: (any EventBrokers)? { environment.runtime()?.events }
     /// The policies that an operator can change; nil in tests.
@@ -24,14 +28,6 @@ extension ComponentContext {
     /// The data directory; nil in `App.test`, and with the store and the broker on PostgreSQL, where a process keeps no files.
     public var dataDirectory: URL? {
         environment.runtime().flatMap { $0.settings.usesPostgresEngines ? nil : $0.settings.data.directory }
-    }
-
-    /// Publishes the outbox of a database, for a component with `ComponentStorage.adopted`.
-    ///
-    /// - Parameter interval: how long the relay waits once the outbox is empty.
-    public func relayOutbox(of database: any SQLDatabase, every interval: Duration = .milliseconds(100)) {
-        guard let runtime = environment.runtime() else { return }
-        run([runtime.outboxRelay(from: database, of: instance.component, interval: interval, logger: logger)])
     }
 
     /// Returns a policy that reports metrics, and that `apus ctl config set resilience NAME JSON` changes.

@@ -75,7 +75,7 @@ struct AppSagaSource<A: App>: SagaDatabaseSource {
     }
 
     func withSagaDatabases(in data: DataSettings, _ body: ([SagaDatabase]) async throws -> Void) async throws {
-        let names: [String] = try A.components(named: component).map { $0.name }
+        let names: [String] = try RunPlan.choose(component, among: A.components.map { $0.name })
         var built: [ComponentContext] = []
         var failure: (any Error)?
         // A list must work even without the variables that the components need.

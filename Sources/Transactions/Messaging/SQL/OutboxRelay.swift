@@ -69,7 +69,7 @@ public struct OutboxRelay: Service {
 
     /// Creates a relay that sets aside the messages that it cannot publish, and retries them until they exceed `limits`.
     ///
-    /// The database needs `Outbox.setAsideMigration`. For a partition, use `AppRuntime.outboxRelay`.
+    /// The database needs `Outbox.setAsideMigration`. For a partition, use `ComponentContext.relayOutbox`.
     ///
     /// - Parameter publish: throws the `MessagingError` `notFound` for a topic without a subscriber, and `invalid` or `tooLarge`
     ///   for a batch with a message that it never accepts. After any other error, the messages stay in the outbox.

@@ -18,7 +18,7 @@ final class Replica: Sendable {
         async throws -> Replica
     {
         let log = Locked<[String]>([])
-        let chosen = try type.components(named: names)
+        let chosen = type.components.filter { names.isEmpty || names.contains($0.name) }
         let all = variables.merging(["DATABASE_URL": url, "APUS_DATA": "/dev/null/data"]) { given, _ in given }
         var settings = try AppEnvironment(of: type.name, all).runtime(for: chosen.map { $0.name })
         // Like a process, it has a budget of its own.

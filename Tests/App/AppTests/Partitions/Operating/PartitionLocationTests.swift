@@ -116,7 +116,8 @@ struct PartitionLocationTests {
 
     static func setLocation(_ bank: PartitionedBank, _ text: String, further: [String] = []) async throws {
         var output = ""
-        let locations = try PartitionsOptions.parse(["--set-location", text] + further).locations()
+        let command = try AppPartitionsCommand<Hotel>.parse(["--set-location", text] + further)
+        let locations = try DataLocation.byPartition(command.setLocation, from: "--set-location")
         try await bank.layout.setPartitionLocations(bank.settings, to: locations) { output += $0 }
         #expect(output.contains("is now at") && !output.contains("secret"))
     }
