@@ -4,6 +4,7 @@ public import ApusGateway
 import ApusHealer
 import ApusMesh
 import ApusObservability
+import ApusPrimitives
 public import ArgumentParser
 
 /// Lets an application join the mesh, run a gateway and a console in its process, and start itself as a cluster.
@@ -76,7 +77,10 @@ extension Cluster: ClusterExtension {
         let gateway: Gateway? = process.plan.hasGateway ? try await addGateway(to: &process) : nil
         if let plan = try ConsolePlan(runtime.settings.variables), let port = context.consolePort {
             do {
-                let console: OpenConsole = try plan.open(on: port, beside: runtime, context: context)
+                let console: OpenConsole = try plan.open(
+                    on: port, in: runtime.settings.data.directory, store: runtime.store, mesh: runtime.mesh,
+                    token: context.credentials?.token, additions: context.additions.withLock { $0 },
+                    logger: runtime.logger)
                 // Starting right after the store, they stop late enough to export the last spans of the other services.
                 process.services.insert(contentsOf: console.services + [console.console.exporter], at: 1)
                 if let healer = console.console.healer { process.services.append(healer) }

@@ -21,11 +21,6 @@ public struct ClusterContext: Sendable {
     let gateway: Locked<Gateway?> = Locked(nil)
     let additions: Locked<ConsoleAdditions> = Locked(ConsoleAdditions())
 
-    init(port: HostSettings, origin: String?) {
-        self.port = port
-        self.origin = origin
-    }
-
     /// `APUS_PUBLIC_URL`, or else the address of the gateway.
     public var publicURL: PublicURL {
         origin.map(PublicURL.init)

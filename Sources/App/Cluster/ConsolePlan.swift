@@ -5,7 +5,6 @@ import ApusDeployment
 import ApusHealer
 import ApusHealing
 import ApusMesh
-import ApusPrimitives
 import Foundation
 import ServiceLifecycle
 
@@ -48,12 +47,6 @@ struct ConsolePlan: Sendable {
     var isOptional: Bool { port == .auto && healing == nil }
 
     func choosePort(besides taken: [Int]) throws -> Int { try port.choose(besides: taken, flag: Self.variable) }
-
-    func open(on port: Int, beside runtime: AppRuntime, context: ClusterContext) throws -> OpenConsole {
-        try open(
-            on: port, in: runtime.settings.data.directory, store: runtime.store, mesh: runtime.mesh,
-            token: context.credentials?.token, additions: context.additions.withLock { $0 }, logger: runtime.logger)
-    }
 
     func open(
         on port: Int, in data: URL, store: any CoordinationStore, mesh: ProcessMesh?, token: String?,

@@ -9,15 +9,7 @@ extension App {
 
 struct RootCommand<A: App>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
-        var root: CommandConfiguration = standard
-        for own in A.extensions { own.configure(&root) }
-        root.defaultSubcommand = root.subcommands.first
-        root.subcommands += A.commands
-        return root
-    }
-
-    private static var standard: CommandConfiguration {
-        CommandConfiguration(
+        var root = CommandConfiguration(
             commandName: A.name,
             abstract: "An application with the components \(A.components.map { $0.name }.joined(separator: ", ")).",
             discussion: """
@@ -39,6 +31,10 @@ struct RootCommand<A: App>: AsyncParsableCommand {
                 MoveCommand<A>.self, ManifestCommand<A>.self, HealthCommand<A>.self, DescribeCommand<A>.self,
                 EventsCommand<A>.self, ContractCommand<A>.self, OpenAPICommand<A>.self,
             ] + AppClientSource<A>.commands)
+        for own in A.extensions { own.configure(&root) }
+        root.defaultSubcommand = root.subcommands.first
+        root.subcommands += A.commands
+        return root
     }
 
     func validate() throws { try A.validate() }
