@@ -34,12 +34,6 @@ final class LiveAuditor: Sendable {
         }
     }
 
-    struct Peers: Sendable {
-        let stock: @Sendable (_ settledBefore: String) async throws -> [Discrepancy]
-        let reservations: @Sendable ([String]) async throws -> [Books.Reservation]
-        let ledger: @Sendable ([String]) async throws -> [Books.LedgerEntry]
-    }
-
     /// How far the orders of one shard have been checked.
     private struct Cursor {
         /// The orders that ended up to this time, and at it up to this ID, have been checked.
@@ -57,13 +51,15 @@ final class LiveAuditor: Sendable {
     }
 
     private let stores: [OrderStore]
-    private let peers: Peers
+    private let inventory: Peer
+    private let payments: Peer
     private let clock: WallClock
     private let logger: Logger
     private let state: Locked<State>
 
-    init(stores: [OrderStore], peers: Peers, clock: WallClock, logger: Logger) {
-        (self.stores, self.peers, self.clock, self.logger) = (stores, peers, clock, logger)
+    init(stores: [OrderStore], inventory: Peer, payments: Peer, clock: WallClock, logger: Logger) {
+        (self.stores, self.clock, self.logger) = (stores, clock, logger)
+        (self.inventory, self.payments) = (inventory, payments)
         state = Locked(State(cursors: stores.map { _ in Cursor() }))
     }
 
@@ -105,7 +101,7 @@ final class LiveAuditor: Sendable {
             next.cursors[index] = Cursor(
                 ended: fresh.last ?? cursor.ended, rechecked: old.count < Self.rechecks ? "" : old.last ?? "")
         }
-        var findings = try await peers.stock(mark)
+        var findings = try await inventory.call(InventoryRPC.audit, mark)
         for (ids, store) in zip(batches, stores) where !ids.isEmpty { findings += try await check(ids, in: store) }
         guard !pausesForMove() else { return }
         findings = Array(findings.prefix(Self.maxFindings))
@@ -133,8 +129,8 @@ final class LiveAuditor: Sendable {
         // The orders are read first, because an order or a refund ends after all its steps.
         var excerpt = try await Books.endedOrders(of: ids, in: store.database)
         let ended = excerpt.orders.map(\.id)
-        excerpt.reservations = try await peers.reservations(ended)
-        excerpt.ledger = try await peers.ledger(ended)
+        excerpt.reservations = try await inventory.call(InventoryRPC.reservations, ended)
+        excerpt.ledger = try await payments.call(PaymentRPC.ledger, ended)
         // Any order without a saga may lack its reservation. If that was lost, the product's totals show it.
         excerpt.watermarks[.inventory] = ended.max()
         let orders = excerpt.ordersByID
@@ -161,14 +157,5 @@ final class LiveAuditor: Sendable {
             logger.error(
                 "reconciliation failed", metadata: ["subject": "\(breach.subject)", "finding": "\(breach.text)"])
         }
-    }
-}
-
-extension LiveAuditor.Peers {
-    init(inventory: Peer, payments: Peer) {
-        self.init(
-            stock: { try await inventory.call(InventoryRPC.audit, $0) },
-            reservations: { try await inventory.call(InventoryRPC.reservations, $0) },
-            ledger: { try await payments.call(PaymentRPC.ledger, $0) })
     }
 }

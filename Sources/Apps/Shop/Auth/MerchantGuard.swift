@@ -4,8 +4,8 @@ import ApusSecurity
 /// Admits only merchants, and the programs that the operator has registered with the scope `merchant`.
 struct MerchantGuard: Sendable {
     let verifier: TokenVerifier
-    /// Takes a user's ID. The role is not in the token, so that its removal takes effect immediately.
-    let isMerchant: @Sendable (String) async throws -> Bool
+    /// Has the roles. They are not in the token, so that the removal of one takes effect immediately.
+    let users: Peer
 
     /// Returns the ID of the user or the OAuth client that acts.
     ///
@@ -19,14 +19,8 @@ struct MerchantGuard: Sendable {
         }
         // The scope is not enough: a login has all scopes, and any buyer can grant it to a client.
         let user: String = try await verifier.caller(of: request, needing: scope).user
-        guard try await isMerchant(user) else { throw Problem.forbidden("This account is not a merchant.") }
+        let account: UserAPI.UserResponse? = try await users.call(UserRPC.find, user).user
+        guard account?.merchant == true else { throw Problem.forbidden("This account is not a merchant.") }
         return user
-    }
-}
-
-extension MerchantGuard {
-    init(in app: ComponentContext, verifier: TokenVerifier) {
-        let users: Peer = app.optionalPeer(Users.self)
-        self.init(verifier: verifier) { try await users.call(UserRPC.find, $0).user?.merchant == true }
     }
 }

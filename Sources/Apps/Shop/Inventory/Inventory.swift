@@ -49,7 +49,7 @@ struct Inventory: Component {
         InventoryRoutes(service: service, catalogue: catalogue, gate: OrderGate(partition: partition)).add(to: app)
         // Only the home partition changes the catalog.
         if isHome {
-            let merchants = MerchantGuard(in: app, verifier: try app.verifier())
+            let merchants = MerchantGuard(verifier: try app.verifier(), users: app.optionalPeer(Users.self))
             CatalogRoutes(editor: service.editor, merchants: merchants).add(to: app.router)
             ProductImportRoutes(editor: service.editor, merchants: merchants).add(to: app.router)
         }

@@ -26,10 +26,7 @@ struct MailService: Sendable {
     var clock: WallClock = .system
     /// Returns the contents of orders. The mail of an order that is left out has only what its event says.
     var findOrders: @Sendable ([OrderRPC.OrderKey]) async -> OrderLookup.Results = { _ in [:] }
-    /// Returns those of at most `UserRPC.maxIDs` users that exist.
-    let findUsers: @Sendable (_ ids: [String]) async throws -> [UserAPI.UserResponse]
-    /// Returns the IDs of those of the users that were deleted.
-    let findDeleted: @Sendable (_ ids: [String]) async throws -> [String]
+    let users: Peer
     private let cache: LocalCache<String, Recipient> = LocalCache(maxWeight: maxCachedRecipients)
     /// Recently deleted users, for whom a lookup or a request may still be in flight.
     private let forgotten: LocalCache<String, Bool> = LocalCache(maxWeight: maxCachedRecipients)
@@ -125,19 +122,35 @@ struct MailService: Sendable {
         for start in stride(from: 0, to: ids.count, by: UserRPC.maxIDs) {
             do {
                 let batch: [String] = Array(ids[start...].prefix(UserRPC.maxIDs))
-                let users: [UserAPI.UserResponse] = try await findUsers(batch)
-                if users.count < batch.count {
-                    let missing: Set<String> = Set(batch).subtracting(users.map(\.id))
-                    for id in missing.subtracting(try await findDeleted(Array(missing))) {
+                let found: [UserAPI.UserResponse] = try await RequestPriority.$current.withValue(.background) {
+                    try await find(batch)
+                }
+                if found.count < batch.count {
+                    let missing: Set<String> = Set(batch).subtracting(found.map(\.id))
+                    for id in missing.subtracting(try await users.call(UserRPC.deleted, Array(missing))) {
                         results.append((id, .failure(PoisonMessage("there is no user \(id)"))))
                     }
                 }
-                results += users.map { user in (user.id, Result { try recipient(user) }) }
+                results += found.map { user in (user.id, Result { try recipient(user) }) }
             } catch {
                 return results + ids[start...].map { ($0, .failure(error)) }
             }
         }
         return results
+    }
+
+    /// Returns those of at most `UserRPC.maxIDs` users that exist.
+    private func find(_ ids: [String]) async throws -> [UserAPI.UserResponse] {
+        do {
+            if ids.count > 1 { return try await users.call(UserRPC.findAll, ids) }
+        } catch let problem as Problem where problem.status == 501 {
+            // During a rolling upgrade, an instance of an earlier release lacks that method.
+        }
+        var found: [UserAPI.UserResponse] = []
+        for id in ids {
+            if let user = try await users.call(UserRPC.find, id).user { found.append(user) }
+        }
+        return found
     }
 
     private func recipient(_ user: UserAPI.UserResponse) throws -> Recipient {

@@ -25,12 +25,8 @@ struct Mailer: Component {
             logger: app.logger)
         let service = MailService(
             spools: spools, direct: spools == nil ? direct : nil, sender: sender, shopName: settings.mail.shopName,
-            publicURL: try app.cluster.publicURL, clock: app.clock, findOrders: { await orders.contents(of: $0) }
-        ) { ids in
-            try await RequestPriority.$current.withValue(.background) { try await find(ids, among: users) }
-        } findDeleted: { ids in
-            try await users.call(UserRPC.deleted, ids)
-        }
+            publicURL: try app.cluster.publicURL, clock: app.clock, findOrders: { await orders.contents(of: $0) },
+            users: users)
         if let spools {
             if let retention = settings.retention { app.run([expiry(of: spools.files, after: retention, in: app)]) }
             if let server {
@@ -86,18 +82,5 @@ struct Mailer: Component {
         app.repeating("removing expired mails", every: max(lifetime / 10, .seconds(1))) {
             try await spool.removeFiles(before: Date(timeIntervalSinceNow: -(lifetime / .seconds(1))))
         }
-    }
-
-    private static func find(_ ids: [String], among users: Peer) async throws -> [UserAPI.UserResponse] {
-        do {
-            if ids.count > 1 { return try await users.call(UserRPC.findAll, ids) }
-        } catch let problem as Problem where problem.status == 501 {
-            // During a rolling upgrade, an instance of an earlier release lacks that method.
-        }
-        var found: [UserAPI.UserResponse] = []
-        for id in ids {
-            if let user = try await users.call(UserRPC.find, id).user { found.append(user) }
-        }
-        return found
     }
 }

@@ -57,8 +57,7 @@ struct Orders: Component {
         }
         let stores: [OrderStore] = manager.services.map(\.store)
         let auditor = LiveAuditor(
-            stores: stores, peers: .init(inventory: inventory, payments: payments), clock: app.clock, logger: app.logger
-        )
+            stores: stores, inventory: inventory, payments: payments, clock: app.clock, logger: app.logger)
         if app.partition != nil { app.run([OrderHandover(health: app.health, manager: manager, auditor: auditor)]) }
         app.run([
             app.repeating("the live audit", every: auditor.nextPause) {
@@ -78,7 +77,8 @@ struct Orders: Component {
             try await verifier.caller(of: $0, needing: ShopScope.orders.rawValue).user
         }.add(to: app)
         let admin: OrderAdmin = .serving(manager, shared: shared, payments: payments, in: app)
-        OrderAdminRoutes(admin: admin, merchants: MerchantGuard(in: app, verifier: verifier)).add(to: app.router)
+        let merchants = MerchantGuard(verifier: verifier, users: app.optionalPeer(Users.self))
+        OrderAdminRoutes(admin: admin, merchants: merchants).add(to: app.router)
         shared?.serve(in: app, waitingRoom: waitingRoom)
         app.serveBehindGateway(buyers: verifier)
     }

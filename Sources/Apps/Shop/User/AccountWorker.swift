@@ -12,11 +12,11 @@ struct AccountWorker: Sendable {
     let store: UserStore
     let clock: WallClock
     let publicURL: PublicURL
-    let endSessions: @Sendable (CredentialVersion) async throws -> Void
-    /// Removes a user's data from the other services.
-    let erase: @Sendable (_ userID: String, _ addressDigest: String?) async throws -> Void
-    let replicate: @Sendable (_ userID: String) async throws -> Void
-    let send: @Sendable (MailRPC.Request) async throws -> Void
+    let auth: Peer
+    let mailer: Peer
+    let orders: Peer
+    let carts: Peer
+    let replicate: AccountPublisher?
 
     /// Runs jobs until none is due.
     ///
@@ -49,17 +49,25 @@ struct AccountWorker: Sendable {
     private func run(_ job: AccountJob) async throws {
         guard let account = try await store.accounts(ids: [job.userID]).first else { return }
         switch job.kind {
-        case .endSessions: try await endSessions(account.credentials)
+        case .endSessions: _ = try await auth.call(AuthRPC.endSessions, account.credentials)
         case .erase:
             // A session could still add data.
-            try await endSessions(account.credentials)
+            _ = try await auth.call(AuthRPC.endSessions, account.credentials)
             try await erase(account.id, job.addressDigest)
             let later: Int64 = clock.milliseconds + Self.secondErasureMilliseconds
             try await store.database.execute(AccountJob.adding(.eraseAgain, for: account.id, at: later))
         case .eraseAgain: try await erase(account.id, nil)
-        case .replicate: try await replicate(account.id)
+        case .replicate: try await replicate?(account.id)
         case .mailReset: try await mailReset(job)
         }
+    }
+
+    /// Removes a user's data from the other services.
+    private func erase(_ id: String, _ addressDigest: String?) async throws {
+        _ = try await orders.call(OrderRPC.forget, id, at: .key(id))
+        // No order is open any more, so none can put its lines back into the cart.
+        _ = try await carts.call(CartRPC.forget, id, at: .key(id))
+        _ = try await mailer.call(MailRPC.forget, .init(userID: id, addressDigest: addressDigest))
     }
 
     /// Creates the token only now, so that no job has to store it.
@@ -79,29 +87,9 @@ struct AccountWorker: Sendable {
 
             If it was not you, ignore this mail. Your password stays the same.
             """
-        try await send(
-            MailRPC.Request(
-                id: Identifiers.next(at: clock) + ".reset", userID: account.id, name: account.name,
-                email: account.email,
-                subject: "Reset your password", text: text))
-    }
-}
-
-extension AccountWorker {
-    init(_ app: ComponentContext, store: UserStore, replicate: @escaping @Sendable (String) async throws -> Void) throws
-    {
-        let (auth, mailer) = (app.optionalPeer(Auth.self), app.optionalPeer(Mailer.self))
-        let (orders, carts) = (app.optionalPeer(Orders.self), app.optionalPeer(Carts.self))
-        self.init(
-            store: store, clock: app.clock, publicURL: try app.cluster.publicURL,
-            endSessions: { _ = try await auth.call(AuthRPC.endSessions, $0) },
-            erase: { id, digest in
-                _ = try await orders.call(OrderRPC.forget, id, at: .key(id))
-                // No order is open any more, so none can put its lines back into the cart.
-                _ = try await carts.call(CartRPC.forget, id, at: .key(id))
-                _ = try await mailer.call(MailRPC.forget, .init(userID: id, addressDigest: digest))
-            },
-            replicate: replicate,
-            send: { _ = try await mailer.call(MailRPC.send, $0) })
+        let mail = MailRPC.Request(
+            id: Identifiers.next(at: clock) + ".reset", userID: account.id, name: account.name, email: account.email,
+            subject: "Reset your password", text: text)
+        _ = try await mailer.call(MailRPC.send, mail)
     }
 }

@@ -3,7 +3,7 @@ import ApusApp
 struct UserRoutes: Sendable {
     let service: UserService
     let verifier: TokenVerifier
-    let endSessions: @Sendable (CredentialVersion) async throws -> Void
+    let auth: Peer
 
     func add(to app: ComponentContext) {
         let router: RouteCollection<ServiceContext> = app.router
@@ -66,7 +66,7 @@ struct UserRoutes: Sendable {
 
     /// Tries to end the earlier sessions before the response. If that fails, the job of the change ends them.
     private func respond(to change: CredentialVersion) async -> Response {
-        try? await Deadline.within(.seconds(2)) { try await endSessions(change) }
+        _ = try? await Deadline.within(.seconds(2)) { try await auth.call(AuthRPC.endSessions, change) }
         return .noContent
     }
 }

@@ -16,11 +16,14 @@ struct Users: Component {
         var service = UserService(database: app.database, hasher: UserTunable.hasher(tunables), clock: app.clock)
         service.authTunables = SettingValues(auth)
         let publish: AccountPublisher? = app.topology?.replicateAccounts(in: app)
-        let worker = try AccountWorker(app, store: service.store) { try await publish?($0) }
+        let worker = AccountWorker(
+            store: service.store, clock: app.clock, publicURL: try app.cluster.publicURL,
+            auth: app.optionalPeer(Auth.self), mailer: app.optionalPeer(Mailer.self),
+            orders: app.optionalPeer(Orders.self), carts: app.optionalPeer(Carts.self), replicate: publish)
         app.run([auth, app.repeating("running account jobs", every: .milliseconds(500), worker.runDueJobs)])
 
         UserRPC.serve(service, in: app)
-        UserRoutes(service: service, verifier: try app.verifier(), endSessions: worker.endSessions).add(to: app)
+        UserRoutes(service: service, verifier: try app.verifier(), auth: worker.auth).add(to: app)
         app.serveBehindGateway()
     }
 }

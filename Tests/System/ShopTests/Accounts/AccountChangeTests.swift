@@ -24,21 +24,27 @@ struct AccountChangeTests {
 
     /// Runs a new worker, as after a restart.
     private func work(peersAreDown: Bool = false) async throws {
-        let call: @Sendable (String) throws -> Void = { name in
+        let call: @Sendable (String) throws -> NoContent = { name in
             if peersAreDown { throw Problem.internalError() }
             calls.withLock { $0.append(name) }
+            return NoContent()
         }
-        try await AccountWorker(
-            store: service.store, clock: clock.clock, publicURL: PublicURL("https://shop.example"),
-            endSessions: { try call("end all but \($0.keptSessionID ?? "none")") },
-            erase: { _, _ in try call("erase") },
-            replicate: { _ in },
-            send: { mail in
-                try call("mail")
+        let peer = PeerStub()
+            .on(AuthRPC.endSessions) { try call("end all but \($0.keptSessionID ?? "none")") }
+            .on(OrderRPC.forget) { _ in try call("erase") }
+            .on(CartRPC.forget) { _ in NoContent() }
+            .on(MailRPC.forget) { _ in NoContent() }
+            .on(MailRPC.send) { mail in
+                _ = try call("mail")
                 let link = try #require(mail.text.firstMatch(of: #/https://shop\.example/store/reset\?token=(\S+)/#))
                 let token: String = String(link.1)
                 tokens.withLock { $0.append(token) }
+                return NoContent()
             }
+            .peer
+        try await AccountWorker(
+            store: service.store, clock: clock.clock, publicURL: PublicURL("https://shop.example"), auth: peer,
+            mailer: peer, orders: peer, carts: peer, replicate: nil
         ).runDueJobs()
     }
 

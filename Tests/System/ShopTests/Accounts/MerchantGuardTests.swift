@@ -17,7 +17,12 @@ struct MerchantGuardTests {
             revocations: Revocations(
                 store: fixture.store, prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
             clock: fixture.clock.clock, publicURL: PublicURL(issuer))
-        let merchants: MerchantGuard = MerchantGuard(verifier: verifier) { $0 == "owner" }
+        let users = PeerStub().on(UserRPC.find) { id in
+            var account = Account(id: id, name: id, email: "\(id)@example.org", encodedHash: "", createdAt: 0)
+            account.setMerchant(id == "owner", now: 1)
+            return UserRPC.Found(user: UserAPI.UserResponse(account))
+        }
+        let merchants: MerchantGuard = MerchantGuard(verifier: verifier, users: users.peer)
         func outcome(_ token: String) async -> String {
             let head: HTTPRequest = HTTPRequest(
                 method: .get, scheme: nil, authority: nil, path: "/", headerFields: [.authorization: "Bearer \(token)"])

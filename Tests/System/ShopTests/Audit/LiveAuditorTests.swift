@@ -18,12 +18,13 @@ struct LiveAuditorTests {
             [ShopPart.order, .inventory, .payment].flatMap(\.migrations))
         let stock = StockAuditor(database: database)
         self.database = database
+        let peer = PeerStub()
+            .on(InventoryRPC.audit) { try await stock.findings(settledBefore: $0) }
+            .on(InventoryRPC.reservations) { try await Books.reservations(of: $0, in: database) }
+            .on(PaymentRPC.ledger) { try await Books.ledger(of: $0, in: database) }
+            .peer
         auditor = LiveAuditor(
-            stores: [OrderStore(database: database)],
-            peers: .init(
-                stock: { try await stock.findings(settledBefore: $0) },
-                reservations: { try await Books.reservations(of: $0, in: database) },
-                ledger: { try await Books.ledger(of: $0, in: database) }), clock: clock.clock,
+            stores: [OrderStore(database: database)], inventory: peer, payments: peer, clock: clock.clock,
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     }
 

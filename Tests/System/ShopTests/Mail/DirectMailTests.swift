@@ -36,7 +36,7 @@ struct DirectMailTests {
             time: .continuous, logger: Logger(label: "") { [log] _ in LogRecorder(log) })
         return MailService(
             spools: nil, direct: direct, sender: try MailSettings(smtp: nil, from: nil).sender,
-            findUsers: { _ in [Self.ada] }, findDeleted: { _ in [] })
+            users: PeerStub().on(UserRPC.find) { _ in UserRPC.Found(user: Self.ada) }.peer)
     }
 
     private func event(_ order: String) -> OrderEvent {

@@ -18,8 +18,7 @@ import Testing
     private func run(_ url: String, adding names: [String] = [], after seconds: Double) async throws {
         let spools: MailSpools = try MailSpools(in: data.url, for: "mail-1", usesSMTP: true)
         let sender: MailAddress = try MailSettings(smtp: nil, from: nil).sender
-        let service: MailService = MailService(
-            spools: spools, sender: sender, findUsers: { _ in [] }, findDeleted: { _ in [] })
+        let service: MailService = MailService(spools: spools, sender: sender, users: PeerStub().peer)
         for name in names {
             try await service.send(
                 MailRPC.Request(

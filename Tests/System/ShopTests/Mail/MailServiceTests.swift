@@ -22,20 +22,17 @@ struct MailServiceTests {
 
     private func service(_ instance: String = "mail-1", name: String = "Ada") throws -> MailService {
         let addresses = ["ada": "ada@example.com", "eve": "eve@example.com\r\nBcc: all"]
+        let users = PeerStub()
+            .on(UserRPC.find) { [lookups] id in
+                lookups.withLock { $0.append(id) }
+                guard let email = addresses[id] else { return UserRPC.Found(user: nil) }
+                let account = Account(id: id, name: name, email: email, encodedHash: "", createdAt: 0)
+                return UserRPC.Found(user: UserAPI.UserResponse(account))
+            }
+            .on(UserRPC.deleted) { ids in ids.filter { $0 == "gone" } }
         return try MailService(
             spools: MailSpools(in: data.url, for: instance, usesSMTP: false),
-            sender: MailSettings(smtp: nil, from: nil).sender
-        ) {
-            [lookups] ids in
-            lookups.withLock { $0 += ids }
-            return ids.compactMap { id in
-                addresses[id].map {
-                    UserAPI.UserResponse(Account(id: id, name: name, email: $0, encodedHash: "", createdAt: 0))
-                }
-            }
-        } findDeleted: {
-            $0.filter { $0 == "gone" }
-        }
+            sender: MailSettings(smtp: nil, from: nil).sender, users: users.peer)
     }
 
     @Test(arguments: [

@@ -59,16 +59,20 @@ struct RetainingShop: Sendable {
     }
 
     func pass(after seconds: Int64 = 61, isCartDown: Bool = false, ledger: [Books.LedgerEntry] = []) async throws {
-        func peer(_ records: WorkingRecords, isDown: Bool) -> OrderRetention.Peer {
-            .init(page: { try await records.page($0) }) {
-                if isDown { throw Problem.unavailable("No route.") }
-                return try await records.remove($0)
+        let (reservations, checkouts) = (inventory.store.workingRecords, carts.store.workingRecords)
+        let peer = PeerStub()
+            .on(InventoryRPC.records) { try await reservations.page($0) }
+            .on(InventoryRPC.removeRecords) { try await reservations.remove($0) }
+            .on(CartRPC.records) { try await checkouts.page($0) }
+            .on(CartRPC.removeRecords) { records in
+                if isCartDown { throw Problem.unavailable("No route.") }
+                return try await checkouts.remove(records)
             }
-        }
+            .on(PaymentRPC.ledger) { _ in ledger }
+            .peer
         clock.advance(seconds: seconds)
         try await OrderRetention(
-            period: .seconds(60), stores: [orders], inventory: peer(inventory.store.workingRecords, isDown: false),
-            carts: peer(carts.store.workingRecords, isDown: isCartDown), ledger: { _ in ledger }, clock: clock.clock
+            period: .seconds(60), stores: [orders], carts: peer, inventory: peer, payments: peer, clock: clock.clock
         ).pass()
     }
 

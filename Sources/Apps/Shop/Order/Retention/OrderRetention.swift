@@ -6,21 +6,15 @@ import ApusSecurity
 /// Each pass goes through the old checkouts and reservations that still exist. So it needs no stored position, completes what a
 /// crash has interrupted, and steps over the orders that it must keep. Any number of instances may run it concurrently.
 struct OrderRetention: Sendable {
-    /// The `WorkingRecords` of another service.
-    struct Peer: Sendable {
-        let page: @Sendable (WorkingRecords.Bounds) async throws -> WorkingRecords.Page
-        let remove: @Sendable ([WorkingRecords.Record]) async throws -> Int
-    }
-
     /// `max_unpaid_per_hour` needs the unpaid orders of so many milliseconds.
     private static let unpaidWindow: Int64 = 3_600_000
 
     let period: Duration
     /// One for each shard.
     let stores: [OrderStore]
-    let inventory: Peer
     let carts: Peer
-    let ledger: @Sendable (_ orderIDs: [String]) async throws -> [Books.LedgerEntry]
+    let inventory: Peer
+    let payments: Peer
     let clock: WallClock
 
     var interval: Duration { min(max(period / 10, .seconds(1)), .seconds(60)) }
@@ -37,8 +31,8 @@ struct OrderRetention: Sendable {
 
     /// Returns the ID after which the next page begins, or nil after the last one.
     private func removePage(_ bounds: WorkingRecords.Bounds, cutoff: Int64) async throws -> String? {
-        async let cartPage: WorkingRecords.Page = carts.page(bounds)
-        let pages: [WorkingRecords.Page] = try await [inventory.page(bounds), cartPage]
+        async let cartPage: WorkingRecords.Page = carts.call(CartRPC.records, bounds)
+        let pages: [WorkingRecords.Page] = try await [inventory.call(InventoryRPC.records, bounds), cartPage]
         // Both pages are complete only up to this ID.
         let next: String? = pages.compactMap(\.next).min()
         let reservations: [String: WorkingRecords.Record] = Self.records(of: pages[0], upTo: next)
@@ -47,7 +41,8 @@ struct OrderRetention: Sendable {
         guard !ids.isEmpty else { return next }
 
         var balances: [String: Int64] = [:]
-        for entry in try await ledger(ids) { balances[entry.orderID, default: 0].add(entry.amount) }
+        let ledger: [Books.LedgerEntry] = try await payments.call(PaymentRPC.ledger, ids)
+        for entry in ledger { balances[entry.orderID, default: 0].add(entry.amount) }
         let removed: [String] = try await withThrowingTaskGroup(of: [String].self) { [balances] shards in
             for store in stores {
                 shards.addTask {
@@ -64,8 +59,8 @@ struct OrderRetention: Sendable {
             return all
         }
         guard !removed.isEmpty else { return next }
-        async let cartCount: Int = carts.remove(removed.compactMap { checkouts[$0] })
-        _ = try await inventory.remove(removed.compactMap { reservations[$0] })
+        async let cartCount: Int = carts.call(CartRPC.removeRecords, removed.compactMap { checkouts[$0] })
+        _ = try await inventory.call(InventoryRPC.removeRecords, removed.compactMap { reservations[$0] })
         _ = try await cartCount
         return next
     }
@@ -76,22 +71,5 @@ struct OrderRetention: Sendable {
             $0.orderID <= (last ?? $0.orderID) && Identifiers.isRecordID($0.orderID)
         }
         return Dictionary(zip(records.map(\.orderID), records)) { first, _ in first }
-    }
-}
-
-extension OrderRetention {
-    init(
-        period: Duration, stores: [OrderStore], carts: ApusApp.Peer, inventory: ApusApp.Peer, payments: ApusApp.Peer,
-        clock: WallClock
-    ) {
-        self.init(
-            period: period, stores: stores,
-            inventory: Peer(
-                page: { try await inventory.call(InventoryRPC.records, $0) },
-                remove: { try await inventory.call(InventoryRPC.removeRecords, $0) }),
-            carts: Peer(
-                page: { try await carts.call(CartRPC.records, $0) },
-                remove: { try await carts.call(CartRPC.removeRecords, $0) }),
-            ledger: { try await payments.call(PaymentRPC.ledger, $0) }, clock: clock)
     }
 }
