@@ -1,7 +1,7 @@
 import ApusSQL
 
 /// The payment of one order.
-struct Charge: Hashable, Sendable {
+struct Charge: Encodable, Hashable, Sendable {
     enum State: String, Codable, Sendable, SQLBindable, SQLDecodable {
         /// The bank was asked and has not responded, so it may have taken the money. Any other state can follow.
         case pending
@@ -22,4 +22,12 @@ struct Charge: Hashable, Sendable {
     let cardFingerprint: String
     /// How often the bank's response was lost after it had taken the money.
     var silences: Int
+
+    /// The members of a response, which must not have the card's fingerprint.
+    enum CodingKeys: String, CodingKey {
+        case orderID = "order_id"
+        case state = "status"
+        case amount, currency
+        case lastFour = "last_four"
+    }
 }

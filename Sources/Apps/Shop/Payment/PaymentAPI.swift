@@ -31,28 +31,4 @@ enum PaymentAPI {
             case cardToken = "card_token"
         }
     }
-
-    struct ChargeResponse: Codable, Hashable, Sendable {
-        let orderID: String
-        let status: Charge.State
-        let amount: Money
-        let currency: String
-        let lastFour: String
-
-        enum CodingKeys: String, CodingKey {
-            case orderID = "order_id"
-            case status
-            case amount
-            case currency
-            case lastFour = "last_four"
-        }
-
-        init(_ charge: Charge) {
-            orderID = charge.orderID
-            status = charge.state
-            amount = charge.amount
-            currency = charge.currency
-            lastFour = charge.lastFour
-        }
-    }
 }

@@ -14,14 +14,14 @@ struct PaymentRoutes: Sendable {
             let token = try request.fencingToken()
             let body = try await request.decodeStrictly(as: PaymentAPI.ChargeRequest.self, context: context)
             let charge: Charge = try await gate.withOrder(body.orderID) { try await service.charge(body, token: token) }
-            return try Response.json(PaymentAPI.ChargeResponse(charge))
+            return try Response.json(charge)
         }
         router.post("/internal/charges/:order_id/refund") { request, context in
             let orderID = try context.identifier("order_id")
             let charge = try await gate.withOrder(orderID) {
                 try await service.refund(orderID: orderID, token: try request.fencingToken())
             }
-            return try Response.json(PaymentAPI.ChargeResponse(charge))
+            return try Response.json(charge)
         }
     }
 }
