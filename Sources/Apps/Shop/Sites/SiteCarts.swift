@@ -9,7 +9,7 @@ enum SiteCarts {
     static let pack = RPCMethod<String, [UInt8]>("shop.SiteCarts.Pack", .safe)
     static let merge = RPCMethod<CartRPC.OfUser<[UInt8]>, NoContent>("shop.SiteCarts.Merge", .idempotent)
 
-    static func part(_ carts: CartReplica, at site: LocalSite, logger: Logger) -> SitePart {
+    static func serve(_ carts: CartReplica, at site: LocalSite, in app: ComponentContext) {
         let rpc = RPCService("shop.SiteCarts") { service in
             service.on(pack) { try await carts.pieces(of: $0).encoded().array }
             service.on(merge) { packed in
@@ -20,7 +20,7 @@ enum SiteCarts {
                 return NoContent()
             }
         }
-        return SitePart(
-            replica: SiteReplica(carts.store, id: ShopPart.cart.replicaID, at: site, logger: logger), rpc: [rpc])
+        app.serve(rpc)
+        app.serve(SiteReplica(carts.store, id: app.part.replicaID, at: site, logger: app.logger))
     }
 }

@@ -10,7 +10,9 @@ struct SiteMiddleware: RouterMiddleware {
     private static let header = HTTPField.Name("Apus-Site")!
     private static let pathsForOperators = ["/internal/", "/livez", "/readyz", "/metrics", LocalSite.path]
 
-    let part: SitePart
+    let replica: SiteReplica
+    /// Returns whether a `GET` of a path may be served before the replica is ready.
+    let allowsStaleRead: @Sendable (_ path: String) async -> Bool
 
     func handle(
         _ request: Request, context: ServiceContext,
@@ -18,8 +20,8 @@ struct SiteMiddleware: RouterMiddleware {
     ) async throws -> Response {
         let isRead: Bool = request.method == .get || request.method == .head
         // Reporting it at the start gives the other sites time to wake up.
-        if !isRead { part.replica.site.activity.record() }
-        defer { if !isRead { part.replica.site.activity.record() } }
+        if !isRead { replica.site.activity.record() }
+        defer { if !isRead { replica.site.activity.record() } }
         do {
             try await admit(request.uri.path, isRead: isRead)
             var response = try await next(request, context)
@@ -33,14 +35,14 @@ struct SiteMiddleware: RouterMiddleware {
 
     private func admit(_ path: String, isRead: Bool) async throws {
         guard !Self.pathsForOperators.contains(where: path.hasPrefix) else { return }
-        if isRead, !part.replica.isReady, await part.allowsStaleRead(path) {
-            return try await part.replica.admitStaleRead()
+        if isRead, !replica.isReady, await allowsStaleRead(path) {
+            return try await replica.admitStaleRead()
         }
-        try await part.replica.admit()
+        try await replica.admit()
     }
 
     private var label: String {
-        let site = part.replica.site
+        let site = replica.site
         return site.name + (site.network.view.hasMajority ? "" : "; minority") + (site.isDraining ? "; draining" : "")
     }
 }

@@ -73,7 +73,8 @@ extension SiteOrders {
                 return Losses(areKnown: true, pieces: try await copies.lostPieces(), reruns: reruns)
             }
         }
-        app.serve(SitePart(replica: replica, services: [mending] + publishing, rpc: [rpc]))
+        app.serve(rpc)
+        app.serve(replica, running: [mending] + publishing)
     }
 
     private func publish(after last: String, in store: OrderStore) async throws -> [String] {

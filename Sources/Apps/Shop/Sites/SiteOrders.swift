@@ -62,16 +62,11 @@ struct SiteOrders: SharedOrders {
         replica = SiteReplica(
             copies.store, id: app.part.replicaID, at: site, logger: logger, load: { try await manager.load() }
         ) {
-            [stock = app.optionalPeer(Inventory.self), copies, partition, stockIsKnown] in
+            [stock = app.optionalPeer(Inventory.self), copies, stockIsKnown] in
             // Until it is ready, the inventory may count units that were sold after a backup.
             if !site.others.isEmpty {
                 let state = ShopPart.inventory.replicaID.state
-                let inventory =
-                    if partition == nil {
-                        try await stock.call(state, NoContent())
-                    } else {
-                        try await stock.call(state, NoContent(), at: .partition(1))
-                    }
+                let inventory = try await stock.call(state, NoContent(), at: .partition(1))
                 guard inventory.isReady else { throw site.notCaughtUp }
             }
             stockIsKnown.send()

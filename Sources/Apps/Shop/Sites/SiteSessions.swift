@@ -34,7 +34,7 @@ struct SiteSessions: SharedSessions {
             try await share(keys)
         }
         let replica = SiteReplica(store, id: app.part.replicaID, at: site, logger: app.logger)
-        app.serve(SitePart(replica: replica, services: [sharing]))
+        app.serve(replica, running: [sharing])
     }
 
     func keys() async throws -> [JSONWebKeySet.Key] {

@@ -49,7 +49,7 @@ struct SiteUsers: Sendable {
         replica = SiteReplica(store, id: app.part.replicaID, at: site, logger: app.logger)
     }
 
-    func part(of app: ComponentContext) -> SitePart {
+    func serve(in app: ComponentContext) {
         let copying = app.sweeps("replicating users", at: replica.site) { try await publish(after: $0) }
         let cursor: Locked<String?> = Locked("")
         let upgrade: any Service = app.repeatingWhileActive("checking replicated users", every: .seconds(5)) {
@@ -58,8 +58,8 @@ struct SiteUsers: Sendable {
                 cursor.withLock { $0 = next }
             }
         }
-        let rpc = RPCService("shop.SiteUsers") { $0.on(Self.homeMethod) { try await home(of: $0) } }
-        return SitePart(replica: replica, services: [upgrade] + copying, rpc: [rpc])
+        app.serve(RPCService("shop.SiteUsers") { $0.on(Self.homeMethod) { try await home(of: $0) } })
+        app.serve(replica, running: [upgrade] + copying)
     }
 
     private func home(of id: String) async throws -> String {

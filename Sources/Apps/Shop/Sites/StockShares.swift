@@ -77,15 +77,13 @@ final class StockShares: SharedSupply {
                     if site.reachable.contains(other) { _ = try await ask(other, about: rotation.next(in: database)) }
                 }
             } + [app.repeatingWhileActive("settling stock", every: Self.pause) { try await self.settle() }]
-        let rpc = RPCService("shop.StockShares") { $0.on(Self.askMethod) { try await self.answer($0) } }
+        app.serve(RPCService("shop.StockShares") { $0.on(Self.askMethod) { try await self.answer($0) } })
         let catalog = SiteCatalog(
             siteName: site.name, database: database, isPartitioned: recall != nil, clock: app.clock)
         var services: [any Service] = catalog.services(of: app, at: site)
         services += rounds.map { $0.starting(after: replica.waitUntilReady) }
-        let part = SitePart(replica: replica, services: services, rpc: [rpc, catalog.rpc]) {
-            await catalog.allowsStaleRead(of: $0)
-        }
-        app.serve(part)
+        app.serve(catalog.rpc)
+        app.serve(replica, running: services, allowsStaleRead: { await catalog.allowsStaleRead(of: $0) })
     }
 
     func applyPending(_ ids: [String]) async throws { try await stock.applyPending(ids) }

@@ -3,19 +3,10 @@ import ApusConsistency
 import ApusSites
 import ServiceLifecycle
 
-/// The additional services and methods of an instance when the shop is a site.
-struct SitePart: Sendable {
-    let replica: SiteReplica
-    var services: [any Service] = []
-    var rpc: [RPCService] = []
-    /// Returns whether a `GET` of a path may be served before the replica is ready.
-    var allowsStaleRead: @Sendable (_ path: String) async -> Bool = { _ in false }
-}
-
 extension LocalSite: Topology {
     func replicateAccounts(in app: ComponentContext) -> AccountPublisher {
         let users = SiteUsers(app, at: self)
-        app.serve(users.part(of: app))
+        users.serve(in: app)
         return { try await users.publish($0) }
     }
 
@@ -24,7 +15,7 @@ extension LocalSite: Topology {
             database: app.database, partition: app.partition, storeDatabase: app.firstPartitionDatabase,
             peers: network.peers(), lag: { activity.lag(ofCopyAged: $0) }, settings: ShopPart.cart.siteStoreSettings,
             clock: app.clock, logger: app.logger)
-        app.serve(SiteCarts.part(carts, at: self, logger: app.logger))
+        SiteCarts.serve(carts, at: self, in: app)
         return carts
     }
 
@@ -45,9 +36,13 @@ extension LocalSite: Topology {
 }
 
 extension ComponentContext {
-    func serve(_ part: SitePart) {
-        run(part.services + [part.replica.replication(), part.replica])
-        for service in part.rpc + part.replica.rpc { serve(service) }
-        internalMiddleware(SiteMiddleware(part: part))
+    /// Runs a component's replica beside `services`, and admits requests only as far as the replica is ready.
+    func serve(
+        _ replica: SiteReplica, running services: [any Service] = [],
+        allowsStaleRead: @escaping @Sendable (_ path: String) async -> Bool = { _ in false }
+    ) {
+        run(services + [replica.replication(), replica])
+        for service in replica.rpc { serve(service) }
+        internalMiddleware(SiteMiddleware(replica: replica, allowsStaleRead: allowsStaleRead))
     }
 }
