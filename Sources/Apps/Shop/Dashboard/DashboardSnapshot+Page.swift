@@ -1,6 +1,5 @@
 import ApusApp
 import ApusConsole
-import ApusMessaging
 import Foundation
 
 extension DashboardSnapshot {

@@ -23,14 +23,6 @@ struct DashboardSource: Sendable {
     let policy: ResiliencePolicy
     private let lastOrders: Locked<RecentOrders?> = Locked(nil)
 
-    init(_ overview: OrderOverview, in app: ComponentContext) {
-        self.overview = overview
-        directory = app.directory
-        brokers = app.brokers
-        clock = app.clock
-        policy = app.policy("dashboard-orders", .display)
-    }
-
     func snapshot() async -> DashboardSnapshot {
         await RequestPriority.$current.withValue(.background) {
             async let recent = orders()

@@ -10,7 +10,9 @@ struct ShopPages: ConsoleSection {
     private let clock: WallClock
 
     init(_ orders: OrderOverview, in app: ComponentContext) {
-        let source = DashboardSource(orders, in: app)
+        let source = DashboardSource(
+            overview: orders, directory: app.directory, brokers: app.brokers, clock: app.clock,
+            policy: app.policy("dashboard-orders", .display))
         overview = FreshValue(maxAge: .seconds(1)) { await source.snapshot().page }
         clock = app.clock
         status = FreshValue(maxAge: .milliseconds(250)) { await SaleStatus(asking: orders) }

@@ -28,7 +28,8 @@ struct Inventory: Component {
             database: app.database, tunables: tunables, clock: app.clock, table: topology?.stockTable(isLender: false),
             shares: shares, lender: stock.lender, borrower: stock.borrower, isMoving: { partition?.isMoving == true },
             gate: RetentionGate(in: app))
-        let catalogue = ShownCatalogue(of: service, caches: try app.dependency(ShopCaches.dependency))
+        let caches: ShopCaches = try app.dependency(ShopCaches.dependency)
+        let catalogue = ShownCatalogue(inventory: service, cache: caches.catalogue(of: service))
         if let cache = catalogue.cache { app.run([cache]) }
         app.run([
             app.repeating("expiring reservations", every: .milliseconds(tunables[InventoryTunable.sweepMilliseconds])) {

@@ -5,12 +5,8 @@ struct ShownCatalogue: Sendable {
     /// The beginning of the list, which the cache holds.
     static let cachedQuery: ProductQuery = ProductQuery(limit: 100)
 
-    private let inventory: InventoryService
+    let inventory: InventoryService
     let cache: Cache<[Product]>?
-
-    init(of inventory: InventoryService, caches: ShopCaches) {
-        (self.inventory, cache) = (inventory, caches.catalogue(of: inventory))
-    }
 
     /// Returns a page. Only the first one is cached, because visitors choose the keys of all others.
     func page(_ query: ProductQuery) async throws -> InventoryAPI.ProductList {
