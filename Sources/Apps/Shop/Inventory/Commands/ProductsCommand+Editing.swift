@@ -9,7 +9,7 @@ extension ProductsCommand {
             guard let id = Identifiers.productID(derivedFrom: id) else { throw ValidationError("The ID is empty.") }
             var change = ProductChange(id: id)
             edit(&change)
-            try await ProductsCommand.withCatalog(of: source, ifMissing: isNew ? .create : .fail) { editor in
+            try await source.withCatalog(ifMissing: isNew ? .create : .fail) { editor in
                 guard try await (editor.product(id) == nil) == isNew else {
                     throw ValidationError(
                         isNew

@@ -43,7 +43,7 @@ extension ProductsCommand {
             let csv = try await ProductsCommand().reportingFailure {
                 try CSVFile(path: file, maxBytes: ImportSettings.maxFileBytes)
             }
-            try await ProductsCommand.withCatalog(of: source, ifMissing: dryRun ? .simulate : .create) { editor in
+            try await source.withCatalog(ifMissing: dryRun ? .simulate : .create) { editor in
                 let products = try await ProductImport(csv, settings: settings, editor: editor)
                 var report = try await products.apply(dryRun: dryRun || asks)
                 StandardStream.output.print(report.text)

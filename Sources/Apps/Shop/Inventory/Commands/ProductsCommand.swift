@@ -9,15 +9,6 @@ struct ProductsCommand: AsyncParsableCommand {
         subcommands: [List.self, Add.self, Change.self, Withdraw.self, Stock.self, Import.self, Export.self],
         defaultSubcommand: List.self)
 
-    /// Runs `body` on the catalog, and reports its error under the name of this command.
-    static func withCatalog(
-        of source: DataOptions, ifMissing missing: DataOptions.MissingShop = .fail,
-        _ body: (CatalogEditor) async throws -> Void
-    ) async throws {
-        _ = try source.settings()
-        try await Self().reportingFailure { try await source.withCatalog(ifMissing: missing, body) }
-    }
-
     struct List: AsyncParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "List the products, including withdrawn ones.")
@@ -27,7 +18,7 @@ struct ProductsCommand: AsyncParsableCommand {
 
         func run() async throws {
             var rows: [[String]] = [["PRODUCT", "PRICE", "AVAILABLE", "RESERVED", "SOLD", "STATUS"]]
-            try await ProductsCommand.withCatalog(of: source) { editor in
+            try await source.withCatalog { editor in
                 try await editor.forEachPage(search: search) { products in
                     rows += products.map {
                         [
@@ -48,7 +39,7 @@ struct ProductsCommand: AsyncParsableCommand {
         @OptionGroup var source: DataOptions
 
         func run() async throws {
-            try await ProductsCommand.withCatalog(of: source) { editor in
+            try await source.withCatalog { editor in
                 // Excel needs the byte-order mark to recognize UTF-8.
                 try write(["\u{FEFF}" + CatalogProduct.csvHeader])
                 try await editor.forEachPage { try write($0.map(\.csvLine)) }
