@@ -28,26 +28,21 @@ enum InventoryAPI {
             case lines
         }
     }
+}
 
-    struct ReservationResponse: Codable, Hashable, Sendable {
-        let orderID: String
-        let status: Reservation.State
-        let lines: [Reservation.Line]
-        /// RFC 3339; absent unless held.
-        let expiresAt: String?
+/// In a response, the end of the lease is in RFC 3339.
+extension Reservation: Encodable {
+    private enum CodingKeys: String, CodingKey {
+        case orderID = "order_id"
+        case status, lines
+        case expiresAt = "expires_at"
+    }
 
-        enum CodingKeys: String, CodingKey {
-            case orderID = "order_id"
-            case status
-            case lines
-            case expiresAt = "expires_at"
-        }
-
-        init(_ reservation: Reservation) {
-            orderID = reservation.orderID
-            status = reservation.state
-            lines = reservation.lines
-            expiresAt = reservation.expiresAt.map { WallClock.text(milliseconds: $0) }
-        }
+    func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(orderID, forKey: .orderID)
+        try container.encode(state, forKey: .status)
+        try container.encode(lines, forKey: .lines)
+        try container.encodeIfPresent(expiresAt.map { WallClock.text(milliseconds: $0) }, forKey: .expiresAt)
     }
 }

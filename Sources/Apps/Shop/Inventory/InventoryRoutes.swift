@@ -46,6 +46,6 @@ struct InventoryRoutes: Sendable {
     }
 
     private func respond(for orderID: String, _ step: () async throws -> Reservation) async throws -> Response {
-        try Response.json(InventoryAPI.ReservationResponse(try await gate.withOrder(orderID, step)))
+        try Response.json(try await gate.withOrder(orderID, step))
     }
 }
