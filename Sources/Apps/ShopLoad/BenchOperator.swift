@@ -1,10 +1,8 @@
 import ApusChannels
+import ApusRPC
 
 /// The benchmark's requests to the dashboard's own port.
 struct BenchOperator: Sendable {
-    /// A response of which only the status matters.
-    private struct Acknowledgement: Decodable {}
-
     private struct SaleStatus: Decodable {
         struct Orders: Decodable {
             let audit: BenchAudit
@@ -21,12 +19,12 @@ struct BenchOperator: Sendable {
     /// Thousands of sign-ups at the usual cost of a password hash would take an hour.
     func makeSignUpCheap() async throws {
         for (key, value) in [("scrypt_log2_n", 10), ("scrypt_p", 1)] {
-            _ = try await call("PUT", "/internal/settings/user/\(key)", #"{"value":\#(value)}"#, Acknowledgement.self)
+            _ = try await call("PUT", "/internal/settings/user/\(key)", #"{"value":\#(value)}"#, NoContent.self)
         }
     }
 
     func restock(_ product: String, available: Int64) async throws {
-        _ = try await call("PUT", "/internal/stock/\(product)", #"{"available":\#(available)}"#, Acknowledgement.self)
+        _ = try await call("PUT", "/internal/stock/\(product)", #"{"available":\#(available)}"#, NoContent.self)
     }
 
     /// Returns the auditor's status once it has caught up, or nil if it is not running.

@@ -4,12 +4,9 @@ import ApusApp
 enum ShopPart: String, CaseIterable, Sendable {
     case user, auth, cart, inventory, payment, mail, order, dashboard
 
-    /// The components that have a database.
-    static let stored: [ShopPart] = DataLayout.shop.schemas.compactMap { ShopPart(rawValue: $0.name) }
-
     /// The components that have a database and an instance in every partition, in the order of their start.
     static let partitioned: [ShopPart] = [.cart, .inventory, .payment, .order]
 
-    /// The schema of one of `stored`.
+    /// The schema of a component that has a database.
     var schema: DatabaseSchema { DataLayout.shop.schemas.filter { $0.name == rawValue }[0] }
 }

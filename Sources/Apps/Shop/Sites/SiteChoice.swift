@@ -33,7 +33,7 @@ struct SiteChoice: Sendable, Equatable {
     func attach(to process: inout ProcessContext) async throws {
         let app: AppContext = process.app
         var databases: [ComponentDatabase] = []
-        for part in ShopPart.stored {
+        for part in ShopPart.allCases {
             guard let database = process.data.databases(of: part.rawValue).first else { continue }
             try await SiteMark.write(self, of: part, to: database)
             databases.append(database)

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusCluster
 import ApusSecurity
 
 /// Runs the `AccountJob`s.

@@ -56,9 +56,7 @@ extension DataOptions {
 
     /// Fails if the database was lost. On a server, the key files are left to the host that runs the shop.
     private static func create(_ settings: DataSettings) async throws {
-        let parts: [ShopPart] = settings.database == nil ? ShopPart.stored : [.inventory]
-        try await AppData(
-            .shop, settings: settings, opening: parts.map(\.rawValue), logger: Logger(label: "shop")
-        ).close()
+        let names: [String] = settings.database == nil ? DataLayout.shop.schemas.map(\.name) : [Inventory.name]
+        try await AppData(.shop, settings: settings, opening: names, logger: Logger(label: "shop")).close()
     }
 }
