@@ -6,7 +6,6 @@ import ApusCoordination
 import ApusDialects
 import ApusHealer
 import ApusHosting
-import ApusObservability
 import ApusPrimitives
 import ApusStorage
 import ApusTelemetryStore
@@ -100,10 +99,8 @@ struct ConsoleCommand: AsyncParsableCommand {
 
     /// Starts no exporter, whatever the environment says, because the console would send its telemetry to itself.
     func run() async throws {
-        ApusObservability.bootstrap(
-            service: "apus-console", logLevel: try LogsCommand.level(logLevel, flag: "--log-level"))
-        let logger = Logger(label: "apus.console")
-        FileLimit.raise()
+        let logger: Logger = ServerProcess.prepare(
+            "apus.console", service: "apus-console", logLevel: try LogsCommand.level(logLevel, flag: "--log-level"))
         let readRules: @Sendable () throws -> RuleSet = { [rules, noDefaultRules] in
             try RuleSet(files: rules, builtIn: !noDefaultRules)
         }

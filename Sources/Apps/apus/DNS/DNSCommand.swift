@@ -1,6 +1,5 @@
 import ApusDNS
 import ApusHosting
-import ApusObservability
 import ApusPrimitives
 import ApusRuntime
 import ApusSiteHealth
@@ -33,9 +32,7 @@ struct DNSCommand: AsyncParsableCommand {
             guard arguments.config != "-" else {
                 throw ValidationError("the standard input cannot be reloaded; specify a file")
             }
-            ApusObservability.bootstrap(service: "dns", logLevel: logLevel)
-            let logger = Logger(label: "apus.dns")
-            FileLimit.raise()
+            let logger: Logger = ServerProcess.prepare("apus.dns", service: "dns", logLevel: logLevel)
             // SIGHUP is ignored until the handler is installed, because a large zone takes a while to load.
             signal(SIGHUP, SIG_IGN)
             let server = try AuthoritativeServer(arguments.options, logger: logger)

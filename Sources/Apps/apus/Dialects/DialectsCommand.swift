@@ -1,6 +1,5 @@
 import ApusHosting
 import ApusOTLP
-import ApusObservability
 import ArgumentParser
 import Foundation
 import Logging
@@ -37,10 +36,8 @@ struct DialectsCommand: AsyncParsableCommand {
             throw ValidationError(error.description)
         }
         guard let options else { throw ValidationError("--listen is empty") }
-        ApusObservability.bootstrap(
-            service: "apus", instance: "dialects", logLevel: LogOutput.level(values.text("log-level")))
-        let logger = Logger(label: "apus.dialects")
-        FileLimit.raise()
+        let logger: Logger = ServerProcess.prepare(
+            "apus.dialects", instance: "dialects", logLevel: LogOutput.level(values.text("log-level")))
         try await runServer(
             TelemetryExporter.fromEnvironment()
                 + options.services(connection: connection, logger: logger),

@@ -1,7 +1,6 @@
 import ApusCoordination
 import ApusEdge
 import ApusHosting
-import ApusObservability
 import ApusPrimitives
 import ArgumentParser
 import Foundation
@@ -38,7 +37,7 @@ extension EdgeCommand {
             (settings.listen, settings.syncInterval, settings.uplink.overflow) = (listen, syncInterval.value, overflow)
             (settings.uplink.maxQueueBytes, settings.uplink.maxCacheBytes) = (queueBytes, cacheBytes)
             let key = try EdgeCredential(contentsOf: credential)
-            let logger = EdgeCommand.startLogging("edge", instance: key.name)
+            let logger = ServerProcess.prepare("apus.edge", service: "edge", instance: key.name, logLevel: .notice)
             let node = try EdgeNode(
                 centers: above.addresses, credential: key, folder: dataDir,
                 settings: settings, logger: logger)
@@ -85,16 +84,15 @@ extension EdgeCommand {
                 admissionRate, maxNodes, reportBytes
             )
             settings.readPolicy = ReadPolicy(ttl: ttl.value, maxStale: maxStale.value)
-            let (logger, credential) = (
-                EdgeCommand.startLogging("edge-center"), try EdgeCredential(contentsOf: credential)
-            )
+            let logger = ServerProcess.prepare("apus.edge", service: "edge-center", logLevel: .notice)
+            let key = try EdgeCredential(contentsOf: credential)
             let store: any CoordinationStore & Service =
                 dataDir != nil || !connection.namesControlPlane
                 ? try EmbeddedStore(directory: dataDir ?? "edge-center", logger: logger)
                 : try await connection.serverStore(logger: logger)
-            let center = try EdgeCenter(store: store, credential: credential, settings: settings, logger: logger)
+            let center = try EdgeCenter(store: store, credential: key, settings: settings, logger: logger)
             let services = admin.surrounding(
-                [ReloadHandler(needingRestart: [self.credential]), store, center], name: "edge-center", logger: logger
+                [ReloadHandler(needingRestart: [credential]), store, center], name: "edge-center", logger: logger
             ) { _ = try await center.port }
             try await EdgeCommand.serve(services, as: "center", at: listen, logger: logger) {
                 try await center.port
@@ -105,16 +103,10 @@ extension EdgeCommand {
     /// Bounds the shutdown if the disk hangs.
     private static let shutdownLimit = Duration.seconds(15)
 
-    private static func startLogging(_ service: String, instance: String? = nil) -> Logger {
-        ApusObservability.bootstrap(service: service, instance: instance, logLevel: .notice)
-        return Logger(label: "apus.edge")
-    }
-
     private static func serve(
         _ services: [any Service], as name: String, at address: String, logger: Logger,
         port: @Sendable () async throws -> Int
     ) async throws {
-        FileLimit.raise()
         let host = HostPort.split(address[...]).host
         async let _ = FileHandle.standardOutput.write(
             contentsOf: Data("The \(name) listens at \(host):\(port())\n".utf8))

@@ -42,9 +42,7 @@ struct GatewayCommand: AsyncParsableCommand {
             guard !(files + options.file).contains("-") else {
                 throw ValidationError("the standard input cannot be reloaded; give a file")
             }
-            ApusObservability.bootstrap(service: "apus", instance: "gateway", logLevel: logLevel)
-            let logger = Logger(label: "apus.gateway")
-            FileLimit.raise()
+            let logger: Logger = ServerProcess.prepare("apus.gateway", instance: "gateway", logLevel: logLevel)
             // SIGHUP is ignored until the handler is installed, because the start may wait a long time for the store.
             signal(SIGHUP, SIG_IGN)
             let proof = options.mesh.joinsMesh ? try IdentitySettings(environment: options.mesh.environment) : nil

@@ -3,7 +3,6 @@ import ApusHosting
 import ApusIdentity
 import ApusKubernetes
 import ApusOTLP
-import ApusObservability
 import ApusPrimitives
 import ApusText
 import ArgumentParser
@@ -32,10 +31,8 @@ extension MeshCommand {
 
         func run() async throws {
             let settings = try settings()
-            ApusObservability.bootstrap(
-                service: "apus", instance: "mesh-authority", logLevel: LogOutput.level(logLevel))
-            let logger = Logger(label: "apus.mesh.authority")
-            FileLimit.raise()
+            let logger: Logger = ServerProcess.prepare(
+                "apus.mesh.authority", instance: "mesh-authority", logLevel: LogOutput.level(logLevel))
             let store: any CoordinationStore & Service = try await connection.serverStore(logger: logger)
             let authority = MeshAuthority(store: store, settings: settings, logger: logger)
             let printer = AddressPrinter { [host = settings.listen?.host ?? ""] in

@@ -15,15 +15,22 @@ enum ServerProcess {
     /// Time to finish calls, hand leadership over and complete writes to disk.
     static let shutdownLimit = Duration.seconds(30)
 
+    /// Starts the logging and the metrics of any server, raises its limit of open files, and returns its logger.
+    static func prepare(
+        _ label: String, service: String = "apus", instance: String? = nil, logLevel: Logger.Level,
+        output: @escaping @Sendable ([UInt8]) -> Void = JSONLogHandler.standardError
+    ) -> Logger {
+        ApusObservability.bootstrap(service: service, instance: instance, logLevel: logLevel, output: output)
+        FileLimit.raise()
+        return Logger(label: label)
+    }
+
     /// - Throws: `ServerFlaw`, one line for the operator.
     static func run(_ options: ServerOptions) async throws {
         Allocator.useOneHeap()
         let output = try LogOutput.open(options.log.outputs)
-        ApusObservability.bootstrap(
-            service: "apus", instance: options.member.name, logLevel: LogOutput.level(options.log.level),
-            output: output)
-        let logger = Logger(label: "apus.server")
-        FileLimit.raise()
+        let logger: Logger = prepare(
+            "apus.server", instance: options.member.name, logLevel: LogOutput.level(options.log.level), output: output)
         for remark in options.remarks { logger.warning("\(remark)") }
         if !options.withoutEffect.isEmpty {
             logger.warning("flags without effect here: \(options.withoutEffect.joined(separator: ", "))")
@@ -32,19 +39,16 @@ enum ServerProcess {
             try ConfigKeyPart(options)?.check()
             let server = try ControlPlaneServer(options.settings(), logger: logger)
             try options.checkPorts()
-            var configuration = ServiceGroupConfiguration(
-                services: [
-                    .init(
-                        service: server, successTerminationBehavior: .gracefullyShutdownGroup,
-                        failureTerminationBehavior: .gracefullyShutdownGroup),
-                    .init(
-                        service: Announcer(server: server, listened: options.listenClientURLs[0], logger: logger)),
-                ],
-                gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
             // No stop is reported: a failed member shuts down gracefully too, and a stopped one endangers the quorum.
-            configuration.services.insert(
-                contentsOf: TelemetryExporter.fromEnvironment(reportsStop: false).map { .init(service: $0) }, at: 0)
-            configuration.services.insert(contentsOf: reloadHandlers(options).map { .init(service: $0) }, at: 0)
+            let first: [any Service] = reloadHandlers(options) + TelemetryExporter.fromEnvironment(reportsStop: false)
+            var configuration = ServiceGroupConfiguration(
+                services: first, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+            configuration.services.append(
+                .init(
+                    service: server, successTerminationBehavior: .gracefullyShutdownGroup,
+                    failureTerminationBehavior: .gracefullyShutdownGroup))
+            configuration.services.append(
+                .init(service: Announcer(server: server, listened: options.listenClientURLs[0], logger: logger)))
             if let dialects = options.dialects {
                 let service = MemberDialects(dialects: dialects, options: options, server: server, logger: logger)
                 configuration.services.append(
@@ -93,8 +97,7 @@ private struct Announcer: Service {
     let logger: Logger
 
     func run() async throws {
-        let address = try? await cancelWhenGracefulShutdown { try await server.clientAddress }
-        if let address {
+        if let address = try? await cancelWhenGracefulShutdown({ try await server.clientAddress }) {
             StandardStream.output.print("client \(url(address))")
         }
         if (try? await cancelWhenGracefulShutdown({ try await server.waitUntilJoined() })) != nil {
