@@ -64,6 +64,14 @@ struct ApusCommand: AsyncParsableCommand {
     }
 }
 
+extension GoDuration {
+    /// - Throws: `ValidationError`, which names the flag and gives the examples.
+    static func value(_ text: String, of flag: String, examples: String = "30s or 5m") throws -> Duration {
+        if let duration = parse(text) { return duration }
+        throw ValidationError("\(flag): '\(text)' is not a duration such as \(examples)")
+    }
+}
+
 extension AsyncParsableCommand {
     /// Every start needs all names, and the default's `String(describing:)` scans the program's conformances for each.
     static var _commandName: String {

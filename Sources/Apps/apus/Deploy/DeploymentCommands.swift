@@ -30,11 +30,7 @@ struct ScaleCommand: AsyncParsableCommand {
     @Argument(help: "The replica count, within the service's minimum and maximum.") var replicas: Int
     @OptionGroup var options: ChangeOptions
 
-    func run() async throws {
-        let deployment = try options.deployment.open()
-        try await deployment.scale(service, to: replicas)
-        try await options.report(service, on: deployment)
-    }
+    func run() async throws { try await options.change(service) { try await $0.scale(service, to: replicas) } }
 }
 
 struct RestartCommand: AsyncParsableCommand {
@@ -86,11 +82,7 @@ struct StopCommand: AsyncParsableCommand {
     @Argument(help: "The name of the service.") var service: String
     @OptionGroup var options: ChangeOptions
 
-    func run() async throws {
-        let deployment = try options.deployment.open()
-        try await deployment.stop(service)
-        try await options.report(service, on: deployment)
-    }
+    func run() async throws { try await options.change(service) { try await $0.stop(service) } }
 }
 
 struct StartCommand: AsyncParsableCommand {
@@ -100,11 +92,7 @@ struct StartCommand: AsyncParsableCommand {
     @Argument(help: "The name of the service.") var service: String
     @OptionGroup var options: ChangeOptions
 
-    func run() async throws {
-        let deployment = try options.deployment.open()
-        try await deployment.start(service)
-        try await options.report(service, on: deployment)
-    }
+    func run() async throws { try await options.change(service) { try await $0.start(service) } }
 }
 
 extension JSONEncoder {

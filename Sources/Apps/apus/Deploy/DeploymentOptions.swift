@@ -57,9 +57,13 @@ struct ChangeOptions: ParsableArguments {
     var wait: String?
 
     func validate() throws {
-        if let wait, GoDuration.parse(wait) == nil {
-            throw ValidationError("--wait: '\(wait)' is not a duration such as 30s or 5m")
-        }
+        if let wait { _ = try GoDuration.value(wait, of: "--wait") }
+    }
+
+    func change(_ name: String, _ body: (any Deployment) async throws -> Void) async throws {
+        let opened: any Deployment = try deployment.open()
+        try await body(opened)
+        try await report(name, on: opened)
     }
 
     /// Waits for a change of the service if `--wait` is given, and prints its instances.

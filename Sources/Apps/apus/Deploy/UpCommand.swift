@@ -32,9 +32,7 @@ struct UpCommand: AsyncParsableCommand {
     @Flag(help: "Only validate the file.") var check = false
 
     func run() async throws {
-        guard let limit = GoDuration.parse(timeout) else {
-            throw ValidationError("--timeout: '\(timeout)' is not a duration such as 30s or 5m")
-        }
+        let limit: Duration = try GoDuration.value(timeout, of: "--timeout")
         let plans = try StackFile.read(file, data: options.folder)
         guard !check else {
             for plan in plans {

@@ -49,9 +49,7 @@ extension MeshCommand {
             guard let address = HostPort(listen) else {
                 throw ValidationError("--listen: '\(listen)' is not host:port")
             }
-            guard let grace = GoDuration.parse(renewalGrace), grace >= .zero else {
-                throw ValidationError("--renewal-grace: '\(renewalGrace)' is not a duration such as 0s or 24h")
-            }
+            let grace: Duration = try GoDuration.value(renewalGrace, of: "--renewal-grace", examples: "0s or 24h")
             (settings.listen, settings.socket, settings.renewalGrace) = ((address.host, address.port), socket, grace)
             if kubernetes || kubeconfig != nil {
                 let access = try kubeconfig.map { try KubernetesAccess.kubeconfig($0) } ?? .standard()

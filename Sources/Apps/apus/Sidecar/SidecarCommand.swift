@@ -117,9 +117,9 @@ struct SidecarCommand: AsyncParsableCommand {
                 guard let port = UInt16($0) else { throw ValidationError("--http-ports: '\($0)' is not a port") }
                 return Int(port)
             })
-        settings.drainTimeout = try Self.duration(drain, of: "--drain")
+        settings.drainTimeout = try GoDuration.value(drain, of: "--drain", examples: "10s")
         if let shutdownDelay {
-            settings.deregistrationDelay = try Self.duration(shutdownDelay, of: "--shutdown-delay")
+            settings.deregistrationDelay = try GoDuration.value(shutdownDelay, of: "--shutdown-delay", examples: "10s")
         } else if port == nil {
             settings.deregistrationDelay = .zero
         }
@@ -155,13 +155,6 @@ struct SidecarCommand: AsyncParsableCommand {
             if let address = channel.localAddress?.ipAddress { return address }
         }
         throw ValidationError("no route leads to --endpoints, so the address for callers is unknown: give --advertise")
-    }
-
-    private static func duration(_ text: String, of flag: String) throws -> Duration {
-        guard let duration = GoDuration.parse(text) else {
-            throw ValidationError("\(flag): '\(text)' is not a duration such as 10s")
-        }
-        return duration
     }
 
     private static func pairs(_ texts: [String], of flag: String) throws -> [(String, String)] {
