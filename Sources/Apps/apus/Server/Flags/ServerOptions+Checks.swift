@@ -2,9 +2,20 @@ import ApusControlPlane
 import ApusPrimitives
 
 extension ServerOptions {
+    var listeners: [(flag: String, urls: [ServiceURL])] {
+        [
+            ("--listen-client-urls", listenClientURLs), ("--listen-peer-urls", listenPeerURLs),
+            ("--listen-metrics-urls", listenMetricsURLs),
+        ]
+    }
+
     /// Checks that involve several flags: etcd's, and more.
     mutating func check() throws(ServerFlaw) {
-        try checkTimes()
+        guard member.electionTimeout >= member.heartbeatInterval * 5 else {
+            throw ServerFlaw(
+                "--election-timeout: \(member.electionTimeout.milliseconds) ms is too short; it must be at least "
+                    + "5 times --heartbeat-interval, which is \(member.heartbeatInterval.milliseconds) ms")
+        }
         try checkListening()
         try checkTLS()
         for (files, urls, flags) in [
@@ -16,25 +27,17 @@ extension ServerOptions {
         }
     }
 
-    private func checkTimes() throws(ServerFlaw) {
-        guard member.electionTimeout >= member.heartbeatInterval * 5 else {
-            throw ServerFlaw(
-                "--election-timeout: \(member.electionTimeout.milliseconds) ms is too short; it must be at least "
-                    + "5 times --heartbeat-interval, which is \(member.heartbeatInterval.milliseconds) ms")
-        }
-    }
-
     private func checkListening() throws(ServerFlaw) {
-        try Self.checkAddresses(listenClientURLs, "--listen-client-urls")
-        try Self.checkAddresses(listenPeerURLs, "--listen-peer-urls")
-        try Self.checkAddresses(listenMetricsURLs, "--listen-metrics-urls")
+        // As in etcd, only addresses and `localhost` can be listened on: the address of a name may change.
+        for (flag, urls) in listeners {
+            for url in urls where !url.isUnix && url.host.lowercased() != "localhost" && !Self.isAddress(url.host) {
+                throw ServerFlaw("\(flag): expected IP in URL for binding (\(url)); use 0.0.0.0 for all addresses")
+            }
+        }
         try Self.checkHosts(advertiseClientURLs, "--advertise-client-urls")
         try Self.checkHosts(initialAdvertisePeerURLs, "--initial-advertise-peer-urls")
         var seen: [String: String] = [:]
-        for (flag, urls) in [
-            ("--listen-client-urls", listenClientURLs), ("--listen-peer-urls", listenPeerURLs),
-            ("--listen-metrics-urls", listenMetricsURLs),
-        ] {
+        for (flag, urls) in listeners {
             for url in urls where url.port != 0 {
                 if let other = seen[url.authority] {
                     throw ServerFlaw(
@@ -44,13 +47,6 @@ extension ServerOptions {
                 }
                 seen[url.authority] = flag
             }
-        }
-    }
-
-    /// As in etcd, only addresses and `localhost` can be listened on: the address of a name may change.
-    private static func checkAddresses(_ urls: [ServiceURL], _ flag: String) throws(ServerFlaw) {
-        for url in urls where !url.isUnix && url.host.lowercased() != "localhost" && !isAddress(url.host) {
-            throw ServerFlaw("\(flag): expected IP in URL for binding (\(url)); use 0.0.0.0 for all addresses")
         }
     }
 
@@ -65,9 +61,8 @@ extension ServerOptions {
     }
 
     private func checkTLS() throws(ServerFlaw) {
-        try Self.checkPair(client, "--cert-file", "--key-file", "--trusted-ca-file", "--client-cert-auth")
-        try Self.checkPair(
-            peer, "--peer-cert-file", "--peer-key-file", "--peer-trusted-ca-file", "--peer-client-cert-auth")
+        try Self.checkPair(client, prefix: "--")
+        try Self.checkPair(peer, prefix: "--peer-")
         let servesTLS = !client.isEmpty || makesCertificate
         if !servesTLS, let url = (listenClientURLs + listenMetricsURLs).first(where: \.scheme.isSecure) {
             throw ServerFlaw(
@@ -96,15 +91,16 @@ extension ServerOptions {
         }
     }
 
-    private static func checkPair(
-        _ files: TLSFiles, _ certificate: String, _ key: String, _ authorities: String, _ asks: String
-    ) throws(ServerFlaw) {
+    private static func checkPair(_ files: TLSFiles, prefix: String) throws(ServerFlaw) {
         guard files.certificate.isEmpty == files.key.isEmpty else {
-            let (one, other) = files.certificate.isEmpty ? (key, certificate) : (certificate, key)
-            throw ServerFlaw("\(one) needs \(other): a certificate and its key belong together")
+            let (one, other) = files.certificate.isEmpty ? ("key", "cert") : ("cert", "key")
+            throw ServerFlaw(
+                "\(prefix)\(one)-file needs \(prefix)\(other)-file: a certificate and its key belong together")
         }
         if files.asksForCertificates, files.authorities.isEmpty {
-            throw ServerFlaw("\(asks) needs \(authorities): the authorities that sign client certificates")
+            throw ServerFlaw(
+                "\(prefix)client-cert-auth needs \(prefix)trusted-ca-file: the authorities that sign client certificates"
+            )
         }
     }
 }

@@ -6,10 +6,9 @@ import NIOCore
 extension ServerOptions {
     /// Call this before the first start stores the addresses in the data directory, where flags cannot change them.
     func checkPorts() throws(ServerFlaw) {
-        let flags = [("client", listenClientURLs), ("peer", listenPeerURLs), ("metrics", listenMetricsURLs)]
-        for (kind, urls) in flags {
+        for (flag, urls) in listeners {
             for url in urls where !url.isUnix && url.port != 0 && Self.isTaken(url) {
-                throw ServerFlaw("--listen-\(kind)-urls: address already in use: \(url)")
+                throw ServerFlaw("\(flag): address already in use: \(url)")
             }
         }
     }

@@ -5,8 +5,7 @@ import NIOSSL
 extension ServerOptions {
     /// Nil when no port needs it.
     func clientTLS() throws(ServerFlaw) -> TLSConfiguration? {
-        let isNeeded = (listenClientURLs + listenMetricsURLs).contains { $0.scheme.isSecure }
-        guard isNeeded else { return nil }
+        guard (listenClientURLs + listenMetricsURLs).contains(where: \.scheme.isSecure) else { return nil }
         if client.isEmpty, makesCertificate {
             let (certificate, key) = try SelfSigned.files(
                 in: member.dataFolder, years: certificateYears,
@@ -27,10 +26,8 @@ extension ServerOptions {
         _ files: TLSFiles, _ choices: TLSChoices, _ certificateFlag: String, _ keyFlag: String,
         _ authoritiesFlag: String
     ) throws(ServerFlaw) -> TLSConfiguration {
-        let chain = try read(files.certificate, certificateFlag) { file throws(PEMFile.Unusable) in
-            try file.certificates()
-        }
-        let key = try read(files.key, keyFlag) { file throws(PEMFile.Unusable) in try file.privateKey() }
+        let chain = try read(certificateFlag) { try PEMFile(files.certificate).certificates() }
+        let key = try read(keyFlag) { try PEMFile(files.key).privateKey() }
         var configuration = TLSConfiguration.makeServerConfiguration(
             certificateChain: chain.map { .certificate($0) }, privateKey: .privateKey(key))
         do {
@@ -43,9 +40,7 @@ extension ServerOptions {
                     .replacing("\n", with: " "))
         }
         if !files.authorities.isEmpty {
-            let authorities = try read(files.authorities, authoritiesFlag) { file throws(PEMFile.Unusable) in
-                try file.certificates()
-            }
+            let authorities = try read(authoritiesFlag) { try PEMFile(files.authorities).certificates() }
             configuration.trustRoots = .certificates(authorities)
             configuration.certificateVerification = .noHostnameVerification
         }
@@ -63,27 +58,20 @@ extension ServerOptions {
         return configuration
     }
 
-    private static func read<Value>(
-        _ path: String, _ flag: String, _ body: (PEMFile) throws(PEMFile.Unusable) -> Value
-    ) throws(ServerFlaw) -> Value {
+    private static func read<Value>(_ flag: String, _ body: () throws -> Value) throws(ServerFlaw) -> Value {
         do {
-            return try body(PEMFile(path))
+            return try body()
         } catch {
             throw ServerFlaw("\(flag): \(error)")
         }
     }
 
     private static func ciphers(_ names: [String]) throws(ServerFlaw) -> [NIOTLSCipher] {
-        var ciphers: [NIOTLSCipher] = []
-        for name in names {
-            if tls13.contains(name) { continue }
-            guard let cipher = tls12[name] else {
-                let known = (tls12.keys.sorted() + tls13).joined(separator: ", ")
-                throw ServerFlaw("--cipher-suites: '\(name)' is not supported; use one of \(known)")
-            }
-            ciphers.append(cipher)
+        try names.filter { !tls13.contains($0) }.map { (name: String) throws(ServerFlaw) -> NIOTLSCipher in
+            if let cipher = tls12[name] { return cipher }
+            let known = (tls12.keys.sorted() + tls13).joined(separator: ", ")
+            throw ServerFlaw("--cipher-suites: '\(name)' is not supported; use one of \(known)")
         }
-        return ciphers
     }
 
     /// These are accepted but cannot be selected individually, as in Go.

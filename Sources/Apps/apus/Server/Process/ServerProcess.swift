@@ -79,8 +79,7 @@ enum ServerProcess {
     }
 
     private static func line(_ error: IOError, _ options: ServerOptions) -> String {
-        let urls = (options.listenClientURLs + options.listenPeerURLs + options.listenMetricsURLs)
-            .map(\.description).joined(separator: ", ")
+        let urls: String = options.listeners.flatMap { $0.urls }.map(\.description).joined(separator: ", ")
         switch error.errnoCode {
         case EADDRINUSE: return "address already in use: one of \(urls)"
         case EADDRNOTAVAIL: return "not an address of this machine: one of \(urls)"
