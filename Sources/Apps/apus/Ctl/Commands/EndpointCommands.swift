@@ -15,6 +15,24 @@ struct EndpointCommand: ParsableCommand {
 
     struct Scope: ParsableArguments {
         @Flag(help: "All members of the cluster, instead of --endpoints.") var cluster = false
+
+        /// Returns the replies by endpoint, and the last error. Each error is printed.
+        func ask<Reply: Sendable>(
+            _ session: CtlSession, for subject: String, _ body: (EtcdClient) async throws -> Reply
+        ) async throws -> ([(String, Reply)], GRPCError?) {
+            var failure: GRPCError?
+            let found = try await session.eachEndpoint(ofCluster: cluster) { name, member -> (String, Reply)? in
+                do {
+                    let reply: Reply = try await body(member)
+                    return (name, reply)
+                } catch let error as GRPCError {
+                    StandardStream.error.print("Failed to get the \(subject) of endpoint \(name) (\(error.explained))")
+                    failure = error
+                    return nil
+                }
+            }
+            return (found.compactMap { $0 }, failure)
+        }
     }
 
     struct Status: CtlLeaf {
@@ -28,17 +46,7 @@ struct EndpointCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            let found = try await session.eachEndpoint(ofCluster: scope.cluster) {
-                name, member -> (String, EtcdStatusResponse?) in
-                do {
-                    let status = try await member.status()
-                    return (name, status)
-                } catch let error as GRPCError {
-                    StandardStream.error.print("Failed to get the status of endpoint \(name) (\(error.explained))")
-                    return (name, nil)
-                }
-            }
-            let all = found.compactMap { name, status in status.map { (name, $0) } }
+            let (all, failure) = try await scope.ask(session, for: "status") { try await $0.status() }
             let rows = all.map { name, status in
                 [
                     name, GoText.hex(status.header.memberID), status.version, GoText.size(status.dbSize),
@@ -60,7 +68,7 @@ struct EndpointCommand: ParsableCommand {
                         "raft applied index", "errors",
                     ], rows: rows)
             }
-            if all.count < found.count { throw CtlFailure(.error, "") }
+            if failure != nil { throw CtlFailure(.error, "") }
         }
     }
 
@@ -128,19 +136,7 @@ struct EndpointCommand: ParsableCommand {
         @OptionGroup(title: "Global options") var global: GlobalOptions
 
         func run(_ session: CtlSession) async throws {
-            var failure: GRPCError?
-            let found = try await session.eachEndpoint(ofCluster: scope.cluster) {
-                name, member -> (String, EtcdHashKVResponse)? in
-                do {
-                    let hash = try await member.hashKV(revision: rev)
-                    return (name, hash)
-                } catch let error as GRPCError {
-                    StandardStream.error.print("Failed to get the hash of endpoint \(name) (\(error.explained))")
-                    failure = error
-                    return nil
-                }
-            }
-            let all: [(String, EtcdHashKVResponse)] = found.compactMap { $0 }
+            let (all, failure) = try await scope.ask(session, for: "hash") { try await $0.hashKV(revision: rev) }
             try session.output.show(nil) {
                 let items = try all.map { "{\"Endpoint\":\"\($0.0)\",\"HashKV\":\(try $0.1.etcdJSON)}" }
                 return "[\(items.joined(separator: ","))]"

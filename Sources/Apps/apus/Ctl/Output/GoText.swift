@@ -31,19 +31,13 @@ enum GoText {
     }
 
     /// `%016x`.
-    static func id(_ id: Int64) -> String {
-        let text = String(UInt64(bitPattern: id), radix: 16)
-        return String(repeating: "0", count: max(0, 16 - text.count)) + text
-    }
+    static func id(_ id: Int64) -> String { String(format: "%016llx", id) }
 
     /// `%x`.
     static func hex(_ number: UInt64) -> String { String(number, radix: 16) }
 
     /// `%16x`.
-    static func wide(_ number: UInt64) -> String {
-        let text = hex(number)
-        return String(repeating: " ", count: max(0, 16 - text.count)) + text
-    }
+    static func wide(_ number: UInt64) -> String { String(format: "%16llx", number) }
 
     /// Returns the error message of Go's `strconv` for text that is not a 64-bit number.
     static func notANumber(_ text: String, _ function: String = "ParseInt", radix: Int = 10) -> String {
