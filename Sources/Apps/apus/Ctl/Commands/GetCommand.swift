@@ -49,8 +49,7 @@ struct ReadOptions: ParsableArguments {
             throw CtlFailure.arguments("get command needs one argument as key and an optional argument as range_end")
         }
         if keysOnly, countOnly {
-            throw CtlFailure.arguments(
-                "`--keys-only` and `--count-only` cannot be set at the same time, choose one")
+            throw CtlFailure.arguments("`--keys-only` and `--count-only` cannot be set at the same time, choose one")
         }
         var request = EtcdRangeRequest()
         (request.key, request.rangeEnd) = try KeySpan.resolve(key, words.dropFirst().first, prefix, fromKey)

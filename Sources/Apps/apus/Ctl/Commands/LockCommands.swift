@@ -105,8 +105,7 @@ struct ElectCommand: CtlLeaf {
             throw CtlFailure.arguments("elect takes one election name argument and an optional proposal argument")
         }
         guard (words.count == 1) == listen else {
-            throw CtlFailure.arguments(
-                listen ? "proposal given but -l is set" : "no proposal argument but -l not set")
+            throw CtlFailure.arguments(listen ? "proposal given but -l is set" : "no proposal argument but -l not set")
         }
         let name = Data(words[0].utf8)
         if listen {

@@ -64,8 +64,7 @@ struct MoveLeaderCommand: CtlLeaf {
             guard let status = try? await member.status(), status.leader == status.header.memberID else { continue }
             let response = try await member.moveLeader(to: target)
             return try session.output.show(response) {
-                $0.line(
-                    "Leadership transferred from \(GoText.hex(status.leader)) to \(GoText.hex(target))")
+                $0.line("Leadership transferred from \(GoText.hex(status.leader)) to \(GoText.hex(target))")
             }
         }
         throw CtlFailure.arguments("no leader endpoint given at [\(session.given.joined(separator: " "))]")

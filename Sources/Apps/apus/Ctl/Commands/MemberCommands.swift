@@ -44,8 +44,7 @@ struct MemberCommand: ParsableCommand {
                 text.header(response.header)
                 for member in response.members { text.fields(member) }
             } table: {
-                CtlTable(
-                    titles: ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"], rows: rows)
+                CtlTable(titles: ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"], rows: rows)
             }
         }
     }
@@ -69,9 +68,7 @@ struct MemberCommand: ParsableCommand {
                 })
             let new: EtcdMember = response.member
             try session.output.show(response) { text in
-                text.line(
-                    "Member \(GoText.wide(new.id)) added to cluster \(GoText.wide(response.header.clusterID))"
-                )
+                text.line("Member \(GoText.wide(new.id)) added to cluster \(GoText.wide(response.header.clusterID))")
                 let members = response.members.flatMap { member in
                     member.peerUrls.map { "\(member.id == new.id ? name : member.name)=\($0)" }
                 }
@@ -92,8 +89,7 @@ struct MemberCommand: ParsableCommand {
             let id = try MemberCommand.id(words)
             let response = try await session.client.memberRemove(.with { $0.id = id })
             try session.output.show(response) {
-                $0.line(
-                    "Member \(GoText.wide(id)) removed from cluster \(GoText.wide(response.header.clusterID))")
+                $0.line("Member \(GoText.wide(id)) removed from cluster \(GoText.wide(response.header.clusterID))")
             }
         }
     }

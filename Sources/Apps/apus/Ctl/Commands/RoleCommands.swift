@@ -51,8 +51,7 @@ struct RoleCommand: ParsableCommand {
 
         func run(_ session: CtlSession) async throws {
             let name: String = try words.only(or: "role get command requires role name as its argument")
-            try session.output.show(
-                try await session.client.roleGet(.with { $0.role = name }), role: name)
+            try session.output.show(try await session.client.roleGet(.with { $0.role = name }), role: name)
         }
     }
 

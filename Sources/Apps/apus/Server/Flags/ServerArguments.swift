@@ -34,9 +34,7 @@ struct ServerArguments: Sendable, Equatable {
         return rest.startIndex == word.startIndex ? word : "--\(rest)"
     }
 
-    private mutating func take(
-        _ name: String, _ inline: String?, _ rest: inout ArraySlice<String>
-    ) throws(ServerFlaw) {
+    private mutating func take(_ name: String, _ inline: String?, _ rest: inout ArraySlice<String>) throws(ServerFlaw) {
         switch name {
         case "h", "help": wantsHelp = true
         case "version": wantsVersion = true

@@ -48,8 +48,7 @@ enum ServerConfigFile {
         }
         // With the defaults, the member would start with an empty store, though its data may be elsewhere.
         guard text.contains(where: { !$0.isWhitespace }) else {
-            throw ServerFlaw(
-                "--config-file: '\(path)' is empty; to use the defaults, omit the flag")
+            throw ServerFlaw("--config-file: '\(path)' is empty; to use the defaults, omit the flag")
         }
         return try parse(text, path: path)
     }

@@ -3,9 +3,7 @@ import ApusPrimitives
 /// Settings from the environment: ETCD_ and the name of the flag in capitals. Flags take precedence.
 enum ServerEnvironment {
     /// Adds the environment's values to `given`, and returns warnings for the log.
-    static func add(
-        _ environment: [String: String], to given: inout GivenValues
-    ) -> [String] {
+    static func add(_ environment: [String: String], to given: inout GivenValues) -> [String] {
         let environment = ServiceLinks.removed(from: environment)
         var remarks: [String] = []
         var used: Set<String> = ["ETCD_CONFIG_FILE"]

@@ -22,8 +22,7 @@ extension ServerOptions {
             (client, listenClientURLs + listenMetricsURLs, "--listen-client-urls"),
             (peer, listenPeerURLs, "--listen-peer-urls"),
         ] where !files.isEmpty && !urls.contains(where: \.scheme.isSecure) {
-            remarks.append(
-                "\(files.certificate) is not used: no URL in \(flags) is https, so traffic is not encrypted")
+            remarks.append("\(files.certificate) is not used: no URL in \(flags) is https, so traffic is not encrypted")
         }
     }
 

@@ -34,9 +34,7 @@ extension ServerOptions {
     }
 
     /// Parses `name=URL,name=URL`. A repeated name has several URLs.
-    private static func members(
-        _ value: GivenValues.Value
-    ) throws(ServerFlaw) -> [ControlPlaneSettings.InitialMember] {
+    private static func members(_ value: GivenValues.Value) throws(ServerFlaw) -> [ControlPlaneSettings.InitialMember] {
         var members: [ControlPlaneSettings.InitialMember] = []
         for part in value.text.split(separator: ",") {
             let sides = part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(\.trimmed)
