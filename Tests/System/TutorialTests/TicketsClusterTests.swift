@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import Foundation
 import TestSupport

@@ -27,7 +27,8 @@ final class TicketsSystem {
     /// Starts the processes that are not running, and waits until all are ready.
     func start() async throws {
         for (index, components) in groups.enumerated() where processes[index] == nil {
-            processes[index] = try BackgroundProgram(words(["run"] + components, ["PORT=\(ports[index])"]))
+            let chosen = groups.count == 1 ? [] : components
+            processes[index] = try BackgroundProgram(words(["run"] + chosen, ["PORT=\(ports[index])"]))
         }
         for process in processes.values { try await process.wait(for: readyText) }
     }

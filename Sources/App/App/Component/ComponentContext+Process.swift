@@ -4,8 +4,6 @@ public import Foundation
 
 /// The resources of the process, for a component that does by itself what `Component` would do for it.
 extension ComponentContext {
-    /// The variables of the process; none in tests, and while the application is only described.
-    public var variables: AppVariables { environment.variables }
     /// A client for the private ports of all components. In `App.test` it finds no instance, so prefer `peer`.
     public var client: ServiceClient { AppContext(environment).client }
     /// The registered instances of all processes; none in `App.test`.

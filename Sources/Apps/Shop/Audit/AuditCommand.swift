@@ -1,4 +1,5 @@
 import ApusApp
+import ApusText
 import ArgumentParser
 
 struct AuditCommand: AsyncParsableCommand {
@@ -37,11 +38,14 @@ struct AuditCommand: AsyncParsableCommand {
     var gone: [String] = []
 
     func run() async throws {
-        let own = try source.settings().location
-        let locations = try await reportingFailure { try [own] + with.map { try DataLocation($0, from: "--with") } }
+        let locations = try [source.settings().location] + with.map { try DataLocation($0, from: "--with") }
         var sites = SiteFindings()
-        let audit: ShopAudit = try await reportingFailure(status: 2) {
-            try await ShopAudit.run(at: locations) { try await sites.add($0, $1, of: $2, gone: gone) }
+        let audit: ShopAudit
+        do {
+            audit = try await ShopAudit.run(at: locations) { try await sites.add($0, $1, of: $2, gone: gone) }
+        } catch  where (error as? AppError)?.isInvalidSetting != true {
+            StandardStream.error.print("shop audit: \((error as? SQLError)?.message ?? "\(error)")")
+            throw ExitCode(2)
         }
         var notes: [(prefix: String, list: FindingList)] = [("", sites.notes)]
         var findings: [(prefix: String, list: FindingList)] = []

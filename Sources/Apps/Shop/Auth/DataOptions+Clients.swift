@@ -11,9 +11,6 @@ extension DataOptions: OAuthClientSource {
     ]
 
     func withClientDatabase(_ body: (StoredDatabase) async throws -> Void) async throws {
-        let location: DataLocation = try settings().location
-        try await ClientsCommand<Self>().reportingFailure {
-            try await body(StoredDatabase(ShopPart.auth.schema, of: .shop, at: location))
-        }
+        try await body(StoredDatabase(ShopPart.auth.schema, of: .shop, at: settings().location))
     }
 }

@@ -17,9 +17,7 @@ struct DataOptions: ShopFlags {
         help: .shop(
             "url", "A streaming replica that serves reads; may be repeated.", "SHOP_REPLICAS, separated by spaces"))
     var replica: [String] = []
-    @Option(
-        help: .shop(
-            "directory", "The directory of payment.key and order.key.", "SHOP_KEYS", default: "the data directory"))
+    @Option(help: .shop("directory", "Where payment.key and order.key are.", "SHOP_KEYS", default: "--data"))
     var keys: String?
 
     func settings() throws -> DataSettings { try reading { try Shop.dataSettings(from: $0) } }
@@ -41,10 +39,7 @@ struct ProcessFlags: ShopFlags {
             "origin,…", "Origins that may call the shop from a browser, such as https://*.app.example or *.",
             "SHOP_CORS_ORIGINS"))
     var corsOrigins: String?
-    @Option(
-        help: .shop(
-            "level", "The log level, from trace to critical; logs are JSON on standard error.", "SHOP_LOG_LEVEL",
-            default: "notice"))
+    @Option(help: .shop("level", "The log level, from trace to critical.", "SHOP_LOG_LEVEL", default: "notice"))
     var logLevel: String?
     @Option(
         help: .shop("port", "Serve the console on this loopback port; auto takes 4318 if it is free.", "SHOP_CONSOLE"))
@@ -78,10 +73,7 @@ struct ProcessFlags: ShopFlags {
             "SHOP_RETENTION"))
     var retention: String?
 
-    @Option(
-        help: .shop(
-            "url", "RabbitMQ: amqp://user:password@host:5672/vhost.", "SHOP_BROKER",
-            default: "a log in the data directory"))
+    @Option(help: .shop("url", "RabbitMQ, as an amqp:// URL.", "SHOP_BROKER", default: "an embedded log"))
     var broker: String?
     @Option(
         help: .shop(
@@ -99,10 +91,7 @@ struct ProcessFlags: ShopFlags {
             "where", "Cache the catalogue, carts and token checks: off, memory, redis (REDIS_URL), or a redis:// URL.",
             "SHOP_CACHE", default: "off"))
     var cache: String?
-    @Option(
-        help: .shop(
-            "kind", "How carts are stored: rows, or crdt, which merges them with other replicas.", "SHOP_CARTS",
-            default: "rows"))
+    @Option(help: .shop("rows|crdt", "A crdt merges carts with other replicas.", "SHOP_CARTS", default: "rows"))
     var carts: String?
     @Option(
         help: .shop(
@@ -110,9 +99,7 @@ struct ProcessFlags: ShopFlags {
             "SHOP_CART_LISTEN"))
     var cartListen: String?
     @Option(
-        help: .shop(
-            "host:port,…", "The --cart-listen of every other replica; + joins the instances of one.", "SHOP_CART_PEERS")
-    )
+        help: .shop("host:port,…", "The --cart-listen of the other replicas; + joins instances.", "SHOP_CART_PEERS"))
     var cartPeers: String?
     @Option(help: .shop("name", "Run as this site of --sites. The data remembers it.", "SHOP_SITE"))
     var site: String?
@@ -120,10 +107,7 @@ struct ProcessFlags: ShopFlags {
         help: .shop("file", "The file that lists all sites; the first one begins with all the stock.", "SHOP_SITES"))
     var sites: String?
 
-    @Option(
-        help: .shop(
-            "url,…", "The members of the control plane: `apus server` or etcd.", "SHOP_ENDPOINTS",
-            default: "a registry in the data directory"))
+    @Option(help: .shop("url,…", "The members of `apus server` or etcd.", "SHOP_ENDPOINTS", default: "embedded"))
     var endpoints: String?
     @Option(help: .shop("name:password", "The user of the control plane.", "SHOP_USER"))
     var user: String?
@@ -139,14 +123,9 @@ struct ProcessFlags: ShopFlags {
 struct InstanceFlags: ShopFlags {
     @Option(help: .shop("part,…", "Run only these components; name the gateway too.", "SHOP_ONLY", default: "all"))
     var only: String?
-    @Option(
-        help: .shop(
-            "plan", "The instances of each component, 1 to 16, or of some: order=2,inventory=3.", "SHOP_INSTANCES",
-            default: "1"))
+    @Option(help: .shop("plan", "1 to 16 of each component, or order=2,cart=3.", "SHOP_INSTANCES", default: "1"))
     var instances: String?
-    @Option(
-        help: .shop(
-            "number", "The number of the first instance, 1 to 999. It needs --endpoints.", "SHOP_NUMBER", default: "1"))
+    @Option(help: .shop("1-999", "The number of the first instance.", "SHOP_NUMBER", default: "1"))
     var number: String?
     @Option(
         help: .shop(

@@ -7,9 +7,10 @@ import Foundation
 struct ShopVariables: AppExtension {
     /// The variable of an `App` that each one stands for.
     static let standardNames: [String: String] = [
-        "HOST", "PORT", "DATA", "PUBLIC_URL", "CORS_ORIGINS", "LOG_LEVEL", "INTERNAL_HOST", "ZONE", "ZONES", "FAULTS",
-        "MESH", "HEAL", "PLAYBOOKS", "RULES", "RECEIVERS", "ENDPOINTS", "USER", "CACERT", "CERT", "KEY",
-    ].reduce(into: renamed) { $0["SHOP_\($1)"] = "APUS_\($1)" }
+        "SHOP_HOST", "SHOP_PORT", "SHOP_DATA", "SHOP_PUBLIC_URL", "SHOP_CORS_ORIGINS", "SHOP_LOG_LEVEL", "SHOP_ZONE",
+        "SHOP_ZONES", "SHOP_INTERNAL_HOST", "SHOP_FAULTS", "SHOP_MESH", "SHOP_HEAL", "SHOP_PLAYBOOKS", "SHOP_RULES",
+        "SHOP_RECEIVERS", "SHOP_ENDPOINTS", "SHOP_USER", "SHOP_CACERT", "SHOP_CERT", "SHOP_KEY",
+    ].reduce(into: renamed) { $0[$1] = $1.replacing("SHOP_", with: "APUS_") }
     static let instanceNames: [String] = ["SHOP_INSTANCES", "SHOP_NUMBER", "SHOP_NAME", "SHOP_INTERNAL_PORT"]
     private static let renamed: [String: String] = servers.merging([
         "SHOP_ONLY": "APUS_COMPONENTS", "SHOP_CONSOLE": "APUS_CONSOLE_PORT",

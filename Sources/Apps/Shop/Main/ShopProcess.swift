@@ -24,8 +24,10 @@ struct ShopProcess: AppExtension {
 
     func configure(_ plan: inout RunPlan) {
         // The waiting rooms queue requests in place of the hosts.
-        plan.runtime.host = HostSettings()
-        plan.runtime.host.zone = plan.port.zone
+        let standard = HostSettings()
+        plan.runtime.host.maxWaitingRequests = standard.maxWaitingRequests
+        plan.runtime.host.maxConcurrentRequests = standard.maxConcurrentRequests
+        plan.runtime.host.maxConnections = standard.maxConnections
         // Each mail is a file of its own, so the order of a buyer's events does not matter.
         plan.runtime.prefersLocalEventLog = true
     }

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusConsistency
+import ApusPlacement
 import ApusSites
 import ServiceLifecycle
 

@@ -64,14 +64,12 @@ struct MerchantsCommand: ParsableCommand {
 
     private static func withStore(at data: DataOptions, _ body: (UserStore) async throws -> Void) async throws {
         let location: DataLocation = try data.settings().location
-        try await Self().reportingFailure {
-            let stored: StoredDatabase = try await StoredDatabase(ShopPart.user.schema, of: .shop, at: location)
-                .followingMoves()
-            defer { stored.close() }
-            guard try await stored.database.read({ try stored.tables($0).contains("account_jobs") }) else {
-                throw AppError("\(stored) has no merchants yet; start this version of the shop on it first")
-            }
-            try await body(UserStore(database: stored.database))
+        let stored: StoredDatabase = try await StoredDatabase(ShopPart.user.schema, of: .shop, at: location)
+            .followingMoves()
+        defer { stored.close() }
+        guard try await stored.database.read({ try stored.tables($0).contains("account_jobs") }) else {
+            throw AppError("\(stored) has no merchants yet; start this version of the shop on it first")
         }
+        try await body(UserStore(database: stored.database))
     }
 }

@@ -17,8 +17,8 @@ struct AppExtensionTests {
     }
 
     struct FormerSetup: AppExtension {
-        func configure(_ commands: inout [any ParsableCommand.Type]) {
-            commands.removeAll { $0._commandName == "backup" }
+        func configure(_ program: inout CommandConfiguration) {
+            program.subcommands.removeAll { $0._commandName == "backup" }
         }
 
         func configure(_ variables: inout AppVariables) throws {

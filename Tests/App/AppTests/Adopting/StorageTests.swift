@@ -131,6 +131,7 @@ import Testing
         #expect(required.isEmpty)
         try await Post.test { app in
             try await app.set(Carrier.limit, to: 5)
+            _ = try? await app.call(Carrier.weigh, "a")
             let limit = try await app.call(Letters.stamp, "a")
             #expect(limit == 5)
         }

@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusDeployment
 import ApusEtcd
+import ApusPrimitives
 import Foundation
 import TestSupport
 import Testing
@@ -29,7 +30,9 @@ struct ShopClusterTests {
         }
     }
 
-    @Test func `each process has its name, its port and the nodes, whatever the variables of a single one say`() async throws {
+    @Test func `each process has its name, its port and the nodes, whatever the variables of a single one say`()
+        async throws
+    {
         var cluster = try await cluster(["SHOP_ONLY": "user", "SHOP_NUMBER": "7", "SHOP_CONSOLE": "0"])
         #expect(cluster.roles.map(\.name) == ShopPart.allCases.map(\.rawValue))
         let gateway = try await plan(of: ("gateway", ["gateway"]), in: cluster)

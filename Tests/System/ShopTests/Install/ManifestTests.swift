@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPrimitives
 import AsyncHTTPClient
 import Foundation

@@ -68,8 +68,8 @@ extension LiveTests {
                 (["run", "--port", "0", "--data", "FILE/x"], 1, "/x/: Not a directory"),
                 (["run", "--port", "0", "--data", "/proc/none"], 1, "cannot create the data directory /proc/none/"),
                 (["run", "--bogus"], 64, "Unknown option '--bogus'"),
-                (["frobnicate"], 64, "Unexpected argument 'frobnicate'"),
-                (["run", "--port", "http"], 64, "--port: 'http' is not a port"),
+                (["frobnicate"], 64, "there is no component 'frobnicate'"),
+                (["run", "--port", "http"], 64, "--port: \"http\" is not a whole number"),
                 (
                     ["run", "--host", "no.such.host.invalid", "--port", "0"], 1,
                     "cannot listen on no.such.host.invalid:0"

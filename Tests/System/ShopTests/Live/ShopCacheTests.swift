@@ -1,3 +1,4 @@
+import ApusApp
 import AsyncHTTPClient
 import Foundation
 import NIOHTTP1

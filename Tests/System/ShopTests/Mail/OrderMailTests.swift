@@ -27,7 +27,7 @@ struct OrderMailTests {
                     "\r\n", with: "\n")
             }
             let token = try await bench.newMerchant()
-            try await #require(bench.data[.inventory]).database.execute(
+            try await bench.database(.inventory).execute(
                 "UPDATE products SET name = \("Mug\r\nBcc: eve")")
             let id = try await bench.orderMugs(2, token: token)
             _ = try await bench.call("POST", .order, "/admin/orders/\(id)/refund", token: token)
@@ -43,7 +43,7 @@ struct OrderMailTests {
             let whole = try await file("\(id).placed")
             #expect((0...whole.count).filter { ShopMail.isComplete(Array(whole.prefix($0))) } == [whole.count])
 
-            try await #require(bench.data[.inventory]).database.execute(
+            try await bench.database(.inventory).execute(
                 "UPDATE products SET initial = initial - available, available = 0")
             let tooMany = try await bench.orderMugs(1, token: token)
             #expect(try await text("\(tooMany).cancelled").contains("Not enough =E2=80=9CMug Bcc: eve=E2=80=9D"))

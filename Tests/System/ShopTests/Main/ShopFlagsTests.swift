@@ -1,5 +1,6 @@
 import ApusEtcd
 import Foundation
+import TestSupport
 import Testing
 
 @testable import ApusApp
@@ -37,7 +38,10 @@ struct ShopFlagsTests {
     }
 
     @Test func `instances are chosen, counted, numbered and named`() async throws {
-        #expect(try await ids("--only order,inventory --instances 2") == ["inventory-1", "inventory-2", "order-1", "order-2"])
+        #expect(
+            try await ids("--only order,inventory --instances 2") == [
+                "inventory-1", "inventory-2", "order-1", "order-2",
+            ])
         let numbered = try await ids("--only order,gateway --instances order=2 --number 3 --endpoints a:1")
         #expect(numbered == ["order-3", "order-4", "gateway-3"])
         #expect(try await ids("--only mail --name pod-7") == ["mail-1-pod-7"])
@@ -73,6 +77,15 @@ struct ShopFlagsTests {
     func `an invalid variable is named as it was given`(name: String) async throws {
         let error = try await #require(throws: AppError.self) { try await ShopStart.plan([], [name: "many"]) }
         #expect(error.description.hasPrefix("\(name): "), "\(error)")
+    }
+
+    @Test func `a process without the gateway has the issuer of the gateway`() async throws {
+        let directory = try TemporaryDirectory()
+        let start = ShopStart(data: directory.url, variables: ["SHOP_ONLY": "user", "SHOP_HOST": "shop.test"])
+        let process = try await start.process(logger: .silent)
+        #expect(try await process.url == "http://shop.test:8080")
+        await process.runtime.close()
+        withExtendedLifetime(directory) {}
     }
 
     @Test func `the variables that Kubernetes sets for a service called shop are ignored`() async throws {

@@ -13,8 +13,7 @@ struct CheckoutAPITests {
 
     @Test(arguments: ["rows", "crdt"])
     func `a key adds to the cart once, and PUT sets the quantity`(carts: String) async throws {
-        try await ServiceBench.run([.user, .auth, .inventory, .cart], variables: ["SHOP_CARTS": carts])
-        {
+        try await ServiceBench.run([.user, .auth, .inventory, .cart], variables: ["SHOP_CARTS": carts]) {
             bench in
             let token: String = try await bench.newUser().tokens.accessToken
             async let first: ServiceBench.Answer = bench.post(.cart, "/cart", Self.mug, token: token)
@@ -100,7 +99,7 @@ extension ServiceBench {
     fileprivate func end(of placed: Answer, token: String) async throws -> OrderAPI.OrderResponse {
         let path: String = try #require(placed.headers["location"])
         try await eventually {
-            try await data[.order]?.database.query("SELECT 1 FROM apus_sagas WHERE ended_at_ms IS NULL").isEmpty == true
+            try await database(.order).query("SELECT 1 FROM apus_sagas WHERE ended_at_ms IS NULL").isEmpty
         }
         return try await call("GET", .order, path, token: token).decode()
     }

@@ -78,12 +78,10 @@ extension LiveTests {
         @Test(arguments: [
             ["--only", "order"], ["--instances", "2"], ["--order-shards", "2"],
         ])
-        func `a flag that conflicts with partitions is named`(flags: [String]) throws {
-            _ = try RunCommand.parse(flags)
-            let error: (any Error)? = #expect(throws: (any Error).self) {
-                _ = try RunCommand.parse(flags + ["--partitioned"])
-            }
-            #expect(RunCommand.message(for: try #require(error)).hasPrefix(flags[0]))
+        func `a flag that conflicts with partitions is named`(flags: [String]) async throws {
+            _ = try await ShopStart.plan(flags)
+            let error = await #expect(throws: AppError.self) { try await ShopStart.plan(flags + ["--partitioned"]) }
+            #expect(error?.description.hasPrefix(flags[0]) == true)
         }
 
         @Test func `the buyer is found in saga states of both formats`() {

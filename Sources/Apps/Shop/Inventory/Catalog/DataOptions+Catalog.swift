@@ -10,36 +10,33 @@ extension DataOptions {
         case simulate
     }
 
-    /// Calls `body` with an editor for the shop's data, whether the shop runs or not, and reports a failure as `shop products`.
+    /// Calls `body` with an editor for the shop's data, whether the shop runs or not.
     func withCatalog<Value>(ifMissing missing: MissingShop = .fail, _ body: (CatalogEditor) async throws -> Value)
         async throws -> Value
     {
         var settings: DataSettings = try settings()
-        return try await ProductsCommand().reportingFailure {
-            let scratch: URL = FileManager.default.temporaryDirectory.appending(path: "shop-\(UUID())")
-            defer { try? FileManager.default.removeItem(at: scratch) }
-            if try await !Self.hasCatalog(settings) {
-                switch missing {
-                case .fail: throw AppError("there is no catalog in \(settings.location); check --data and --database")
-                case .create:
-                    try await Self.create(settings)
-                    StandardStream.error.print("Created a new shop in \(settings.location).")
-                case .simulate:
-                    StandardStream.error.print(
-                        "There is no catalog in \(settings.location); comparing with a new shop.")
-                    settings = DataSettings(directory: scratch)
-                    try await Self.create(settings)
-                }
+        let scratch: URL = FileManager.default.temporaryDirectory.appending(path: "shop-\(UUID())")
+        defer { try? FileManager.default.removeItem(at: scratch) }
+        if try await !Self.hasCatalog(settings) {
+            switch missing {
+            case .fail: throw AppError("there is no catalog in \(settings.location); check --data and --database")
+            case .create:
+                try await Self.create(settings)
+                StandardStream.error.print("Created a new shop in \(settings.location).")
+            case .simulate:
+                StandardStream.error.print("There is no catalog in \(settings.location); comparing with a new shop.")
+                settings = DataSettings(directory: scratch)
+                try await Self.create(settings)
             }
-            let stored: StoredDatabase = try await Self.openInventory(settings)
-            defer { stored.close() }
-            // Earlier releases ignore this group, so they still run on the data.
-            try await stored.database.migrate([ProductTable.migration])
-            return try await body(
-                CatalogEditor(
-                    database: stored.database, isPartitioned: try await stored.isPartitioned(),
-                    hasSharedSupply: try await stored.hasSharedSupply()))
         }
+        let stored: StoredDatabase = try await Self.openInventory(settings)
+        defer { stored.close() }
+        // Earlier releases ignore this group, so they still run on the data.
+        try await stored.database.migrate([ProductTable.migration])
+        return try await body(
+            CatalogEditor(
+                database: stored.database, isPartitioned: try await stored.isPartitioned(),
+                hasSharedSupply: try await stored.hasSharedSupply()))
     }
 
     private static func openInventory(_ settings: DataSettings) async throws -> StoredDatabase {

@@ -1,3 +1,4 @@
+import ApusApp
 import ArgumentParser
 
 extension ProductsCommand {
@@ -11,7 +12,7 @@ extension ProductsCommand {
             edit(&change)
             try await source.withCatalog(ifMissing: isNew ? .create : .fail) { editor in
                 guard try await (editor.product(id) == nil) == isNew else {
-                    throw ValidationError(
+                    throw AppError(
                         isNew
                             ? "the product \(id) already exists; use `shop products change`"
                             : "there is no product \(id); `shop products list` shows the IDs")

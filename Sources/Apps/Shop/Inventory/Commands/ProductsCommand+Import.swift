@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCSV
 import ApusText
 import ArgumentParser
@@ -40,9 +41,7 @@ extension ProductsCommand {
             let settings = ImportSettings(
                 decimalMark: decimal, ignoresCurrency: ignoreCurrency, columns: column, defaultStock: defaultStock)
             let asks = !yes && file != "-" && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
-            let csv = try await ProductsCommand().reportingFailure {
-                try CSVFile(path: file, maxBytes: ImportSettings.maxFileBytes)
-            }
+            let csv = try CSVFile(path: file, maxBytes: ImportSettings.maxFileBytes)
             try await source.withCatalog(ifMissing: dryRun ? .simulate : .create) { editor in
                 let products = try await ProductImport(csv, settings: settings, editor: editor)
                 var report = try await products.apply(dryRun: dryRun || asks)
@@ -50,7 +49,7 @@ extension ProductsCommand {
                 if asks, !dryRun, report.added + report.changed > 0 {
                     StandardStream.error.print("Apply these changes? [y/N] ", terminator: "")
                     guard ["y", "yes"].contains(readLine()?.trimmed.lowercased()) else {
-                        throw ValidationError("cancelled; nothing was changed")
+                        throw AppError("cancelled; nothing was changed")
                     }
                     report = try await products.apply(dryRun: false)
                 }

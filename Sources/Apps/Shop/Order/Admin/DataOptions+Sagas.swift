@@ -3,12 +3,9 @@ import ApusRuntime
 
 extension DataOptions: SagaDatabaseSource {
     func withSagaDatabases(_ body: ([SagaDatabase]) async throws -> Void) async throws {
-        let settings: DataSettings = try settings()
-        try await SagasCommand<Self>().reportingFailure {
-            try await DataLayout.shop.withStoredDatabases(settings) { databases, map in
-                let orders: [StoredDatabase] = databases.filter { $0.schema.name == Orders.name }
-                try await body(orders.map { Self.sagas(in: $0, map: map) })
-            }
+        try await DataLayout.shop.withStoredDatabases(settings()) { databases, map in
+            let orders: [StoredDatabase] = databases.filter { $0.schema.name == Orders.name }
+            try await body(orders.map { Self.sagas(in: $0, map: map) })
         }
     }
 

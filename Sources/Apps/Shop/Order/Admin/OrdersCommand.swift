@@ -179,14 +179,12 @@ struct OrdersCommand: AsyncParsableCommand {
 extension DataOptions {
     fileprivate func withOrders<Value>(_ body: (OrderDatabases) async throws -> Value) async throws -> Value {
         let settings: DataSettings = try settings()
-        return try await OrdersCommand().reportingFailure {
-            do {
-                return try await DataLayout.shop.withStoredDatabases(settings) {
-                    try await body(OrderDatabases($0, map: $1, at: settings.location))
-                }
-            } catch let problem as Problem {
-                throw AppError(problem.detail ?? problem.title)
+        do {
+            return try await DataLayout.shop.withStoredDatabases(settings) {
+                try await body(OrderDatabases($0, map: $1, at: settings.location))
             }
+        } catch let problem as Problem {
+            throw AppError(problem.detail ?? problem.title)
         }
     }
 }
