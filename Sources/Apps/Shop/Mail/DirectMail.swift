@@ -20,8 +20,6 @@ struct DirectMail: Sendable {
         let client: SMTPClient? = settings.server.map { SMTPClient($0) }
         return Transport { await client?.send($0, from: settings.sender, to: [$1]).values.first }
     }
-    /// Shorter than the 30 s after which the event would lose an attempt.
-    private static let timeout: Duration = .seconds(20)
     /// Long enough for the events that a crash repeats. Every process holds the receipts in memory.
     private static let receiptSeconds: Int64 = 3_600
     /// The time for which a failure counts as current, which covers the longest backoff of an event.
@@ -34,36 +32,60 @@ struct DirectMail: Sendable {
     let logger: Logger
     /// The receipts of a minute share a lease.
     private let leases: LocalCache<Int64, LeaseID> = LocalCache(maxWeight: 64)
+    private let deliveries: SingleFlight<String, Void> = SingleFlight()
     private let oldestFailure: Locked<(since: Int64, expiry: Int64)> = Locked((since: 0, expiry: 0))
 
     /// The age of the oldest mail that is failing here.
     var delaySeconds: Int64 { oldestFailure.withLock { clock.seconds < $0.expiry ? clock.seconds - $0.since : 0 } }
 
-    /// Returns when the server has accepted the mail or rejected it for good, now or earlier.
+    /// Waits for half of the caller's remaining time. The delivery continues after that, because a server may have
+    /// queued a mail long before it responds.
     ///
+    /// - Returns: whether the server has accepted the mail or rejected it for good, now or earlier.
     /// - Throws: `HandlerOutage`; `AppError`, which costs an event an attempt, if a mail older than five days is deferred.
-    func send(_ mail: ShopMail, as message: [UInt8], to recipient: MailAddress) async throws {
+    func send(_ mail: ShopMail, as message: [UInt8], to recipient: MailAddress) async throws -> Bool {
+        let outcome: Signal<Bool> = Signal()
+        _ = Deadline.$current.withValue(nil) {
+            Task {
+                do {
+                    try await deliveries.run(mail.id) { try await deliver(mail, as: message, to: recipient) }
+                    outcome.send(true)
+                } catch { outcome.fail(error) }
+            }
+        }
+        guard let remaining = Deadline.current?.remaining(at: time.now()) else { return try await outcome.value }
+        do {
+            return try await Deadline.within(remaining / 2, on: time) { try await outcome.value }
+        } catch is ResilienceError {
+            noteFailure(of: mail)
+            return false
+        }
+    }
+
+    private func deliver(_ mail: ShopMail, as message: [UInt8], to recipient: MailAddress) async throws {
         let receipt: Bytes = Bytes("shop/mail/sent/\(mail.id)")
         do {
             guard try await store.get(receipt) == nil else { return }
-            let error: SMTPError? = try await Deadline.within(Self.timeout, on: time) {
-                await transport.send(message, recipient)
-            }
-            if let error {
+            if let error = await transport.send(message, recipient) {
                 guard error.isPermanent else { throw error }
                 MailRelay.reportRejection(of: mail.fileName, because: error.text(hiding: recipient), to: logger)
             }
         } catch {
-            let (now, since, smtp) = (clock.seconds, mail.unixSeconds, error as? SMTPError)
-            oldestFailure.withLock {
-                if now >= $0.expiry || since <= $0.since { $0 = (since, now + Self.failureSeconds) }
-            }
+            noteFailure(of: mail)
+            let smtp: SMTPError? = error as? SMTPError
             let reason: String = smtp?.text(hiding: recipient) ?? "\(error)"
-            if smtp?.affectsAllMail == false, Double(now - since) > MailRelay.maxDelaySeconds { throw AppError(reason) }
-            throw HandlerOutage(reason)
+            let isOld: Bool = Double(clock.seconds - mail.unixSeconds) > MailRelay.maxDelaySeconds
+            throw smtp?.affectsAllMail == false && isOld ? AppError(reason) : HandlerOutage(reason)
         }
-        // An error here would cause the second mail that the receipt is meant to prevent.
-        _ = try? await store.put(receipt, .empty, lease: lease(at: clock.seconds / 60))
+        do { try await store.put(receipt, .empty, lease: lease(at: clock.seconds / 60)) } catch {
+            // Throwing would cause the second mail that the receipt is meant to prevent.
+            logger.warning("cannot store the receipt of a mail", metadata: ["error": "\(error)"])
+        }
+    }
+
+    private func noteFailure(of mail: ShopMail) {
+        let (now, since): (Int64, Int64) = (clock.seconds, mail.unixSeconds)
+        oldestFailure.withLock { if now >= $0.expiry || since <= $0.since { $0 = (since, now + Self.failureSeconds) } }
     }
 
     private func lease(at minute: Int64) async throws -> LeaseID {

@@ -61,12 +61,12 @@ struct MailService: Sendable {
                 do { mails.append((mail, try result.get())) } catch { failures[index] = error }
             }
         }
-        try await write(mails)
+        guard try await write(mails) else { throw HandlerOutage("the mail server has not responded yet") }
         // The mail service has no database of its own, and depends on those of the users and the orders instead.
         return failures.mapValues { ($0 as? Problem)?.status == 503 ? HandlerOutage("\($0)") : $0 }
     }
 
-    /// Returns when the mail is durable.
+    /// Returns when the mail is durable, or is with a slow server: a retry would revoke the link in it.
     func send(_ request: MailRPC.Request) async throws {
         let parts: [String] = request.id.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
         guard parts.count <= 3, parts.allSatisfy(Identifiers.isRecordID) else {
@@ -78,7 +78,7 @@ struct MailService: Sendable {
         let mail: ShopMail = ShopMail(
             id: request.id, userID: request.userID, subject: request.subject, text: request.text,
             unixSeconds: clock.seconds)
-        try await write([(mail, Recipient(name: request.name, mailbox: mailbox))])
+        _ = try await write([(mail, Recipient(name: request.name, mailbox: mailbox))])
         if spools?.usesSMTP == true {
             try await spools?.target.postpone(mail.fileName, until: .now - Self.headStartSeconds)
         }
@@ -101,13 +101,14 @@ struct MailService: Sendable {
         }
     }
 
-    private func write(_ mails: [(mail: ShopMail, to: Recipient)]) async throws {
+    /// Returns false if a server has yet to respond.
+    private func write(_ mails: [(mail: ShopMail, to: Recipient)]) async throws -> Bool {
         let wanted: [(mail: ShopMail, to: Recipient)] = mails.filter { forgotten[$0.mail.userID] == nil }
         let files: [SpoolFile] = wanted.map {
             $0.mail.file(from: sender, to: $0.to.mailbox, named: $0.to.name, signedBy: shopName)
         }
         for (entry, file) in zip(wanted, files) {
-            try await direct?.send(entry.mail, as: file.text, to: entry.to.mailbox)
+            if try await direct?.send(entry.mail, as: file.text, to: entry.to.mailbox) == false { return false }
         }
         try await spools?.target.add(files)
         // An erasure that began in the meantime may have missed these files.
@@ -115,6 +116,7 @@ struct MailService: Sendable {
             MailRPC.Account(userID: $0.mail.userID)
         }
         if !late.isEmpty { try await forget(late) }
+        return true
     }
 
     private func recipients(of ids: [String]) async -> [(String, Result<Recipient, any Error>)] {

@@ -20,12 +20,14 @@ struct DirectMailTests {
     private let seconds = Locked<Int64>(0)
     private let failure = Locked<SMTPError?>(nil)
     private let accepted = Locked([String]())
+    private let response = Locked<Signal<Void>?>(nil)
     private let log = Locked([String]())
 
     private var transport: DirectMail.Transport {
-        DirectMail.Transport { [failure, accepted] message, _ in
+        DirectMail.Transport { [failure, accepted, response] message, _ in
             if let error = failure.withLock({ $0 }) { return error }
             accepted.withLock { $0.append(String(decoding: message, as: UTF8.self)) }
+            do { try await response.withLock { $0 }?.value } catch { return SMTPError("cancelled") }
             return nil
         }
     }
@@ -98,6 +100,23 @@ struct DirectMailTests {
         failure.withLock { $0 = nil }
         try await service.send(request)
         #expect(accepted.withLock { $0.count } == 1)
+    }
+
+    @Test func `a server that responds after the caller's deadline gets each mail once`() async throws {
+        let (service, late) = (try replica(), Signal<Void>())
+        response.withLock { $0 = late }
+        for _ in 0..<2 {
+            await #expect(throws: (any Error).self) {
+                try await Deadline.within(.milliseconds(200)) { try await send("A1", with: service) }
+            }
+        }
+        let request = MailRPC.Request(
+            id: "A.reset", userID: "ada", name: "Ada", email: "ada@example.com", subject: "Reset", text: "")
+        try await Deadline.within(.seconds(4)) { try await service.send(request) }
+        late.send()
+        try await eventually { try await store.list(prefix: Bytes("shop/mail/")).kvs.count == 2 }
+        try await send("A1", with: replica())
+        #expect(accepted.withLock { $0.count } == 2)
     }
 
     @Test func `a stateless start needs a server and an empty queue`() throws {
