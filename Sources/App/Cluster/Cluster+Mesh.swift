@@ -3,7 +3,6 @@ package import ApusCoordination
 import ApusIdentity
 package import ApusMesh
 import Foundation
-import ServiceLifecycle
 
 extension MeshMember: MeshIdentity {
     package func joinHost(_ settings: inout HostSettings) { settings.join(self) }

@@ -88,9 +88,7 @@ struct BenchBuyer: Sendable {
         tally.record(.accepted, since: due)
         var backoff = Backoff(from: .milliseconds(10), to: .seconds(1))
         while answer["status"] == "pending" {
-            guard time.now() - accepted < Self.wait.order else {
-                throw AppError("the order \(id) does not end")
-            }
+            guard time.now() - accepted < Self.wait.order else { throw AppError("the order \(id) does not end") }
             // Far back in the queue, a long poll would only tie up a connection.
             let left = answer["estimated_wait_ms"].flatMap(Int.init) ?? 0
             let isFar = left > Self.wait.request / 2

@@ -9,7 +9,7 @@ import Testing
 struct PeerControlTests {
     private struct Scarce: Component {
         static let ask = RPCMethod<NoContent, Int>("Scarce.Ask")
-        static let callPolicy: ResiliencePolicy.Configuration? = ResiliencePolicy.Configuration(
+        static let callPolicy = ResiliencePolicy.Configuration(
             deadline: .seconds(60), rateLimit: RateLimiter.Configuration(permits: 1, per: .seconds(3600)))
 
         static func build(_ app: ComponentContext) { app.serve(ask) { _ in 1 } }

@@ -57,7 +57,9 @@ public struct Peer: Sendable {
         async throws -> Output
     {
         guard let routing else { return try await send(method, input) }
-        return try await routing.call(method, input, of: name, at: route)
+        return try await KeyScope.$isNested.withValue(isInPartition) {
+            try await routing.call(method, input, of: name, at: route)
+        }
     }
 
     /// Calls a method at all partitions concurrently, or at one instance of a component without partitions.
@@ -69,8 +71,9 @@ public struct Peer: Sendable {
     {
         let (numbers, isComplete) = partitions
         guard let routing, !numbers.isEmpty else { return ([try await call(method, input)], false) }
-        let responses: [Output] = try await routing.callEach(
-            method, input, of: name, partitions: numbers, timeout: timeout)
+        let responses: [Output] = try await KeyScope.$isNested.withValue(isInPartition) {
+            try await routing.callEach(method, input, of: name, partitions: numbers, timeout: timeout)
+        }
         return (responses, responses.count < numbers.count || !isComplete)
     }
 

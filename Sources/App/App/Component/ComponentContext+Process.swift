@@ -8,9 +8,12 @@ extension ComponentContext {
     public var client: ServiceClient { AppContext(environment).client }
     /// The registered instances of all processes; none in `App.test`.
     public var directory: ServiceDirectory { client.directory }
-    /// The 32 bytes of `DatabaseSchema.hasKey`, which are zeros in `App.test`.
+    /// The 32 bytes of `DatabaseSchema.hasKey`, which are zeros in `App.test`. Without that, it fails the start.
     public var key: [UInt8] {
-        environment.runtime()?.data.key(of: instance.component) ?? Array(repeating: 0, count: 32)
+        if component?.schema.hasKey == false {
+            declare { $0.error = $0.error ?? AppError("\(instance.component) reads `key`, but lacks `hasKey`") }
+        }
+        return environment.runtime()?.data.key(of: instance.component) ?? Array(repeating: 0, count: 32)
     }
     /// The main database and its further shards; those of the first partition in all partitions. None in `App.test`.
     public var storedDatabases: [ComponentDatabase] {
@@ -30,7 +33,7 @@ extension ComponentContext {
 
     /// Returns a policy that reports metrics, and that `apus ctl config set resilience NAME JSON` changes.
     ///
-    /// - Parameter name: must be in `Component.policies`.
+    /// - Parameter name: must be in `Component.policyNames`.
     public func policy(_ name: String, _ configuration: ResiliencePolicy.Configuration) -> ResiliencePolicy {
         let policy = ResiliencePolicy(name, configuration, onEvent: PolicyMetrics(name, logger: logger).record)
         declare("the policy '\(name)'") { $0.policies.append(name) }

@@ -17,7 +17,8 @@ extension Component {
         let consumers: [String] = try sql.strings("SELECT DISTINCT consumer FROM apus_inbox ORDER BY 1")
         for topic in subscriptions.flatMap(\.topics) where !consumers.contains("\(topic):\(name)") {
             let others: [String] = consumers.filter { $0.hasPrefix("\(topic):") }
-            guard let other = others.first, !migrations.contains(where: { others.contains($0.name) }) else { continue }
+            let copies: [String] = others.map { "\($0) to \(topic):\(name)" }
+            guard let other = others.first, !migrations.contains(where: { copies.contains($0.name) }) else { continue }
             throw AppError(
                 "\(name) would handle the events of the group '\(other)' again; add `Inbox.migration(from:to:)` to its "
                     + "`migrations`")

@@ -21,13 +21,12 @@ public protocol Component: SendableMetatype {
     /// They must keep their own steps: those of `call`, `tcc` and `transaction` would skip the undo of an earlier action, which
     /// has no barrier. The first start with `.standard` fails if a saga with another name is unfinished.
     static var adoptedSagas: [String] { get }
-    /// The policy of the calls to this component, which all callers in a process share.
+    /// The policy of `Peer.call` to this component, except `at` a partition. The default is `.peerCalls`.
     ///
-    /// The default, nil, has a deadline of 10 s, retries with a budget, and a bulkhead of 4,096 calls.
     /// `apus ctl config set resilience COMPONENT JSON` changes it while the application runs.
-    static var callPolicy: ResiliencePolicy.Configuration? { get }
+    static var callPolicy: ResiliencePolicy.Configuration { get }
     /// The names of the policies that `build` creates with `policy`, so that other processes can list them.
-    static var policies: [String] { get }
+    static var policyNames: [String] { get }
 
     /// Declares the methods, routes, sagas, event handlers and jobs.
     ///
@@ -49,8 +48,8 @@ extension Component {
     public static var secrets: [Secret] { [] }
     public static var storage: ComponentStorage { .standard }
     public static var adoptedSagas: [String] { [] }
-    public static var callPolicy: ResiliencePolicy.Configuration? { nil }
-    public static var policies: [String] { [] }
+    public static var callPolicy: ResiliencePolicy.Configuration { .peerCalls }
+    public static var policyNames: [String] { [] }
     public static func resetStaticState() async {}
 
     /// The migrations of a test's database, which always has the tables of Apus.
@@ -64,7 +63,6 @@ extension Component {
     }
 
     static var hasStandardTables: Bool { if case .standard = storage { true } else { false } }
-    static var isAdopted: Bool { hasDatabase && !hasStandardTables }
     package static var hasDatabase: Bool { if case .stateless = storage { false } else { true } }
     /// Whether it runs in partitions, by its key or by its adopted schema.
     package static var isPartitionable: Bool { schema.partitioning != nil }
@@ -121,8 +119,12 @@ extension Component {
         if let secret = app.parts.secrets.first(where: { !secrets.contains($0) }) {
             throw AppError("\(Self.self) reads the secret \(secret.name); add it to `static let secrets: [Secret]`")
         }
-        if let name = app.parts.policies.first(where: { !policies.contains($0) }) {
-            throw AppError("\(Self.self) has the policy '\(name)'; add it to `static let policies: [String]`")
+        if let name = app.parts.policies.first(where: { !policyNames.contains($0) }) {
+            throw AppError("\(Self.self) has the policy '\(name)'; add it to `static let policyNames: [String]`")
+        }
+        let sagas: [String] = app.runEngines.compactMap { $0 as? SagaCoordinator }.flatMap(\.outlines).map(\.name)
+        if let name = adoptedSagas.first(where: { !sagas.contains($0) }) {
+            throw AppError("\(Self.self) has '\(name)' in `adoptedSagas`, but declares no such saga")
         }
         if !hasStandardTables, let user = app.userOfStandardTables {
             throw AppError("\(Self.self) has \(user), which needs the `storage` `.standard`")

@@ -18,8 +18,7 @@ struct PartitionFence: Sendable {
     static let error: SQLError = SQLError(.unavailable, "another process owns this partition now")
 
     /// The start of the server in microseconds, which differs after a failover or a restart.
-    static let serverStart: SQLQuery =
-        "CAST(extract(epoch FROM pg_postmaster_start_time()) * 1000000 AS BIGINT)"
+    static let serverStart: SQLQuery = "CAST(extract(epoch FROM pg_postmaster_start_time()) * 1000000 AS BIGINT)"
 
     let epoch: Int64
     /// The `serverStart` of each PostgreSQL server before the epoch was chosen.

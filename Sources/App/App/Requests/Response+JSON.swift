@@ -23,8 +23,7 @@ extension Response {
         headers.reserveCapacity(4)
         headers.append(jsonType)
         headers.append(HTTPField(name: .cacheControl, value: cacheControl))
-        return Response(
-            status: status, headers: headers, body: ResponseBody(byteBuffer: ByteBuffer(bytes: bytes)))
+        return Response(status: status, headers: headers, body: ResponseBody(byteBuffer: ByteBuffer(bytes: bytes)))
     }
 
     /// The response 204.

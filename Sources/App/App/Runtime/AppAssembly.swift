@@ -45,10 +45,7 @@ package struct AppAssembly: Sendable {
             if hasCommands, Simulation.world == nil, isPrivate || settings.hasTemporaryControlPlane {
                 own.insert(RegistryCopy(runtime: runtime), at: 0)
             }
-            // The program from before the components reserved no names, and served while the store was unavailable.
-            if !app.components.contains(where: { $0.isAdopted }) {
-                own = own.map { $0.starting { try await app.reserveNames(in: store) } }
-            }
+            if settings.reservesNames { own = own.map { $0.starting { try await app.reserveNames(in: store) } } }
             services += process.services + own + process.frontServices
         } catch {
             await runtime.close()

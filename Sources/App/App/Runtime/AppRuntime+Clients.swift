@@ -16,19 +16,27 @@ extension AppRuntime {
             var settings = ServiceClientSettings()
             settings.forwardsCaller = true
             settings.partition = partition?.announcement
-            // Every running request and saga may be calling one peer, and none of them should fail for that.
-            settings.policy.bulkhead = .init(maxConcurrent: 4_096, maxWaiting: 4_096, maxWait: .seconds(5))
+            settings.policy = .peerCalls
             identity?.joinClient(&settings)
             calls = ServiceClient(directory: directory, settings: settings, logger: logger)
             routing = ServiceClient(directory: directory, settings: settings, logger: logger)
             for component in components {
                 let name: String = component.name
-                if let own = component.callPolicy { calls.update(own, of: name) }
-                policies?.add(name, over: LivePolicies.allCalls, builtIn: component.callPolicy ?? settings.policy) {
+                if component.callPolicy != .peerCalls { calls.update(component.callPolicy, of: name) }
+                policies?.add(name, over: LivePolicies.allCalls, builtIn: component.callPolicy) {
                     [calls] in calls.update($0, of: name)
                 }
             }
         }
+    }
+}
+
+extension ResiliencePolicy.Configuration {
+    /// A deadline of 10 s, retries with a budget, and a bulkhead of 4,096 calls, which no running request or saga exceeds.
+    public static var peerCalls: Self {
+        var policy: Self = ServiceClientSettings().policy
+        policy.bulkhead = .init(maxConcurrent: 4_096, maxWaiting: 4_096, maxWait: .seconds(5))
+        return policy
     }
 }
 
@@ -43,7 +51,7 @@ extension LivePolicies {
     static func of(_ components: [any Component.Type], in store: any CoordinationStore, logger: Logger) -> LivePolicies?
     {
         guard !components.isEmpty, Simulation.world == nil else { return nil }
-        let names: [String] = components.flatMap { [$0.name, host(of: $0.name)] + $0.policies }
+        let names: [String] = components.flatMap { [$0.name, host(of: $0.name)] + $0.policyNames }
         return LivePolicies(store: store, names: names + [allCalls], logger: logger)
     }
 }

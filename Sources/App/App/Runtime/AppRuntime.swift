@@ -302,6 +302,8 @@ public struct AppRuntime: Sendable {
         self.mesh = mesh
         policies = .of(settings.components, in: store, logger: logger)
         clients = makeClients(as: mesh?.own)
+        // In the mesh, a dependency must not keep the identity of its first user.
+        if mesh != nil, partition == nil { (dependencies.transport, dependencies.routing) = (client, clients.routing) }
     }
 
     /// Returns a runtime without instances for a partition, which shares all else with this one.

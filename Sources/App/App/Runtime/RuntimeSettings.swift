@@ -30,6 +30,8 @@ public struct RuntimeSettings: Sendable {
     public var host: HostSettings = HostSettings()
     /// Further subdirectories of the data directory, whose loss is an error.
     public var directories: [String] = []
+    /// Whether an `App` makes sure that no other has the names of its components, and waits for the store to do so.
+    public var reservesNames: Bool = true
     /// Keeps instances in the directory when many vanish together.
     public var selfPreservation: SelfPreservation?
     /// Returns the certificate that event logs and their publishers require of each other, or nil for plaintext.

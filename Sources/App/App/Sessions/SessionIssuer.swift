@@ -84,9 +84,7 @@ public struct SessionIssuer: Sendable {
     }
 
     private func exchange(_ refreshToken: String, for next: String?) async throws -> SessionTokens {
-        guard let token = Self.refreshToken(refreshToken) else {
-            throw invalidRefreshToken("unknown")
-        }
+        guard let token = Self.refreshToken(refreshToken) else { throw invalidRefreshToken("unknown") }
         let now: Int64 = clock.milliseconds
         let lifetimes: TokenLifetimes = settings.lifetimes()
         let rotation = try await store.rotate(

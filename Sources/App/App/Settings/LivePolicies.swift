@@ -112,8 +112,7 @@ public final class LivePolicies: Service {
         var metadata: Logger.Metadata = ["policy": "\(name)", "setting": "\(outcome.text.prefix(1000))"]
         if let error = outcome.error {
             metadata["reason"] = "\(error)"
-            logger.error(
-                "invalid setting of a resilience policy; the policy is unchanged", metadata: metadata)
+            logger.error("invalid setting of a resilience policy; the policy is unchanged", metadata: metadata)
         } else {
             logger.notice("resilience policy changed", metadata: metadata)
         }

@@ -158,9 +158,7 @@ public struct StockBatch {
     private mutating func elsewhere(_ productID: String) throws -> (available: Int64, unsold: Int64) {
         guard table.isLender, let product = stock[productID] else { return (0, 0) }
         if let known = product.elsewhere { return known }
-        guard let pool = try table.pools(of: productID, connection)[productID] else {
-            return (0, 0)
-        }
+        guard let pool = try table.pools(of: productID, connection)[productID] else { return (0, 0) }
         let local: Int64 = product.stored.available + product.stored.reserved - product.deficit
         let found = (pool.availableElsewhere, pool.unsold - local)
         stock[productID]?.elsewhere = found

@@ -30,8 +30,7 @@ struct AuditCommand: AsyncParsableCommand {
 
     @OptionGroup var source: DataOptions
 
-    @Option(
-        help: ArgumentHelp("The data of another site; repeat it for each.", valueName: "directory|url"))
+    @Option(help: ArgumentHelp("The data of another site; repeat it for each.", valueName: "directory|url"))
     var with: [String] = []
 
     @Option(help: ArgumentHelp("A site whose data no longer exists; with --with.", valueName: "name"))

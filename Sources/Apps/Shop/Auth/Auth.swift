@@ -6,7 +6,7 @@ import ApusSecurity
 struct Auth: Component {
     static let migrations: [SQLMigration] = AuthStore.migrations
     static let storage: ComponentStorage = .shop { $0.dependencies = [Users.name] }
-    static let callPolicy: ResiliencePolicy.Configuration? = .calls
+    static let callPolicy: ResiliencePolicy.Configuration = .calls
 
     static func build(_ app: ComponentContext) async throws {
         let users: Peer = app.optionalPeer(Users.self)

@@ -71,8 +71,7 @@ final class CartService: Sendable {
         var errors = FieldErrors()
         let productID = Identifiers.productID(request.productID)
         errors.check(productID != nil, "product_id", "must be a product identifier")
-        errors.check(
-            (1...Cart.maxQuantity).contains(request.quantity), "quantity", "must be 1 to \(Cart.maxQuantity)")
+        errors.check((1...Cart.maxQuantity).contains(request.quantity), "quantity", "must be 1 to \(Cart.maxQuantity)")
         guard let productID, errors.isEmpty else { throw errors.problem }
         let found = try await prices.shown([productID])
         guard found.value.products.contains(where: { $0.id == productID && $0.withdrawn != true }) else {

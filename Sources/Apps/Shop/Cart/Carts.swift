@@ -10,8 +10,8 @@ struct Carts: Component {
     static let name: String = "cart"
     static let migrations: [SQLMigration] = CartStore.migrations
     static let storage: ComponentStorage = .shop { $0.partitioning = CartStore.partitioning }
-    static let callPolicy: ResiliencePolicy.Configuration? = .callsOfOrders
-    static let policies: [String] = ["cart-waiting-room", "cart-prices"]
+    static let callPolicy: ResiliencePolicy.Configuration = .callsOfOrders
+    static let policyNames: [String] = ["cart-waiting-room", "cart-prices"]
 
     static func build(_ app: ComponentContext) throws {
         let inventory: Peer = app.optionalPeer(Inventory.self)

@@ -5,9 +5,7 @@ extension Money {
     ///
     /// - Throws: `Problem` 422 for the field `price`, also if the text is ambiguous or names another currency.
     init(typed text: String) throws {
-        do {
-            self.init(try AmountParser().cents(text))
-        } catch {
+        do { self.init(try AmountParser().cents(text)) } catch {
             throw Problem.unprocessable("The price \(text.excerpt) \(error).", field: "price")
         }
     }

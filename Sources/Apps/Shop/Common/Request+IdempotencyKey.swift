@@ -4,9 +4,7 @@ import HTTPTypes
 extension Request {
     private static let idempotencyKeyField: HTTPField.Name = HTTPField.Name(IdempotencyKey.headerName)!
 
-    /// Returns nil without the header.
-    ///
-    /// - Throws: `Problem` 400 if the header is repeated or invalid.
+    /// Returns nil without the header, and throws `Problem` 400 if it is repeated or invalid.
     func idempotencyKey() throws -> IdempotencyKey? {
         let values: [String] = headers[values: Self.idempotencyKeyField]
         guard let text = values.first else { return nil }

@@ -1,9 +1,7 @@
 import ApusApp
 
 extension ServiceContext {
-    /// Returns a path parameter as the ID of a user or an order.
-    ///
-    /// - Throws: `Problem` 404 if it is not a valid ID.
+    /// Returns a path parameter as the ID of a user or an order, or throws `Problem` 404.
     func identifier(_ name: String) throws -> String {
         guard let id = parameters.get(name).flatMap(Identifiers.recordID) else {
             throw Problem.notFound("There is nothing at this path.")
@@ -11,9 +9,7 @@ extension ServiceContext {
         return id
     }
 
-    /// Returns a part of the path as a product's ID in its normal form.
-    ///
-    /// - Throws: `Problem` 404.
+    /// Returns a path parameter as a product's ID in its normal form, or throws `Problem` 404.
     func productID(_ name: String) throws -> String {
         guard let id = parameters.get(name).flatMap(Identifiers.productID(_:)) else {
             throw InventoryService.noSuchProduct

@@ -7,8 +7,8 @@ import ApusMesh
 /// The storefront, and the operator's pages and routes.
 struct Dashboard: Component {
     static let storage: ComponentStorage = .stateless
-    static let callPolicy: ResiliencePolicy.Configuration? = .calls
-    static let policies: [String] = ["dashboard-orders"]
+    static let callPolicy: ResiliencePolicy.Configuration = .calls
+    static let policyNames: [String] = ["dashboard-orders"]
     /// The path of the operator's pages. The gateway routes only to the storefront and `/sale`.
     static let path: String = "/internal/dashboard"
     /// The settings that the operator can change, to which the components of this process add theirs.

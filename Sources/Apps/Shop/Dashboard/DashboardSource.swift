@@ -110,9 +110,7 @@ struct DashboardSource: Sendable {
                 HTTPClientRequest(url: "http://\(address)/readyz"),
                 timeout: .nanoseconds(healthTimeout.nanoseconds))
             let body = try await answer.body.collect(upTo: 16 << 10)
-            guard answer.status == .ok else {
-                return .unready(detail: reasons(body) ?? "status \(answer.status.code)")
-            }
+            guard answer.status == .ok else { return .unready(detail: reasons(body) ?? "status \(answer.status.code)") }
             return .up(milliseconds: Int(start.duration(to: .now) / .milliseconds(1)))
         } catch {
             let took = start.duration(to: .now)

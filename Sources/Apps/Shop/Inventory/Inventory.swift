@@ -8,7 +8,7 @@ struct Inventory: Component {
         schema.partitioning = InventoryStore.partitioning
         schema.witnessTable = "reservations"
     }
-    static let callPolicy: ResiliencePolicy.Configuration? = .callsOfOrders
+    static let callPolicy: ResiliencePolicy.Configuration = .callsOfOrders
 
     static func build(_ app: ComponentContext) throws {
         let tunables = SettingValues(try app.operatorSettings(InventoryTunable.all))

@@ -95,6 +95,8 @@ struct ShopVariables: AppExtension {
         plan.runtime.data.replicas = try replicas.map { try DataLocation.address(String($0), from: "SHOP_REPLICAS") }
         plan.runtime.data.upgradesData = try variables.flag("SHOP_UPGRADE_DATA") == true
         plan.runtime.data.isPartitioned = try variables.flag("SHOP_PARTITIONED") == true
+        // Its ports must open while the control plane is down, as those of earlier releases do.
+        plan.runtime.reservesNames = false
         // A cluster, which sets APUS_GATEWAY, names its processes, and so do replicas on PostgreSQL alone.
         let isNamed: Bool = variables["APUS_GATEWAY"] != nil || plan.runtime.usesPostgresEngines
         if !isNamed || Self.instanceNames.contains(where: { variables[$0] != nil }) {

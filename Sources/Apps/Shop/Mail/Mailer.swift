@@ -10,7 +10,7 @@ struct Mailer: Component {
     static let name: String = "mail"
     static let storage: ComponentStorage = .stateless
     static let subscriptions: [any AnyEvent] = [OrderEvent.event]
-    static let callPolicy: ResiliencePolicy.Configuration? = .calls
+    static let callPolicy: ResiliencePolicy.Configuration = .calls
     private static let untilDone: RetryPolicy = RetryPolicy(maxAttempts: .max, multiplier: 1)
 
     static func build(_ app: ComponentContext) throws {

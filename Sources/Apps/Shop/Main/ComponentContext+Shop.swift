@@ -6,9 +6,7 @@ import ServiceLifecycle
 extension ComponentContext {
     /// The database in which all partitions keep what they replicate; nil without partitions. It has no fence, so it is only for
     /// data that merges.
-    var firstPartitionDatabase: ComponentDatabase? {
-        partition == nil ? nil : storedDatabases.first
-    }
+    var firstPartitionDatabase: ComponentDatabase? { partition == nil ? nil : storedDatabases.first }
 
     /// Serves `router` on the private port, to which the gateway forwards. Call it last.
     ///
@@ -45,7 +43,6 @@ extension ComponentContext {
 
     /// Repeats `work`, but not while the topology is idle.
     func repeatingWhileActive(_ name: String, every interval: Duration, _ work: @escaping PeriodicStep) -> any Service {
-        let step: PeriodicStep = topology?.whileActive(work) ?? work
-        return repeating(name, every: interval, step)
+        repeating(name, every: interval, topology?.whileActive(work) ?? work)
     }
 }

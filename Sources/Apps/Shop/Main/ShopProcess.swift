@@ -39,8 +39,7 @@ struct ShopProcess: AppExtension {
         guard process.data.isPartitioned else { return }
         let standby: StandbyVerifier = try app.dependency(StandbyVerifier.dependency)
         process.services += standby.verifier.services
-        process.services.append(
-            standby.keys.service(issuer: Auth.name, directory: app.directory, logger: app.logger))
+        process.services.append(standby.keys.service(issuer: Auth.name, directory: app.directory, logger: app.logger))
     }
 }
 

@@ -57,9 +57,7 @@ extension OrderService {
             }
         } while time.now() < limit && open.allowsWaits && coordinator.runningStatus(of: id) != nil
         open.forget(id)
-        guard let steps else {
-            return try await storedOrder(id, of: user, waiting: max(.zero, limit - time.now()))
-        }
+        guard let steps else { return try await storedOrder(id, of: user, waiting: max(.zero, limit - time.now())) }
         var order = known.order
         order.status = .confirmed
         return OrderView(record: OrderRecord(order: order), steps: steps.map(OrderStep.init))

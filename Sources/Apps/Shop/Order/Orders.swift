@@ -14,9 +14,9 @@ struct Orders: Component {
         schema.formatMigrations = [Outbox.batchMigration, SagaCoordinator.compactMigration]
         OrderShards.allow(in: &schema)
     }
-    static let callPolicy: ResiliencePolicy.Configuration? = .callsOfOrders
+    static let callPolicy: ResiliencePolicy.Configuration = .callsOfOrders
     /// Of the policy of the steps, only the retry budget can be set.
-    static let policies: [String] = ["order-waiting-room", "order-steps"]
+    static let policyNames: [String] = ["order-waiting-room", "order-steps"]
 
     static func build(_ app: ComponentContext) throws {
         let (carts, inventory, payments) = (app.peer(Carts.self), app.peer(Inventory.self), app.peer(Payments.self))

@@ -10,7 +10,7 @@ struct Payments: Component {
         schema.partitioning = PaymentStore.partitioning
         schema.witnessTable = "ledger"
     }
-    static let callPolicy: ResiliencePolicy.Configuration? = .callsOfOrders
+    static let callPolicy: ResiliencePolicy.Configuration = .callsOfOrders
 
     static func build(_ app: ComponentContext) throws {
         let tunables = SettingValues(try app.operatorSettings(PaymentTunable.all))

@@ -10,7 +10,7 @@ extension ResiliencePolicy.Configuration {
 
     /// Adds a bulkhead, and a breaker for the component as a whole, to a client's deadline and retries.
     private static func calls(atMost limit: Int) -> Self {
-        var policy: Self = ServiceClientSettings().policy
+        var policy: Self = .peerCalls
         policy.bulkhead = Bulkhead.Configuration(maxConcurrent: limit, maxWaiting: limit, maxWait: .milliseconds(500))
         policy.breaker = CircuitBreaker.Configuration(window: .time(.seconds(10), buckets: 10), openFor: .seconds(2))
         return policy

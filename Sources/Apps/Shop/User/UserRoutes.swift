@@ -48,9 +48,7 @@ struct UserRoutes: Sendable {
         guard try context.identifier("id") == caller.user else {
             throw Problem.forbidden("You can only view your own account.")
         }
-        guard let user = try await service.store.user(id: caller.user) else {
-            throw UserService.accountGone
-        }
+        guard let user = try await service.store.user(id: caller.user) else { throw UserService.accountGone }
         return try Response.json(UserAPI.UserResponse(user))
     }
 

@@ -34,8 +34,7 @@ struct UserService: Sendable {
             "must have 1 to 100 characters and no control characters")
         let email = EmailAddress(request.email)
         errors.check(email != nil, "email", Self.emailRule)
-        errors.check(
-            Self.isText(request.password.plain, of: Self.passwordLength), "password", Self.passwordRule)
+        errors.check(Self.isText(request.password.plain, of: Self.passwordLength), "password", Self.passwordRule)
         guard let email, errors.isEmpty else { throw errors.problem }
         // This early check only saves the expensive hash; the unique constraint decides.
         guard try await store.account(email: email.text) == nil else { throw Self.emailTaken }

@@ -7,7 +7,7 @@ struct Users: Component {
     static let name: String = "user"
     static let migrations: [SQLMigration] = UserStore.migrations
     static let storage: ComponentStorage = .shop { _ in }
-    static let callPolicy: ResiliencePolicy.Configuration? = .calls
+    static let callPolicy: ResiliencePolicy.Configuration = .calls
 
     static func build(_ app: ComponentContext) throws {
         let tunables = SettingValues(try app.operatorSettings(UserTunable.all))

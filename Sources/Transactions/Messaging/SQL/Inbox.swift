@@ -32,14 +32,14 @@ public struct Inbox: Sendable {
     ///
     /// It copies the IDs once, so stop the consumers of `group` before it runs.
     public static func migration(from group: ConsumerGroup, to name: String) -> SQLMigration {
-        let old: String = Self.consumer(group.name, of: group.topic)
+        let (old, new): (String, String) = (consumer(group.name, of: group.topic), consumer(name, of: group.topic))
         let copy: SQLQuery = """
             INSERT INTO apus_inbox (consumer, id, received_at_ms)
-            SELECT CAST(\(Self.consumer(name, of: group.topic)) AS TEXT), id, received_at_ms FROM apus_inbox
+            SELECT CAST(\(new) AS TEXT), id, received_at_ms FROM apus_inbox
             WHERE consumer = \(old) ON CONFLICT DO NOTHING
             """
         // The name lets a component see whose IDs it takes over. Migrations of one group must differ in their text.
-        return SQLMigration(old, group: "apus-inbox-\(old)", compatibility: .compatible, statements: [copy])
+        return SQLMigration("\(old) to \(new)", group: "apus-inbox-\(old)-\(name)", compatibility: .compatible, statements: [copy])
     }
 
     private static func consumer(_ group: String, of topic: String) -> String { "\(topic):\(group)".normalizedName }

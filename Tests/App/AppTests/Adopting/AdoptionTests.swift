@@ -47,6 +47,12 @@ struct AdoptionTests {
         }
     }
 
+    struct Undeclared: Journaling {
+        static let adoptedSagas = ["order"]
+
+        static func build(_ app: ComponentContext) {}
+    }
+
     struct Forgetful: Journaling {
         static let name = "orders"
         static let subscriptions: [any AnyEvent] = [AdoptionTests.paid]
@@ -61,6 +67,21 @@ struct AdoptionTests {
         static let subscriptions: [any AnyEvent] = [AdoptionTests.paid]
 
         static func build(_ app: ComponentContext) { Forgetful.build(app) }
+    }
+
+    struct Misdirected: Journaling {
+        static let name = "orders"
+        static let migrations: [SQLMigration] =
+            AdoptionTests.formerMigrations + [Inbox.migration(from: AdoptionTests.formerGroup, to: "order")]
+        static let subscriptions: [any AnyEvent] = [AdoptionTests.paid]
+
+        static func build(_ app: ComponentContext) { Forgetful.build(app) }
+    }
+
+    @Test func `an adopted saga must be declared`() async throws {
+        await expectAppError("declares no such saga") {
+            try await SingleApp<Undeclared>.runAssembled(in: TemporaryDirectory())
+        }
     }
 
     struct Imported: Component {
@@ -139,6 +160,9 @@ struct AdoptionTests {
         }
         await expectAppError("the group 'paid:order-worker' again") {
             try await SingleApp<Forgetful>.runAssembled(in: directory)
+        }
+        await expectAppError("the group 'paid:order-worker' again") {
+            try await SingleApp<Misdirected>.runAssembled(in: directory)
         }
 
         try await SingleApp<Renamed>.runAssembled(in: directory) { app in

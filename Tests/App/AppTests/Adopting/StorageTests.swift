@@ -64,6 +64,7 @@ import Testing
             case "the job 'sort'": app.every(.seconds(60), "sort") {}
             case "a stream":
                 app.stream("GET /letters", of: Letters.written, as: String.self, to: .anyone) { [.toEveryone($0)] }
+            case "the key": _ = app.key
             case "a late setting":
                 _ = app.settings([])
                 _ = app.setting(Carrier.limit)
@@ -131,9 +132,14 @@ import Testing
         #expect(required.isEmpty)
         try await Post.test { app in
             try await app.set(Carrier.limit, to: 5)
-            _ = try? await app.call(Carrier.weigh, "a")
             let limit = try await app.call(Letters.stamp, "a")
             #expect(limit == 5)
+        }
+    }
+
+    @Test func `a component without a key cannot read one`() async {
+        await expectAppError("lacks `hasKey`") {
+            try await Chosen.$declaration.withValue("the key") { _ = try await SingleApp<Chosen>.describe() }
         }
     }
 
@@ -150,6 +156,7 @@ import Testing
         options.workers = 1
         try await Post.explore(options) { app in
             try await app.set(Carrier.limit, to: 5)
+            _ = try? await app.call(Carrier.weigh, "a")
         } check: { app in
             let limit = try await app.call(Carrier.weigh, "a")
             #expect(limit == 5)

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusRuntime
 
 extension DataOptions: SagaDatabaseSource {
     func withSagaDatabases(_ body: ([SagaDatabase]) async throws -> Void) async throws {

@@ -24,8 +24,7 @@ enum RefundSaga {
     {
         saga(restocks: restocks) { state, _ in
             guard state.total > 0 else { return }
-            _ = try await payments.call(
-                PaymentRPC.refund, Fenced(request: state.orderID, fencingToken: fencingToken))
+            _ = try await payments.call(PaymentRPC.refund, Fenced(request: state.orderID, fencingToken: fencingToken))
         } end: { [store = service.store, clock = service.clock] state, context in
             let id: String = state.orderID
             if restocks {

@@ -35,9 +35,7 @@ struct LeaseCommand: ParsableCommand {
 
         func run(_ session: CtlSession) async throws {
             let ttl: String = try words.only(or: "lease grant command needs TTL argument")
-            guard let seconds = Int64(ttl) else {
-                throw CtlFailure.arguments("bad TTL (\(GoText.notANumber(ttl)))")
-            }
+            guard let seconds = Int64(ttl) else { throw CtlFailure.arguments("bad TTL (\(GoText.notANumber(ttl)))") }
             let response: EtcdLeaseGrantResponse
             do {
                 response = try await session.client.leaseGrant(.with { $0.ttl = seconds })

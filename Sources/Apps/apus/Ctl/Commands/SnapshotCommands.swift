@@ -34,9 +34,7 @@ struct SnapshotCommand: ParsableCommand {
                     }
                     try file.close()
                 }
-                guard rename(part, path) == 0 else {
-                    throw CtlFailure(.error, "\(part) cannot be renamed to \(path)")
-                }
+                guard rename(part, path) == 0 else { throw CtlFailure(.error, "\(part) cannot be renamed to \(path)") }
             } catch {
                 try? FileManager.default.removeItem(atPath: part)
                 guard let error = error as? GRPCError, !error.isOfLogin else { throw error }

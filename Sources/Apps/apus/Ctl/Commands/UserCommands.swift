@@ -43,9 +43,7 @@ struct UserCommand: ParsableCommand {
             } else if let colon = word.firstIndex(of: ":") {
                 request.name = String(word[..<colon])
                 request.password = String(word[word.index(after: colon)...])
-                guard !request.name.isEmpty else {
-                    throw CtlFailure.arguments("empty user name is not allowed")
-                }
+                guard !request.name.isEmpty else { throw CtlFailure.arguments("empty user name is not allowed") }
             } else {
                 request.password = try UserCommand.password(of: word, asks: interactive)
             }

@@ -1,6 +1,5 @@
 extension ServerFlag {
-    private static let notChecked =
-        "this restriction would not be enforced"
+    private static let notChecked = "this restriction would not be enforced"
 
     private static let oneForBoth =
         "a node uses --peer-cert-file both as server and as client; use a certificate that is valid for both"
