@@ -28,7 +28,7 @@ extension GatewayPolicy {
     ///
     /// - Parameters:
     ///   - passesAll: whether the first upstream also gets all other requests, such as `/rpc`.
-    ///   - hasDocument: whether its `/openapi.json` describes all upstreams.
+    ///   - hasDocument: whether its `/openapi.json` describes all upstreams. The gateway then serves the probes itself.
     package init(
         forwarding upstreams: [(routes: [AppDescription.Route], upstream: UpstreamCluster)], passesAll: Bool = false,
         hasDocument: Bool = false
@@ -53,5 +53,6 @@ extension GatewayPolicy {
         }
         if passesAll { rules.append((RequestMatch(), forward("/*", to: upstreams[0].upstream))) }
         self.init(rules)
+        if hasDocument, let table = tables.removeValue(forKey: Self.listener) { sharedTable = table }
     }
 }

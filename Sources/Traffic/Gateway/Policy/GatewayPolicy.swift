@@ -21,7 +21,7 @@ package struct GatewayPolicy: Sendable {
     /// By the name of the listener; only for those with TCP routes, or with several servers behind TLS.
     package var serverNames: [String: ServerNameTable] = [:]
     /// For all other listeners. Only they serve `/livez`, `/readyz` and `/metrics`.
-    private(set) var sharedTable = RuleTable([:])
+    package var sharedTable = RuleTable([:])
     package var listenerPolicies: ListenerPolicies = ListenerPolicies()
 
     package init() {}
