@@ -123,7 +123,7 @@ extension Component {
             throw AppError("\(Self.self) has the policy '\(name)'; add it to `static let policyNames: [String]`")
         }
         let sagas: [String] = app.runEngines.compactMap { $0 as? SagaCoordinator }.flatMap(\.outlines).map(\.name)
-        if let name = adoptedSagas.first(where: { !sagas.contains($0) }) {
+        if app.parts.error == nil, let name = adoptedSagas.first(where: { !sagas.contains($0) }) {
             throw AppError("\(Self.self) has '\(name)' in `adoptedSagas`, but declares no such saga")
         }
         if !hasStandardTables, let user = app.userOfStandardTables {
