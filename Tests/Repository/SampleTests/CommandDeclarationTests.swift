@@ -21,7 +21,9 @@ struct CommandDeclarationTests {
     }
 
     @Test func `every command has a valid declaration`() throws {
-        let roots: [any ParsableCommand.Type] = [ApusCommand.self, CtlRoot.self, RootCommand<Shop>.self, RootCommand<Empty>.self]
+        let roots: [any ParsableCommand.Type] = [
+            ApusCommand.self, CtlRoot.self, RootCommand<Shop>.self, RootCommand<Empty>.self,
+        ]
         for root in roots { try validate(root) }
     }
 

@@ -74,7 +74,8 @@ struct ServiceBench: Sendable {
                 outcome = .success(
                     try await body(
                         ServiceBench(
-                            store: store, addresses: addresses, clock: clock, data: shop.runtime.data, directory: folder.url)))
+                            store: store, addresses: addresses, clock: clock, data: shop.runtime.data,
+                            directory: folder.url)))
             } catch {
                 outcome = .failure(error)
             }

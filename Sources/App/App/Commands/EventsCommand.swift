@@ -23,7 +23,8 @@ struct EventsCommand<A: App>: AsyncParsableCommand {
 
         /// - Parameter body: returns a sentence for each part that it could not reach, which makes the command fail.
         func withInspector(_ body: (EventInspector) async throws -> [String]) async throws {
-            let gaps: [String] = try await EventInspector.open(A.self, in: AppEnvironment(for: A.self)) { opened, gaps in
+            let gaps: [String] = try await EventInspector.open(A.self, in: AppEnvironment(for: A.self)) {
+                opened, gaps in
                 var inspector: EventInspector = opened
                 inspector.subscriber = component
                 return try await gaps + body(inspector)

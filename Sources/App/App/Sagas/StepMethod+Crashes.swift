@@ -1,5 +1,5 @@
-import Foundation
 import ApusObservability
+import Foundation
 
 extension ComponentContext {
     var crashLog: CrashLog? {

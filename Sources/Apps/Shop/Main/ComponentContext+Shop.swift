@@ -4,8 +4,7 @@ import ApusCoordination
 import ServiceLifecycle
 
 extension ComponentContext {
-    /// The database in which all partitions keep what they replicate; nil without partitions. It has no fence, so it is only for
-    /// data that merges.
+    /// The database that all partitions share; nil without partitions. It has no fence, so it is only for data that merges.
     var firstPartitionDatabase: ComponentDatabase? { partition == nil ? nil : storedDatabases.first }
 
     /// Serves `router` on the private port, to which the gateway forwards. Call it last.

@@ -39,7 +39,8 @@ public struct Inbox: Sendable {
             WHERE consumer = \(old) ON CONFLICT DO NOTHING
             """
         // The name lets a component see whose IDs it takes over. Migrations of one group must differ in their text.
-        return SQLMigration("\(old) to \(new)", group: "apus-inbox-\(old)-\(name)", compatibility: .compatible, statements: [copy])
+        return SQLMigration(
+            "\(old) to \(new)", group: "apus-inbox-\(old)-\(name)", compatibility: .compatible, statements: [copy])
     }
 
     private static func consumer(_ group: String, of topic: String) -> String { "\(topic):\(group)".normalizedName }

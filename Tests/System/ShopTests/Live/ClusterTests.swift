@@ -29,7 +29,9 @@ extension LiveTests {
                         try await cluster.kill(nodes[(leader + index) % nodes.count].name)
                     }
                 }
-                let names = (ShopPart.allCases.map(\.rawValue) + ["gateway"]).flatMap { ["\($0)-1", "\($0)-2"].prefix(Search.count(1, of: 2)) }
+                let names = (ShopPart.allCases.map(\.rawValue) + ["gateway"]).flatMap {
+                    ["\($0)-1", "\($0)-2"].prefix(Search.count(1, of: 2))
+                }
                 for name in names where name != "dashboard-2" {
                     // So few that they are fought over during each kill.
                     _ = try await Customer.untilAnswered {

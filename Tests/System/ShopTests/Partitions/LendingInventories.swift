@@ -146,7 +146,8 @@ final class LendingInventories: Sendable {
             throw Problem.unavailable("No route.")
         }
         requests.withLock { $0.append(request) }
-        let response = try await lender.respond(to: request, limits: InventoryService.lineTerms(self[1].tunables), now: clock.clock.milliseconds)
+        let response = try await lender.respond(
+            to: request, limits: InventoryService.lineTerms(self[1].tunables), now: clock.clock.milliseconds)
         guard !known.losesResponses || request.demands.isEmpty else { throw Problem.unavailable("No response.") }
         return response
     }

@@ -15,7 +15,8 @@ struct SiteMarkTests {
         try SiteKey().write(to: folder.file("sites.key"))
         try "key: sites.key\nsites: [{name: a, url: 'http://127.0.0.1:1', link: '127.0.0.1:2'}]"
             .write(toFile: folder.file("sites.yaml"), atomically: false, encoding: .utf8)
-        let choice = try #require(try SiteChoice(AppVariables(["SHOP_SITE": "a", "SHOP_SITES": folder.file("sites.yaml")])))
+        let choice = try #require(
+            try SiteChoice(AppVariables(["SHOP_SITE": "a", "SHOP_SITES": folder.file("sites.yaml")])))
         if wasSite {
             try await database.migrate(ShopPart.cart.siteMigrations.filter { $0.group == "shop-site" })
             try await database.execute("INSERT INTO shop_site VALUES ('a', 1)")
