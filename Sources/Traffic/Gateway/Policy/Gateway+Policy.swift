@@ -8,7 +8,15 @@ package import Logging
 extension Gateway {
     package convenience init(
         policy: GatewayPolicy, directory: ServiceDirectory?, settings: GatewaySettings, metrics: PrometheusRegistry?,
-        health: HealthRegistry = HealthRegistry(), logger: Logger
+        logger: Logger
+    ) {
+        self.init(
+            policy: policy, directory: directory, settings: settings, metrics: metrics, health: .init(), logger: logger)
+    }
+
+    package convenience init(
+        policy: GatewayPolicy, directory: ServiceDirectory?, settings: GatewaySettings, metrics: PrometheusRegistry?,
+        health: HealthRegistry, logger: Logger
     ) {
         if let directory { health.register(directory) }
         self.init(
