@@ -35,9 +35,7 @@ public struct Cluster: AppExtension {
     /// Creates the extension with its defaults.
     public init() {}
 
-    public func configure(_ program: inout CommandConfiguration) {
-        program.subcommands.append(ClusterCommand.self)
-    }
+    public func configure(_ program: inout CommandConfiguration) { program.subcommands.append(ClusterCommand.self) }
 
     public func configure(_ plan: inout RunPlan) throws {
         if try ConsolePlan(plan.variables) != nil { plan.runtime.directories.append(ConsolePlan.directory) }

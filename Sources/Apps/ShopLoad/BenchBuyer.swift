@@ -18,9 +18,7 @@ struct BenchBuyer: Sendable {
     private struct Step: Decodable {
         let endedAt: String?
 
-        enum CodingKeys: String, CodingKey {
-            case endedAt = "ended_at"
-        }
+        enum CodingKeys: String, CodingKey { case endedAt = "ended_at" }
     }
 
     /// Gives an order's duration by the shop's clock. The buyer sleeps for the estimate, so its own timing is biased.

@@ -78,9 +78,7 @@ struct BenchReport: Codable, Sendable {
             pieces: pieces, sold: sold, left: left,
             overtaken: paying.drop(while: \.isConfirmed).count(where: \.isConfirmed))
         if sold != due { faults.append("\(sold) units were sold, and \(due) should have been") }
-        if left != pieces - Int64(sold) {
-            faults.append("\(left) of \(pieces) units are left after \(sold) were sold")
-        }
+        if left != pieces - Int64(sold) { faults.append("\(left) of \(pieces) units are left after \(sold) were sold") }
     }
 
     mutating func add(_ audit: BenchAudit?) {

@@ -24,9 +24,7 @@ final class DatabaseHealth: Sendable {
     private let state: Locked<State> = Locked(State())
     private let logger: Logger
 
-    init(logger: Logger) {
-        self.logger = logger
-    }
+    init(logger: Logger) { self.logger = logger }
 
     /// The error for every call while the database is damaged, since writes would spread the damage.
     var damage: SQLError? { state.withLock { $0.damage } }

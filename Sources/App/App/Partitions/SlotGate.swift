@@ -23,9 +23,7 @@ struct SlotGate: Sendable {
     private var draining: Set<Int> = []
     private var delay: Duration = .zero
 
-    init(_ states: [Int: SlotState]) {
-        self.states = states
-    }
+    init(_ states: [Int: SlotState]) { self.states = states }
 
     /// - Parameter isForwarded: whether another partition has sent the work here.
     mutating func enter(_ slot: Int, isForwarded: Bool, waited: Duration) -> Decision {

@@ -4,18 +4,14 @@ extension SessionIssuer {
     private struct RefreshRequest: Decodable, Sendable {
         let refreshToken: String
 
-        enum CodingKeys: String, CodingKey {
-            case refreshToken = "refresh_token"
-        }
+        enum CodingKeys: String, CodingKey { case refreshToken = "refresh_token" }
     }
 
     private struct LogoutRequest: Decodable, Sendable {
         /// Ends the session of this token too, when it is another one of the same user.
         let refreshToken: String?
 
-        enum CodingKeys: String, CodingKey {
-            case refreshToken = "refresh_token"
-        }
+        enum CodingKeys: String, CodingKey { case refreshToken = "refresh_token" }
     }
 
     static func documentRoutes(in app: ComponentContext) {

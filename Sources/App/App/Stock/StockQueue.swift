@@ -48,9 +48,7 @@ public struct StockQueue {
     /// The claims that have left, but whose rows are not deleted yet.
     private var leaving: [String] = []
 
-    init(_ connection: any SQLConnection) {
-        self.connection = connection
-    }
+    init(_ connection: any SQLConnection) { self.connection = connection }
 
     /// Returns the claims ahead of one and the units that they wait for, or nil if the product has no queue.
     ///

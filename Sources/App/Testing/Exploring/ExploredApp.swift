@@ -94,9 +94,7 @@ public struct ExploredApp: Sendable {
     }
 
     /// Waits until no fault is in effect, all sagas have ended, and all events are handled. The run fails if that never happens.
-    public func settled() async throws {
-        try await world.settle()
-    }
+    public func settled() async throws { try await world.settle() }
 
     /// Lets virtual time pass. More than a minute is skipped, so a job then runs only once.
     ///

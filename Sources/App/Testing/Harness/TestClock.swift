@@ -79,9 +79,7 @@ final class TestClock: Sendable {
     }
 
     /// Returns the names of the busy work; nil if all work waits for the clock. A stale backlog never gives nil.
-    func busyWork(_ backlog: Backlog) -> [String]? {
-        step(toward: .zero, backlog)
-    }
+    func busyWork(_ backlog: Backlog) -> [String]? { step(toward: .zero, backlog) }
 
     /// Advances to the next time at which something is due, unless work is busy.
     ///

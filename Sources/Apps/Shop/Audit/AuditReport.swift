@@ -61,9 +61,7 @@ struct AuditReport: Sendable {
     }
 
     /// Checks an excerpt that has either all or none of the orders of each Idempotency-Key.
-    mutating func addKeys(_ excerpt: Books) {
-        rowFindings.add(excerpt.checkKeys(), to: .keys)
-    }
+    mutating func addKeys(_ excerpt: Books) { rowFindings.add(excerpt.checkKeys(), to: .keys) }
 
     private mutating func addStock(of excerpt: Books) {
         storedProducts += excerpt.products

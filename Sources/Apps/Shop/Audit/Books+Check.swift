@@ -81,9 +81,7 @@ extension Books {
                 found.add(subject, "holds stock for an order that is \(order.status)")
             case ("committed", let status) where status == "confirmed" || isRefundedWithoutRestock(order):
                 committed.insert(order.id)
-                if reservation.quantities != order.quantities {
-                    found.add(subject, "has other lines than its order")
-                }
+                if reservation.quantities != order.quantities { found.add(subject, "has other lines than its order") }
             case ("committed", "pending"): break
             case ("committed", _):
                 found.add(subject, "has sold stock, but its order is \(order.status)")

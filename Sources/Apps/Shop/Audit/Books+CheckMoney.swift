@@ -62,9 +62,7 @@ extension Books {
                 found.add(subject, "took a cart for an order that does not exist")
                 continue
             }
-            if order.userID != checkout.userID {
-                found.add(subject, "took the cart of a user who is not the order's")
-            }
+            if order.userID != checkout.userID { found.add(subject, "took the cart of a user who is not the order's") }
             switch (checkout.state, order.status) {
             case ("taken", "cancelled") where !isRefunded(order):
                 found.add(subject, "was not undone, but its order is cancelled")
@@ -72,9 +70,7 @@ extension Books {
                 found.add(subject, "was undone, but its order is confirmed")
             case ("taken", _):
                 taken.insert(order.id)
-                if checkout.quantities != order.quantities {
-                    found.add(subject, "has other lines than its order")
-                }
+                if checkout.quantities != order.quantities { found.add(subject, "has other lines than its order") }
             default: break
             }
         }

@@ -14,9 +14,7 @@ struct SoldUnitsScan: Sendable {
     /// The units of the orders before `cursor`, including those that retention has removed.
     private var settled: Books.Quantities
 
-    init(_ connection: any SQLConnection) throws {
-        settled = try RetiredStock.read(connection)
-    }
+    init(_ connection: any SQLConnection) throws { settled = try RetiredStock.read(connection) }
 
     /// Reads about `pageSize` lines.
     ///

@@ -71,9 +71,7 @@ enum CartAPI {
     struct RestoreRequest: Codable, Hashable, Sendable {
         let orderID: String
 
-        enum CodingKeys: String, CodingKey {
-            case orderID = "order_id"
-        }
+        enum CodingKeys: String, CodingKey { case orderID = "order_id" }
     }
 
     struct RestoreResponse: Codable, Hashable, Sendable {

@@ -92,9 +92,7 @@ struct CartReplica: Sendable {
     func cart(of userID: String) async throws -> Answer<Cart> {
         var consistency: Consistency = .boundedStaleness(Self.maxStaleness)
         // An idle topology does not fetch, so the store's own staleness overstates the lag.
-        if let lag, let age = store.staleness, lag(age) <= Self.maxStaleness {
-            consistency = .eventual
-        }
+        if let lag, let age = store.staleness, lag(age) <= Self.maxStaleness { consistency = .eventual }
         if let partitioned { return try await partitioned.cart(of: userID, consistency) }
         return try await store.view(userID, consistency, otherwise: .degrade) {
             try CartBook.cart(of: userID, $1)

@@ -7,9 +7,7 @@ struct Money: Hashable, Sendable {
     /// Negative in the ledger's refunds only.
     let minorUnits: Int64
 
-    init(_ minorUnits: Int64) {
-        self.minorUnits = minorUnits
-    }
+    init(_ minorUnits: Int64) { self.minorUnits = minorUnits }
 
     static let zero = Money(0)
 
@@ -46,15 +44,11 @@ struct Money: Hashable, Sendable {
 struct MoneyOverflow: Error, Equatable {}
 
 extension Money: Comparable {
-    static func < (left: Money, right: Money) -> Bool {
-        left.minorUnits < right.minorUnits
-    }
+    static func < (left: Money, right: Money) -> Bool { left.minorUnits < right.minorUnits }
 }
 
 extension Money: Codable {
-    init(from decoder: any Decoder) throws {
-        minorUnits = try decoder.singleValueContainer().decode(Int64.self)
-    }
+    init(from decoder: any Decoder) throws { minorUnits = try decoder.singleValueContainer().decode(Int64.self) }
 
     func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()

@@ -13,9 +13,7 @@ struct MailErasures: Sendable {
     let instance: String
 
     /// Makes this instance receive all later requests. Unlike its entry in the registry, the key outlives the process.
-    func register() async throws {
-        _ = try await store.putIfAbsent(Bytes(Self.instances + instance), Bytes(instance))
-    }
+    func register() async throws { _ = try await store.putIfAbsent(Bytes(Self.instances + instance), Bytes(instance)) }
 
     func add(_ account: MailRPC.Account) async throws {
         guard Identifiers.isRecordID(account.userID) else { throw FieldErrors.fail("userID", "must be an identifier") }

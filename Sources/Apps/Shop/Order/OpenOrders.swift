@@ -12,9 +12,7 @@ final class OpenOrders: Sendable {
         /// Sent if this instance ends the order: with the steps if it is confirmed, else with nil.
         let end = Signal<[SagaStepStatus]?>()
 
-        init(order: Order) {
-            self.order = order
-        }
+        init(order: Order) { self.order = order }
     }
 
     /// The size of each of the two generations of remembered orders.

@@ -3,9 +3,7 @@ import ApusApp
 extension Problem {
     /// The error that a step throws for this response: `SagaAbort` for a rejection, `SagaWait`, or the problem itself.
     var asStepError: any Error {
-        if slug == "stock-unconfirmed" {
-            return SagaWait("stock from another partition", pause: .milliseconds(500))
-        }
+        if slug == "stock-unconfirmed" { return SagaWait("stock from another partition", pause: .milliseconds(500)) }
         if slug == "out-of-stock", case .integer(let position) = extensions["position"] {
             // Orders further back poll less often: they are less likely to get a unit, and there are more of them.
             return SagaWait(

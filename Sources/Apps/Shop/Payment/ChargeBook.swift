@@ -16,9 +16,7 @@ struct ChargeBook {
     private var entries: [SQLQuery] = []
     private var usedCards: [String] = []
 
-    init(_ connection: any SQLConnection) {
-        self.connection = connection
-    }
+    init(_ connection: any SQLConnection) { self.connection = connection }
 
     func find(_ orderIDs: [String]) throws -> [Record?] {
         let rows = try connection.query(each: orderIDs) {

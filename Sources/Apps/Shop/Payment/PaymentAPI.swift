@@ -2,9 +2,7 @@ enum PaymentAPI {
     struct CardRequest: Codable, Sendable {
         let cardNumber: String
 
-        enum CodingKeys: String, CodingKey {
-            case cardNumber = "card_number"
-        }
+        enum CodingKeys: String, CodingKey { case cardNumber = "card_number" }
     }
 
     struct CardResponse: Codable, Hashable, Sendable {

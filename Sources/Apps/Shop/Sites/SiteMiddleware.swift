@@ -35,9 +35,7 @@ struct SiteMiddleware: RouterMiddleware {
 
     private func admit(_ path: String, isRead: Bool) async throws {
         guard !Self.pathsForOperators.contains(where: path.hasPrefix) else { return }
-        if isRead, !replica.isReady, await allowsStaleRead(path) {
-            return try await replica.admitStaleRead()
-        }
+        if isRead, !replica.isReady, await allowsStaleRead(path) { return try await replica.admitStaleRead() }
         try await replica.admit()
     }
 

@@ -126,9 +126,7 @@ struct SitesAudit: Sendable {
                 } else if let share = ledgers[product.id]?.share(of: site.name), held > share {
                     found.add(subject, "counts \(held), but the sites have given it only \(share)")
                 }
-                if lost < due {
-                    found.add(subject, "lost orders bought \(due), but only \(lost) are written off")
-                }
+                if lost < due { found.add(subject, "lost orders bought \(due), but only \(lost) are written off") }
             }
         }
         return found

@@ -69,8 +69,6 @@ enum UserAPI {
     struct VerifyResponse: Codable, Hashable, Sendable {
         let userID: String
 
-        enum CodingKeys: String, CodingKey {
-            case userID = "user_id"
-        }
+        enum CodingKeys: String, CodingKey { case userID = "user_id" }
     }
 }

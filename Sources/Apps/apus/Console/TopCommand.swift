@@ -18,9 +18,7 @@ struct TopCommand: AsyncParsableCommand {
     @Flag(help: "Print once on a terminal too.") var once = false
     @OptionGroup var access: ConsoleAccessOptions
 
-    func validate() throws {
-        _ = try ConsoleAccessOptions.duration(window, flag: "--window")
-    }
+    func validate() throws { _ = try ConsoleAccessOptions.duration(window, flag: "--window") }
 
     func run() async throws {
         let client = try access.client()

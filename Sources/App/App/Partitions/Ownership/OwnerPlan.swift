@@ -28,9 +28,7 @@ struct OwnerPlan: Sendable {
     private var unownedSince: [Int: MonotonicTime] = [:]
     private var leaseLostAt: MonotonicTime?
 
-    init(process: String) {
-        self.process = process
-    }
+    init(process: String) { self.process = process }
 
     /// An outage of the control plane may have ended all leases, so the running owners get time to claim theirs again.
     mutating func lostLease(at now: MonotonicTime) {

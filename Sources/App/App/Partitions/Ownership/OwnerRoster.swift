@@ -89,9 +89,7 @@ struct OwnerRoster: Sendable {
         }
     }
 
-    func leave() async throws {
-        try await set.control.execute("DELETE FROM apus_partition_processes WHERE id = \(id)")
-    }
+    func leave() async throws { try await set.control.execute("DELETE FROM apus_partition_processes WHERE id = \(id)") }
 
     /// Returns the owner of the first partition as PostgreSQL shows it. Version 0.2.0 has no heartbeat but this statement.
     func unlistedOwners() async throws -> [Entry] {

@@ -37,9 +37,7 @@ struct OwnerState {
     /// Since when each slot that a running partition should serve has been unserved.
     private var unservedSince: [Int: MonotonicTime] = [:]
 
-    init(process: String) {
-        plan = OwnerPlan(process: process)
-    }
+    init(process: String) { plan = OwnerPlan(process: process) }
 
     /// Forgets the failures that are not being repeated, and returns the state of each partition in this process.
     mutating func holdings(at now: MonotonicTime) -> [Int: OwnerReport.Holding] {

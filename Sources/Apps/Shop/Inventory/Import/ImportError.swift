@@ -11,9 +11,7 @@ struct ImportError: Error, CustomStringConvertible {
 }
 
 extension ImportError {
-    init(line: Int, _ mistake: String) {
-        self.init(mistakes: ["line \(line): \(mistake)"])
-    }
+    init(line: Int, _ mistake: String) { self.init(mistakes: ["line \(line): \(mistake)"]) }
 }
 
 extension String {

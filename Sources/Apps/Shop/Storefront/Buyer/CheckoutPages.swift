@@ -11,9 +11,7 @@ struct CheckoutPages: Sendable {
     let clock: WallClock
     let traces: TraceLinks
 
-    func add(to routes: StoreRoutes) {
-        routes.form(Self.path, for: .buyer, show: show, submit: place)
-    }
+    func add(to routes: StoreRoutes) { routes.form(Self.path, for: .buyer, show: show, submit: place) }
 
     private func place(_ request: StoreRequest) async throws -> StoreRoutes.Outcome {
         let address: Address = Address(

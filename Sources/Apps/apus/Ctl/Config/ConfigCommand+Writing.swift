@@ -113,9 +113,7 @@ extension ConfigCommand {
         @OptionGroup var change: Change
         @OptionGroup var common: Common
 
-        func run(_ access: ConfigAccess) async throws {
-            try await show(version: access.abortGray(path, change.write))
-        }
+        func run(_ access: ConfigAccess) async throws { try await show(version: access.abortGray(path, change.write)) }
     }
 
     struct Rollback: ConfigFileLeaf {
