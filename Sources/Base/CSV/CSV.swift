@@ -17,7 +17,7 @@ public enum CSV {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// Removes one apostrophe from a cell that has apostrophes before a formula, as `line` and other exporters write it.
+    /// Removes one leading apostrophe from a formula that `line` or another exporter has escaped with apostrophes.
     public static func unescaped(_ cell: String) -> String {
         let scalars = cell.unicodeScalars
         return scalars.first == "'" && isFormula(scalars.drop { $0 == "'" }) ? String(scalars.dropFirst()) : cell

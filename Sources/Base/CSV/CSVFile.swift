@@ -58,7 +58,7 @@ public struct CSVFile: Sendable {
         }
     }
 
-    /// Looks for a byte-order mark, letters or punctuation in UTF-8 that Windows-1252 does not produce by accident.
+    /// Returns whether there is a byte-order mark, or UTF-8 letters or punctuation that are unlikely in Windows-1252.
     private static func hasUTF8(_ bytes: [UInt8]) -> Bool {
         String(decoding: bytes, as: UTF8.self).unicodeScalars.contains {
             (0xA0...0x17F).contains($0.value) || (0x2000...0x20FF).contains($0.value) || $0 == "\u{FEFF}"

@@ -41,7 +41,7 @@ public struct CSVTable: Sendable {
         }
         var common = Self.separators.first { mark in
             guard 2 * unquoted.count(where: { $0.contains(mark) }) > unquoted.count else { return false }
-            // If the header lacks the mark, but has the commas of the row below it, the mark is part of a label.
+            // The candidate is not the separator if the header lacks it and has as many commas as the first row.
             guard let first = unquoted.firstIndex(where: { $0.contains(mark) }), first > 0 else { return true }
             let commas: [Int] = unquoted[first - 1...first].map { $0.count { $0 == UInt8(ascii: ",") } }
             return commas[0] != commas[1] || commas[0] < 2
