@@ -4,8 +4,8 @@ extension Channel where Element: ~Copyable {
     /// Receives the next element, and waits while there is none.
     ///
     /// - Returns: nil when the channel is closed and everything sent before has been received.
-    /// - Throws: the error of `close(throwing:)`, in place of that nil; `CancellationError`, without taking an element,
-    ///   if the task is cancelled while it waits.
+    /// - Throws: the error of `close(throwing:)` instead of returning nil; `CancellationError`, without taking an
+    ///   element, if the task is cancelled while it waits.
     @inlinable
     public func receive() async throws -> sending Element? {
         var parcel: ChannelParcel<Element>?
@@ -21,9 +21,9 @@ extension Channel where Element: ~Copyable {
             lock.unlock()
             if let cause { throw cause }
         case .empty:
-            let place = ChannelPlace(state.reserve())
+            let handle = ChannelPlace(state.reserve())
             lock.unlock()
-            parcel = try await waitToReceive(place)
+            parcel = try await waitToReceive(handle)
         }
         return parcel.take()?.openAsOptional()
     }
@@ -50,17 +50,17 @@ extension Channel where Element: ~Copyable {
     }
 
     @inlinable
-    func waitToReceive(_ place: ChannelPlace<Element>) async throws -> ChannelParcel<Element>? {
+    func waitToReceive(_ handle: ChannelPlace<Element>) async throws -> ChannelParcel<Element>? {
         let wake = await suspendCancellably {
             self.lock.lock()
-            let waiter = self.state.withdrawReceiver(place.node)
+            let waiter = self.state.withdrawReceiver(handle.node)
             self.lock.unlock()
             waiter?.resume(.cancelled)
         } _: {
-            self.parkReceiver(place, $0)
+            self.parkReceiver(handle, $0)
         }
         lock.lock()
-        let parcel = state.release(place.node)
+        let parcel = state.release(handle.node)
         let cause = state.cause
         lock.unlock()
         switch wake {
@@ -74,8 +74,8 @@ extension Channel where Element: ~Copyable {
 
     /// Retries the receive under the lock, and parks the task if the channel is still empty. See `parkSender`.
     @inlinable
-    func parkReceiver(_ place: ChannelPlace<Element>, _ continuation: UnsafeContinuation<ChannelWake, Never>) {
-        let node = place.node
+    func parkReceiver(_ handle: ChannelPlace<Element>, _ continuation: UnsafeContinuation<ChannelWake, Never>) {
+        let node = handle.node
         lock.lock()
         if Task.isCancelled {
             lock.unlock()

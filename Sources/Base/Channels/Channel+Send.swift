@@ -19,10 +19,10 @@ extension Channel where Element: ~Copyable {
             lock.unlock()
             throw closedError()
         case .full:
-            let place = ChannelPlace(state.reserve())
-            place.node.pointee.parcel = parcel.take()
+            let handle = ChannelPlace(state.reserve())
+            handle.node.pointee.parcel = parcel.take()
             lock.unlock()
-            try await waitToSend(place)
+            try await waitToSend(handle)
         }
     }
 
@@ -54,17 +54,17 @@ extension Channel where Element: ~Copyable {
     }
 
     @inlinable
-    func waitToSend(_ place: ChannelPlace<Element>) async throws {
+    func waitToSend(_ handle: ChannelPlace<Element>) async throws {
         let wake = await suspendCancellably {
             self.lock.lock()
-            let waiter = self.state.withdrawSender(place.node)
+            let waiter = self.state.withdrawSender(handle.node)
             self.lock.unlock()
             waiter?.resume(.cancelled)
         } _: {
-            self.parkSender(place, $0)
+            self.parkSender(handle, $0)
         }
         lock.lock()
-        let unsent = state.release(place.node)
+        let unsent = state.release(handle.node)
         let cause = state.cause
         lock.unlock()
         _ = consume unsent
@@ -78,8 +78,8 @@ extension Channel where Element: ~Copyable {
     /// Retries the send under the lock, and parks the task if the channel is still full. Cancellation sets its flag
     /// before it runs the handler, so either this sees the flag or the handler finds the node.
     @inlinable
-    func parkSender(_ place: ChannelPlace<Element>, _ continuation: UnsafeContinuation<ChannelWake, Never>) {
-        let node = place.node
+    func parkSender(_ handle: ChannelPlace<Element>, _ continuation: UnsafeContinuation<ChannelWake, Never>) {
+        let node = handle.node
         lock.lock()
         if Task.isCancelled {
             lock.unlock()

@@ -2,9 +2,9 @@
 public enum SendAttempt<Element: ~Copyable>: ~Copyable {
     /// The element was buffered or handed to a receiver.
     case sent
-    /// The buffer is full, and no receiver waits; later it may be accepted.
+    /// The buffer is full, and no receiver is waiting. A later attempt may succeed.
     case full(Element)
-    /// Closed: it will never be accepted.
+    /// The channel is closed, so no later attempt will succeed.
     case closed(Element)
 }
 
@@ -26,7 +26,7 @@ public enum ReceiveAttempt<Element: ~Copyable>: ~Copyable {
     case received(Element)
     /// No element is buffered, and no sender is waiting.
     case empty
-    /// Closed and drained: nothing will ever come. It holds the error of `close(throwing:)`.
+    /// The channel is closed and drained. The payload is the error of `close(throwing:)`, if any.
     case closed((any Error)?)
 }
 
@@ -34,7 +34,7 @@ extension ReceiveAttempt: Copyable where Element: Copyable {}
 extension ReceiveAttempt: Sendable where Element: Sendable & ~Copyable {}
 
 extension ReceiveAttempt {
-    /// What was received; nil when nothing was.
+    /// The received element; nil if there was none.
     public var element: Element? {
         if case .received(let element) = self { element } else { nil }
     }

@@ -16,9 +16,9 @@ import Synchronization
 ///
 /// The scheme follows Go's scheduler (a queue for each thread, work stealing, and a monitor that polls at growing
 /// intervals), but steals by expected waiting time rather than whenever a thread is idle.
-// Safe: `roster` and `whenOver` are reached only while `lock` is held; `workers` is set once, before a thread starts.
+// Safe: `roster` and `whenOver` are accessed only under `lock`; `workers` is set once, before a thread starts.
 public final class ChannelExecutor: TaskExecutor, @unchecked Sendable {
-    /// Lives as long as the process, with a thread for each core.
+    /// The process-wide executor, with a thread for each core.
     public static let shared = ChannelExecutor()
 
     private(set) var workers: [ExecutorWorker] = []

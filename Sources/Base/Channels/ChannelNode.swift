@@ -3,7 +3,7 @@
 struct ChannelNode<Element: ~Copyable, Waiter>: ~Copyable {
     @usableFromInline typealias Reference = UnsafeMutablePointer<ChannelNode<Element, Waiter>>
 
-    /// What a sender sends, or what a receiver was handed.
+    /// The element that a sender is sending, or that a receiver was handed.
     @usableFromInline var parcel: ChannelParcel<Element>?
     /// nil unless the node is in a queue.
     @usableFromInline var waiter: Waiter?

@@ -4,7 +4,7 @@
 struct ChannelParcel<Element: ~Copyable>: ~Copyable, @unchecked Sendable {
     /// Never nil. An optional has a size even if `Element` has none, and the optimiser of Swift 6.3 (Mem2Reg) can crash
     /// on a noncopyable value of size zero.
-    // Safe: as above; the attribute lets it out again as `sending`.
+    // Safe: as for the type. The attribute allows the element to be returned as `sending`.
     @usableFromInline nonisolated(unsafe) var element: Element?
 
     @inlinable
@@ -17,7 +17,7 @@ struct ChannelParcel<Element: ~Copyable>: ~Copyable, @unchecked Sendable {
         element!
     }
 
-    /// Returns the element without unwrapping it and wrapping it again, which provokes the same crash.
+    /// Returns the element as an optional, because unwrapping and rewrapping it triggers the same compiler crash.
     @inlinable
     consuming func openAsOptional() -> sending Element? {
         element

@@ -1,4 +1,3 @@
-/// A waiter at a channel.
 @usableFromInline
 protocol ChannelWaiting {
     /// Claims the waiter for the calling channel. Returns false if its `select` was already decided.
@@ -68,7 +67,6 @@ struct ChannelState<Element: ~Copyable, Waiter: ChannelWaiting>: ~Copyable {
         if case .closed = phase { true } else { false }
     }
 
-    /// The error of `close`, when it was given one.
     @inlinable
     var cause: (any Error)? {
         if case .closed(let cause) = phase { cause } else { nil }

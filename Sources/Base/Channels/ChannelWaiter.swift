@@ -3,13 +3,11 @@
 enum ChannelWake: UInt8, Sendable {
     /// The element was transferred.
     case done
-    /// The channel was closed meanwhile.
     case closed
     /// The task was cancelled, and nothing has happened.
     case cancelled
 }
 
-/// A task that waits at a channel.
 @usableFromInline
 enum ChannelWaiter: ChannelWaiting {
     /// Waits in a single operation on this channel.

@@ -36,7 +36,7 @@ final class ExecutorQueue: @unchecked Sendable {
         return job
     }
 
-    /// Takes the older half, at least one.
+    /// Removes and returns the older half of the jobs, and at least one if there is any.
     func takeHalf() -> [UnownedJob] {
         lock.lock()
         defer { lock.unlock() }
@@ -47,7 +47,6 @@ final class ExecutorQueue: @unchecked Sendable {
         return half
     }
 
-    /// Closes the queue if it is empty, and returns whether it did.
     func closeIfEmpty() -> Bool {
         lock.lock()
         defer { lock.unlock() }

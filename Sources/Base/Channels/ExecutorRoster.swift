@@ -27,7 +27,7 @@ struct ExecutorRoster {
 
     private var working: Int { roles.count - resting }
 
-    /// A working thread found nothing to do.
+    /// Records that a working thread found no work, and returns its new role.
     mutating func rest(_ thread: Int) -> Role {
         roles[thread] = .sleeping
         if working > 0, watcher == nil {
@@ -39,7 +39,7 @@ struct ExecutorRoster {
         return roles[thread]
     }
 
-    /// The watcher found nothing to steal.
+    /// Records that the watcher found nothing to steal, and returns its new role.
     mutating func keepWatch(_ thread: Int) -> Role {
         if watcher == thread, working == 0 {
             watcher = nil
@@ -49,7 +49,7 @@ struct ExecutorRoster {
         return roles[thread]
     }
 
-    /// There is work for one more thread.
+    /// Chooses an idle thread for new work.
     ///
     /// - Returns: the thread to wake, which is now `working`.
     mutating func wake() -> Int? {
@@ -59,7 +59,7 @@ struct ExecutorRoster {
         return thread
     }
 
-    /// A resting thread found work by itself.
+    /// Records that an idle thread found work by itself.
     ///
     /// - Returns: the thread to wake as the new watcher.
     mutating func work(_ thread: Int) -> Int? {
@@ -70,7 +70,7 @@ struct ExecutorRoster {
         return needWatcher()
     }
 
-    /// A working thread has enqueued a job that another could steal.
+    /// Appoints a watcher if there is none, because a working thread has enqueued a job that another could steal.
     ///
     /// - Returns: the thread to wake as the new watcher.
     mutating func needWatcher() -> Int? {

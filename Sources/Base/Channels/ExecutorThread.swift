@@ -14,7 +14,6 @@ enum ExecutorThread {
         return key
     }()
 
-    /// The worker of the current thread.
     static var worker: ExecutorWorker? {
         pthread_getspecific(workerKey).map { Unmanaged<ExecutorWorker>.fromOpaque($0).takeUnretainedValue() }
     }
@@ -24,7 +23,6 @@ enum ExecutorThread {
         pthread_setspecific(workerKey, nil)
     }
 
-    /// The number of online cores.
     static var cores: Int { max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
 
     /// Starts a thread that runs the worker to its end.

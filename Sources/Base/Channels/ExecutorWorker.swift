@@ -2,7 +2,7 @@ import ApusPrimitives
 import Synchronization
 
 /// One thread of a `ChannelExecutor`, with the jobs that were made ready on it.
-// Safe: `makesWork`, `turns`, `pulses` and `keptAlive` belong to the worker's own thread.
+// Safe: `makesWork`, `jobCount`, `progress` and `keptAlive` belong to the worker's own thread.
 final class ExecutorWorker: @unchecked Sendable {
     /// A worker checks the shared queue once in this many jobs, even while its own is not empty.
     private static let turnsPerForeignLook = 64
@@ -67,26 +67,26 @@ final class ExecutorWorker: @unchecked Sendable {
     /// Sleeps until there is work.
     private func rest() {
         var role = executor.rest(index)
-        var nap = Self.shortestNapNanoseconds
-        var lastLook = lookAround()
+        var interval = Self.shortestNapNanoseconds
+        var lastPoll = lookAround()
         while role != .working {
             // A thread that enqueues a job after this check sees that this one is idle, and wakes it.
             if executor.hasForeignWork { return executor.work(index) }
             if role == .sleeping {
                 parker.park()
                 role = executor.role(index)
-                nap = Self.shortestNapNanoseconds
-                lastLook = lookAround()
+                interval = Self.shortestNapNanoseconds
+                lastPoll = lookAround()
                 continue
             }
-            if parker.park(nanoseconds: nap) {
+            if parker.park(nanoseconds: interval) {
                 role = executor.role(index)
                 continue
             }
             let now = ContinuousClock.now
-            if takeOver(now - lastLook) { return executor.work(index) }
-            lastLook = now
-            nap = min(nap * 2, Self.longestNapNanoseconds)
+            if takeOver(now - lastPoll) { return executor.work(index) }
+            lastPoll = now
+            interval = min(interval * 2, Self.longestNapNanoseconds)
             role = executor.keepWatch(index)
         }
     }

@@ -4,7 +4,7 @@
 ///     let line = try await select {
 ///         receive(from: orders) { order in order.map(\.name) ?? "no more orders" }
 ///         send(job, to: workers) { "a worker has it" }
-///         timeout(.seconds(1)) { "nobody moved" }
+///         timeout(.seconds(1)) { "timed out" }
 ///     }
 ///
 /// If several cases are ready, one is chosen uniformly at random. With `otherwise` it never waits. A channel may appear

@@ -1,7 +1,7 @@
 /// The cases of a `select`, numbered from 0. Created by `receive(from:)`, `send(_:to:)`, `otherwise`, `timeout` and the
 /// result builder. Its requirements are implementation details.
 public protocol SelectCases<Output>: ~Copyable {
-    /// What the handlers return.
+    /// The result type of the handlers.
     associatedtype Output
 
     /// The number of cases.

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The case of `select` without a channel: what happens when no other can. Made by `otherwise` and `timeout`.
+/// The case of `select` that runs when no other case is ready. Created by `otherwise`.
 public struct SelectOtherwise<Output>: SelectCases, ~Copyable {
     @usableFromInline let handler: () async throws -> Output
 
@@ -24,7 +24,7 @@ public struct SelectOtherwise<Output>: SelectCases, ~Copyable {
     }
 }
 
-/// The case of `select` that happens when no other did in time; made by `timeout`.
+/// The case of `select` that runs when no other case becomes ready in time. Created by `timeout`.
 public struct SelectTimeout<Output>: SelectCases, ~Copyable {
     private let duration: Duration
     private let time: TimeSource

@@ -81,7 +81,7 @@ public final class Broadcast<Element: Sendable>: Sendable {
         act(state.withLock { $0.close(nil) })
     }
 
-    /// As `close()`, but every subscriber gets `error` once it has read its buffer, in place of the end.
+    /// Closes like `close()`, but each subscriber gets `error` instead of the end once it has read its buffer.
     public func close(throwing error: any Error) {
         act(state.withLock { $0.close(error) })
     }

@@ -1,4 +1,4 @@
-/// What a `Broadcast` does with a subscriber whose buffer is full.
+/// The way in which a `Broadcast` handles a subscriber whose buffer is full.
 public enum BroadcastPolicy: Hashable, Sendable {
     /// The publisher waits, which delays all other subscribers too. For subscribers that must see every element.
     case wait

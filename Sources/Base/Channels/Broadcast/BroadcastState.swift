@@ -28,12 +28,10 @@ struct BroadcastState<Element, Publisher, Receiver> {
         case disconnected(SubscriberTooSlow)
     }
 
-    /// The waiters to resume.
     @usableFromInline
     struct Actions {
         @usableFromInline
         var receptions: [(receiver: Receiver, reception: Reception)] = []
-        /// The publishers whose elements were published.
         @usableFromInline
         var published: [Publisher] = []
         /// The publishers whose elements will never be published.
@@ -54,7 +52,7 @@ struct BroadcastState<Element, Publisher, Receiver> {
         let policy: BroadcastPolicy
         @usableFromInline
         var buffer: Deque<Element>
-        /// The waiting receivers. There are some only while the buffer is empty.
+        /// The waiting receivers. This is empty unless the buffer is.
         @usableFromInline
         var line = WaitLine<Receiver>()
         @usableFromInline
@@ -96,7 +94,6 @@ struct BroadcastState<Element, Publisher, Receiver> {
     var lastNumber: UInt64 = 0
     @usableFromInline
     var isClosed = false
-    /// The error of `close`, if any.
     @usableFromInline
     var cause: (any Error)?
 
@@ -196,7 +193,6 @@ struct BroadcastState<Element, Publisher, Receiver> {
         index(of: id).flatMap { subscribers[$0].line.leave(ticket) }
     }
 
-    /// Returns the number of elements that a subscriber has missed so far.
     @inlinable
     func missed(_ id: SubscriberID) -> Int {
         index(of: id).map { subscribers[$0].missed } ?? 0

@@ -22,7 +22,7 @@ public final class BroadcastSubscription<Element: Sendable>: AsyncSequence, Send
     @inlinable
     public var missed: Int { broadcast.state.withLock { $0.missed(id) } }
 
-    /// The next element; waits while there is none.
+    /// Returns the next element, and waits while there is none.
     ///
     /// - Returns: nil when the broadcast is closed and everything has been read, or the subscription was cancelled.
     /// - Throws: `SubscriberTooSlow`, once, with the policy `disconnect`; the error that the broadcast was closed with;

@@ -37,7 +37,7 @@ public final class Once<Value: Sendable>: Sendable {
     }
 
     private func turn() async throws -> OnceTurn<Value> {
-        if let turn = state.withLock({ $0.enter() }) { return turn }
+        if let step = state.withLock({ $0.enter() }) { return step }
         return try await state.park { state, parked in
             state.enter().map { .answered(.success($0)) } ?? .waiting(state.wait(parked))
         } leave: { state, ticket in

@@ -5,7 +5,6 @@ enum OnceTurn<Value: Sendable>: Sendable {
     case settled(Result<Value, any Error>)
 }
 
-/// The pure state of a `Once`.
 struct OnceState<Value: Sendable, Waiter> {
     private enum Phase {
         /// Becomes `running` with the first caller.

@@ -43,7 +43,7 @@ public final class Semaphore: Sendable {
         }
     }
 
-    /// Takes `weight` permits (0 or more) if they are free and nobody waits.
+    /// Takes `weight` permits (0 or more) if they are free and no task is waiting.
     public func tryAcquire(_ weight: Int = 1) -> Bool {
         precondition(weight >= 0, "a semaphore's weight must not be negative, but is \(weight)")
         return state.withLock { $0.tryAcquire(weight) }

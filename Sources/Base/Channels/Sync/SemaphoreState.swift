@@ -1,4 +1,3 @@
-/// The pure state of a `Semaphore`.
 struct SemaphoreState<Waiter> {
     let permits: Int
     private(set) var available: Int

@@ -33,7 +33,6 @@ struct SingleFlightState<Key: Hashable, Waiter, Call> {
     @usableFromInline var flights: [FlightID: Flight] = [:]
     /// The flight that a new caller joins.
     @usableFromInline var open: [Key: FlightID] = [:]
-    /// The flight of each waiting caller.
     @usableFromInline var flightOf: [Ticket: FlightID] = [:]
     @usableFromInline var lastNumber: UInt64 = 0
 

@@ -1,4 +1,3 @@
-/// The pure state of a `WaitGroup`.
 struct WaitGroupState<Waiter> {
     enum Change {
         /// The waiters to resume, in order; empty unless the count reached zero.

@@ -41,9 +41,9 @@ public struct WaitGroupScope {
     /// - Throws: `CancellationError`, without starting `task`, if a task has failed or the caller was cancelled.
     public mutating func go(_ task: sending @escaping @isolated(any) () async throws -> Void) async throws {
         try await places?.acquire()
-        let (places, failure) = (places, failure)
+        let (permits, failure) = (places, failure)
         let isStarted = group.addTaskUnlessCancelled {
-            defer { places?.release() }
+            defer { permits?.release() }
             do {
                 try await task()
             } catch {

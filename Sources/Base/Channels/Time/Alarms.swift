@@ -38,7 +38,7 @@ final class Alarms: Sendable {
 
         func isSet(_ alarm: Alarm) -> Bool { slots[alarm.slot].id == alarm.id }
 
-        /// Frees the slot of an alarm and returns its action; nil if it has gone off or was cancelled.
+        /// Frees the slot of an alarm and returns its action; nil if it has fired or was cancelled.
         mutating func take(_ alarm: Alarm) -> (@Sendable () -> Void)? {
             guard isSet(alarm) else { return nil }
             freeSlots.append(alarm.slot)
@@ -46,7 +46,7 @@ final class Alarms: Sendable {
         }
     }
 
-    /// The sleeper wakes at least once a second, so that one which was replaced does not leave a timer for longer.
+    /// The longest sleep, in milliseconds. It bounds how long the timer of a replaced sleeper stays allocated.
     private static let longestSleep: Int64 = 1000
     /// The queue may keep this many cancelled alarms, or as many as are set.
     private static let maxCancelled = 1024

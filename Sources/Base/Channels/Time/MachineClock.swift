@@ -20,7 +20,6 @@ struct MachineClock: Sendable {
         MonotonicTime(nanoseconds: nanoseconds() - origin)
     }
 
-    /// - Throws: `CancellationError`.
     func sleep(until moment: MonotonicTime) async throws {
         try await ContinuousClock().sleep(until: instant + (moment - .zero))
     }

@@ -3,7 +3,6 @@ import ApusPrimitives
 /// The schedule of a `Ticker`, which does not drift when alarms fire late.
 struct TickerState {
     private(set) var interval: Duration
-    /// The time of the next tick.
     private(set) var next: MonotonicTime
     /// The number of ticks that were not delivered.
     private(set) var missed = 0

@@ -51,14 +51,14 @@ extension Locked {
         leave: @Sendable (inout State, Ticket) -> Departure<Value>
     ) async throws -> Value {
         // The ticket, or 0 until queued. Accessed under the lock; atomic only because two closures share it.
-        let place = Atomic<UInt64>(0)
+        let ticketNumber = Atomic<UInt64>(0)
         return try await withTaskCancellationHandler {
             try await withUnsafeThrowingContinuation { (parked: Parked<Value>) in
                 let entrance: Entrance<Value> = withLock { state in
                     // The handler below may already have run, and found no ticket.
                     if Task.isCancelled { return .answered(.failure(CancellationError())) }
                     let entrance = enter(&state, parked)
-                    if case .waiting(let ticket, _) = entrance { place.store(ticket.number, ordering: .relaxed) }
+                    if case .waiting(let ticket, _) = entrance { ticketNumber.store(ticket.number, ordering: .relaxed) }
                     return entrance
                 }
                 switch entrance {
@@ -71,7 +71,7 @@ extension Locked {
             }
         } onCancel: {
             let departure = withLock { state in
-                let number = place.load(ordering: .relaxed)
+                let number = ticketNumber.load(ordering: .relaxed)
                 return number == 0 ? Departure(nil) : leave(&state, Ticket(number: number))
             }
             departure.leaver?.resume(throwing: CancellationError())

@@ -1,6 +1,6 @@
 public import DequeModule
 
-/// Identifies a waiter in a `WaitLine`; never reused within one queue.
+/// Identifies a waiter in a `WaitQueue`; never reused within one queue.
 @usableFromInline
 struct Ticket: Hashable, Sendable {
     @usableFromInline
@@ -62,7 +62,6 @@ struct WaitLine<Waiter> {
         return waiter
     }
 
-    /// Removes and returns all waiters, in order.
     @inlinable
     mutating func popAll() -> [Waiter] {
         defer {
@@ -86,7 +85,7 @@ struct WaitLine<Waiter> {
     /// Keeps the invariant that the first slot is occupied.
     @inlinable
     mutating func dropEmptyFront() {
-        while let place = places.first, place.waiter == nil { places.removeFirst() }
+        while let slot = places.first, slot.waiter == nil { places.removeFirst() }
     }
 
     /// Uses binary search, since tickets increase along the queue.

@@ -6,13 +6,13 @@ import ApusPrimitives
 /// caller past its deadline. A worker that does not call `begin` may still do the work after that.
 // Safe: `phase` and `continuation` are reached only while `lock` is held.
 public final class Waiter<Value: Sendable>: @unchecked Sendable {
-    /// Has no payload: each use of an enum with a generic payload looks its layout up at run time.
+    /// The state. It has no payload, because the layout of an enum with a generic payload is looked up at each use.
     private enum Phase {
-        /// Becomes `waiting`, or `answered` if it is cancelled first.
+        /// Becomes `waiting`, or `resumed` if it is cancelled first.
         case created
-        /// Becomes `begun`, or `answered` by a cancellation or an early result.
+        /// Becomes `begun`, or `resumed` by a cancellation or an early result.
         case waiting
-        /// Becomes `answered`; cancellation no longer has an effect.
+        /// Becomes `resumed`; cancellation no longer has an effect.
         case begun
         case answered
     }
