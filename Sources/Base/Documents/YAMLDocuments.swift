@@ -26,7 +26,7 @@ package struct YAMLDocuments {
         try read(text, checksPasting: false)
     }
 
-    /// Also rejects a `PastedCharacter` that silently changes a value. Use it where no schema would notice that.
+    /// Reads documents, and rejects a `PastedCharacter` that silently changes a value. Use it where no schema would.
     package static func readCheckingPasting(_ text: String) throws(DocumentError) -> [ConfigNode] {
         try read(text, checksPasting: true)
     }
