@@ -25,7 +25,6 @@ extension JSONReader.Document {
         (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) ? byte | 0x20 : byte
     }
 
-    /// Returns the content of a string token.
     func string(_ token: Int) -> String {
         let token = tokens[token]
         return text.withUnsafeBufferPointer { text in

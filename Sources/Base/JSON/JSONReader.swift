@@ -35,7 +35,7 @@ final class JSONReader: Decoder {
     let document: Document
     let token: Int
     /// The member at which the next search begins, since members are usually read in order.
-    private var cursor: (name: Int, place: Int)
+    private var cursor: (name: Int, index: Int)
     /// A bit for each of the first 64 members, set once it was looked up.
     private var asked: UInt64 = 0
     private var isObject = false
@@ -73,11 +73,11 @@ final class JSONReader: Decoder {
 
     /// Whether the object has members that were never looked up.
     private var hasOthers: Bool {
-        var (name, place) = (token + 1, 0)
+        var (name, index) = (token + 1, 0)
         while name < end {
-            if place >= 64 || asked & 1 << UInt64(place) == 0 { return true }
+            if index >= 64 || asked & 1 << UInt64(index) == 0 { return true }
             name = document.tokens[name + 1].next
-            place += 1
+            index += 1
         }
         return false
     }
@@ -102,10 +102,10 @@ final class JSONReader: Decoder {
                 cursor = (token + 1, 0)
                 if cursor.name >= end { return nil }
             } else if isWanted(cursor.name) {
-                if cursor.place < 64 { asked |= 1 << UInt64(cursor.place) }
+                if cursor.index < 64 { asked |= 1 << UInt64(cursor.index) }
                 return cursor.name + 1
             } else {
-                cursor = (document.tokens[cursor.name + 1].next, cursor.place + 1)
+                cursor = (document.tokens[cursor.name + 1].next, cursor.index + 1)
             }
         } while cursor.name != start.name
         return nil

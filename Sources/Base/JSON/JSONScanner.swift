@@ -259,9 +259,9 @@ public struct JSONScanner {
     }
 
     private func refused(_ reason: String) -> Malformed {
-        var refusal = malformed(reason)
-        refusal.isGrammatical = true
-        return refusal
+        var error = malformed(reason)
+        error.isGrammatical = true
+        return error
     }
 
     func malformed(_ reason: String) -> Malformed {

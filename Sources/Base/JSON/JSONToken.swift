@@ -2,7 +2,6 @@
 ///
 /// It is kept small, because a text can have one token for every two bytes.
 struct JSONToken {
-    /// The maximum length of a text.
     static let maxBytes = Int(Int32.max)
 
     private let first: Int32
@@ -21,7 +20,6 @@ struct JSONToken {
     var end: Int { Int(behind) }
     /// The index of the first token after this one and its contents.
     var next: Int { Int(abs(following)) }
-    /// Whether a string has escapes.
     var isEscaped: Bool { following < 0 }
 
     mutating func close(end: Int, next: Int) {

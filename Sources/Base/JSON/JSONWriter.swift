@@ -19,7 +19,7 @@ final class JSONWriter: Encoder {
             var end: Int
         }
 
-        // Every access ends before the next begins, and the checks would cost as much as the writing.
+        // Accesses never overlap, and exclusivity checks would cost as much as the writing itself.
         @exclusivity(unchecked) var text: [UInt8] = []
         let dates: Date.ISO8601FormatStyle
         /// The members of all open objects, those of the innermost last.
@@ -114,10 +114,10 @@ final class JSONWriter: Encoder {
 
     @inline(__always)
     func member(_ name: String, _ write: (Output) throws -> Void) throws {
-        let place = try beginMember(name)
+        let index = try beginMember(name)
         try write(output)
-        guard output.members.count == place + 1 else { throw output.unusual() }
-        output.members[place].end = output.text.count
+        guard output.members.count == index + 1 else { throw output.unusual() }
+        output.members[index].end = output.text.count
     }
 
     /// - Returns: the member's index in `output.members`.
