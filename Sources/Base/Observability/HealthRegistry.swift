@@ -105,20 +105,20 @@ public final class HealthRegistry: Sendable {
 
     /// Uses unstructured tasks, so that a check that ignores cancellation cannot delay the response.
     private func race(_ check: Check) async -> HealthStatus {
-        let answer = Signal<HealthStatus>()
+        let result = Signal<HealthStatus>()
         let timer = Task { [time, timeout] in
             guard (try? await time.sleep(for: timeout)) != nil else { return }
             self.note(check.name, overdue: 1)
-            if !answer.settle(.success(check.inconclusive("no response within \(DurationText.rounded(timeout))"))) {
+            if !result.settle(.success(check.inconclusive("no response within \(DurationText.rounded(timeout))"))) {
                 self.note(check.name, overdue: -1)
             }
         }
         Task {
             let status = await check.body()
             timer.cancel()
-            if !answer.settle(.success(status)) { self.note(check.name, overdue: -1) }
+            if !result.settle(.success(status)) { self.note(check.name, overdue: -1) }
         }
-        return (try? await answer.value) ?? .down("the check was cancelled")
+        return (try? await result.value) ?? .down("the check was cancelled")
     }
 
     private func note(_ name: String, overdue change: Int) {

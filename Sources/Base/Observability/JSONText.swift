@@ -1,12 +1,12 @@
 /// Writes JSON text (RFC 8259) straight into bytes, where `Codable` costs too much.
 ///
-/// It escapes strings and cuts them after 16,384 Unicode scalars. It does not check that keys and values alternate.
+/// It escapes strings and truncates them after 16,384 Unicode scalars. It does not check the order of keys and values.
 public struct JSONText {
     /// The text so far, in UTF-8.
     public private(set) var bytes: [UInt8] = []
     private var needsComma = false
 
-    /// Strings longer than this are cut, so that one log line stays bounded.
+    /// Longer strings are truncated, so that one log line stays bounded.
     static let maxStringBytes = 16 * 1024
 
     /// Creates an empty text.
@@ -14,7 +14,7 @@ public struct JSONText {
         bytes.reserveCapacity(512)
     }
 
-    /// Returns text as a JSON string, cut after `maxStringBytes` characters.
+    /// Returns text as a JSON string, truncated after `maxStringBytes` characters.
     package static func quoted(_ text: String) -> String {
         var json = JSONText()
         json.quote(text)

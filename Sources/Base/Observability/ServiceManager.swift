@@ -14,22 +14,22 @@ package enum ServiceManager {
     package static func attend(logger: Logger, pulse: () async throws -> Void) async {
         let environment = ProcessInfo.processInfo.environment
         guard let socket = environment["NOTIFY_SOCKET"], !socket.isEmpty else { return }
-        func tell(_ state: String) {
+        func notify(_ state: String) {
             do {
                 try send(state, to: socket)
             } catch {
                 logger.error("cannot notify systemd", metadata: ["state": "\(state)", "reason": "\(error)"])
             }
         }
-        tell("READY=1")
+        notify("READY=1")
         guard let period = environment["WATCHDOG_USEC"].flatMap({ Int($0) }), period > 0,
             environment["WATCHDOG_PID"].map({ $0 == "\(getpid())" }) ?? true
         else { return }
         while (try? await Task.sleep(for: .microseconds(period) / 3)) != nil {
-            if (try? await pulse()) != nil { tell("WATCHDOG=1") }
+            if (try? await pulse()) != nil { notify("WATCHDOG=1") }
         }
         // From here on the unit's stop timeout applies, instead of the watchdog's.
-        tell("STOPPING=1")
+        notify("STOPPING=1")
     }
 
     /// - Parameter socket: a path, or a name in Linux' abstract namespace after an `@`.

@@ -13,7 +13,7 @@ enum TrapHandler {
     /// The process dies after this time, whether or not the crash has been recorded.
     private static let timeout: DispatchTimeInterval = .seconds(3)
     private static let maxMessageCharacters: Int = 400
-    /// The backtracer's handler runs on it too. Pages that are never touched cost no memory.
+    /// The size of the signal stack, which the backtracer's handler uses too. Untouched pages cost no memory.
     private static let stackBytes: Int = 256 * 1024
 
     // Safe: `install` fills `previous` before it installs the handler. Only the thread that sets `hasTrapped` writes `trap`,
@@ -29,7 +29,7 @@ enum TrapHandler {
 
     private static let state = State()
 
-    /// Its value is the signal stack of a thread. Creating it installs the handler.
+    /// The thread-local key of each thread's signal stack. Creating the key installs the handler.
     private static let stackKey: pthread_key_t = {
         install()
         var key = pthread_key_t()
@@ -62,7 +62,7 @@ enum TrapHandler {
             if let trap = state.trap { trap.scope.record(cause(trap.signal, trap.message), true) }
             state.recorded.signal()
         }
-        // The handler must not be the first to use these, which allocates.
+        // Initialize these now, because their first use allocates, which the signal handler must not do.
         _ = (CrashScope.current, timeout)
         var action = sigaction()
         action.sa_flags = SA_SIGINFO | SA_ONSTACK
@@ -108,7 +108,7 @@ enum TrapHandler {
 }
 
 #if os(Linux)
-    /// Returns the place where the runtime keeps the text of a `fatalError` for the backtracer.
+    /// Returns the buffer in which the runtime keeps the text of a `fatalError` for the backtracer.
     @_silgen_name("swift_getFatalErrorMessageBuffer")
     private func fatalErrorMessageBuffer() -> UnsafePointer<UnsafePointer<CChar>?>
 #endif

@@ -14,7 +14,7 @@ package struct CallConvention: Sendable {
     package let nameLabels: [String]
     /// A call has failed if one of these holds.
     package let failures: [Condition]
-    /// Apus has a metric of the same name, whose series have these labels.
+    /// The labels that distinguish the series of Apus's own metric of the same name, if there is one.
     package var ownLabels: [String] = []
 
     package static let spanServerMetric: String = "apus_span_server_duration_seconds"

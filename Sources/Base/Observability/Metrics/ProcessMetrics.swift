@@ -1,6 +1,6 @@
 import Foundation
 
-/// What Prometheus expects of every process. A value that the system does not provide is left out.
+/// The standard process metrics of Prometheus. A value that the system does not provide is left out.
 struct ProcessMetrics: Sendable {
     private let startTimeSeconds: Double?
 

@@ -107,8 +107,8 @@ extension Array {
 }
 
 extension String {
-    /// Leaves out the middle, between scalars. A stack trace has the program's own frames at one end or the other,
-    /// depending on the language.
+    /// Removes the middle of a long text, at scalar boundaries. A stack trace has the program's own frames at one end
+    /// or the other, depending on the language.
     fileprivate func cut(to bytes: Int) -> String {
         guard utf8.count > bytes else { return self }
         let half: Int = (bytes - "…".utf8.count) / 2

@@ -27,7 +27,7 @@ public struct MetricRecord: Hashable, Sendable {
     public enum Value: Hashable, Sendable {
         case counter(Double)
         case gauge(Double)
-        /// `counts` has one element more than `bounds`, for what is above the last; they are not cumulative.
+        /// `counts` is not cumulative, and has one more element than `bounds`, for the values above the last bound.
         case histogram(bounds: [Double], counts: [UInt64], sum: Double)
     }
 

@@ -27,7 +27,7 @@ package struct SpanFacts: Sendable {
     }
 }
 
-// The platform's spans are described when they end, and only if they are kept: most cost two comparisons.
+// Spans are described only when they end and are kept, so most of them cost just two comparisons.
 extension TraceContext {
     /// The context to send with a call. While spans are recorded, the callee's parent must be a recorded one.
     package static var outgoing: TraceContext? {
@@ -65,7 +65,7 @@ extension TraceContext {
         return span
     }
 
-    /// A cancellation is no failure, unless a deadline caused it.
+    /// Returns whether an error is a cancellation that no deadline caused, which does not count as a failure.
     static func isCalledOff(_ error: any Error) -> Bool {
         error is CancellationError && Deadline.current?.hasPassed(at: TimeSource.continuous.now()) != true
     }

@@ -41,7 +41,6 @@ extension TraceContext {
         }
     }
 
-    /// The length of a `traceparent` of version 00.
     private static let length = 55
     private static let dash = UInt8(ascii: "-")
 }

@@ -1,4 +1,4 @@
-/// Which spans are kept: all of a share of the traces, and of the other traces those that failed or were slow.
+/// The choice of spans to keep: all spans of the sampled traces, and the failed or slow spans of the others.
 public struct TraceSampling: Hashable, Sendable {
     /// The sampled share of the traces that begin in this process, 0...1. For the others, the caller has decided.
     public var share: Double
