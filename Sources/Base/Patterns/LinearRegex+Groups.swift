@@ -18,7 +18,7 @@ extension LinearRegex {
     /// Whether any part of the text matches.
     package func isFound(in text: String) -> Bool { slots(in: Array(text.utf8), from: 0, isWhole: false) != nil }
 
-    /// Exceeds what any caller accepts, so a result that is truncated here is rejected there.
+    /// The limit on an expansion. It exceeds what any caller accepts, so callers reject a truncated result.
     private static let maxExpandedBytes = 1 << 20
 
     private func expand(_ template: String, in text: [UInt8], slots: [Int]) -> [UInt8] {

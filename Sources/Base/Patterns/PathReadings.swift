@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The ways in which servers read one request path. The gateway and the mesh deny a path if they deny any reading.
+/// The ways in which servers interpret one request path. The gateway and the mesh deny a path if they deny any of them.
 package struct PathReadings: Sendable {
     /// The headers by which some frameworks let a client replace the method.
     package static let methodOverrides = ["x-http-method-override", "x-http-method", "x-method-override"]
@@ -10,8 +10,8 @@ package struct PathReadings: Sendable {
     /// The decoded paths that result from dropping `;parameters`, ending at a decoded `?`, `#` or NUL, taking
     /// backslashes for slashes, merging slashes and resolving dot segments. All of them must be allowed.
     package private(set) var strict: [[UInt8]] = []
-    /// The same without a final slash, without trailing dots and spaces, or ending at the first `;`. A rule that allows
-    /// `/docs/` need not allow `/docs`, so these only widen rules that deny, as ignoring the letter case does.
+    /// The same paths without a final slash, without trailing dots and spaces, or ending at the first `;`. These are
+    /// checked only against deny rules, like other letter cases, since allowing `/docs/` need not allow `/docs`.
     package private(set) var lenient: [[UInt8]] = []
 
     /// Returns nil for a path that has only one reading, which is nearly every path.

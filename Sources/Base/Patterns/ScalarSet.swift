@@ -24,7 +24,6 @@ struct ScalarSet: Hashable {
     /// The same set with ascending, disjoint ranges, as `contains` needs them.
     var merged: ScalarSet { inverted.inverted }
 
-    /// The member, if there is exactly one.
     var only: UInt32? { ranges.count == 1 && ranges[0].count == 1 ? ranges[0].lowerBound : nil }
 
     var inverted: ScalarSet {
