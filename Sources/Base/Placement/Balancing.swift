@@ -2,7 +2,7 @@
 public enum Balancing: String, Hashable, Sendable, Codable, CaseIterable {
     /// The less loaded of two random ones (`PowerOfTwoChoices`).
     case leastRequest
-    /// Each in turn, whatever its weight (`RoundRobin`).
+    /// Each endpoint in rotation, whatever its weight (`RoundRobin`).
     case roundRobin
     /// In proportion to the weights (`WeightedRoundRobin`).
     case weighted

@@ -69,7 +69,7 @@ extension EndpointTable {
         case refused
         /// The connection failed or was lost. This can eject all endpoints but the last.
         case unreachable
-        /// Says nothing about the endpoint: the caller went away.
+        /// The call says nothing about the endpoint, because the caller cancelled it.
         case ignored
     }
 
@@ -89,7 +89,7 @@ extension EndpointTable {
         public let reason: EjectionReason
     }
 
-    /// What is left for another attempt.
+    /// The kind of endpoint that is left for another attempt.
     public enum Alternative: Hashable, Sendable {
         /// An endpoint that is expected to respond.
         case healthy

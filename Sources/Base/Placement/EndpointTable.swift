@@ -36,7 +36,6 @@ public struct EndpointTable: Sendable {
     }
 
     public let configuration: Configuration
-    /// In the order of the list.
     private(set) var entries: [Entry] = []
     private(set) var detector: OutlierDetector<Int>
     private var choice: EndpointChoice
@@ -97,7 +96,7 @@ public struct EndpointTable: Sendable {
     ) throws(ResilienceError) -> Lease? {
         let position = choice.position(in: entries, detector, for: key, besides: tried, preferring: preferred, at: now)
         if let position { return try begin(position, at: now) }
-        if let refusal = refusal(besides: tried, at: now) { throw refusal }
+        if let error = refusal(besides: tried, at: now) { throw error }
         return nil
     }
 

@@ -1,4 +1,4 @@
-/// Picks each endpoint with a positive weight in turn. It starts at a random one, to spread the clients.
+/// Picks the endpoints with a positive weight in rotation. It starts at a random one, to spread the clients.
 public struct RoundRobin<ID: Hashable & Sendable>: LoadBalancer {
     @usableFromInline var last: Int?
 

@@ -1,7 +1,7 @@
 /// Records who may sell the units of one product: what each holder has supplied, and what it has given to each other holder.
 ///
-/// Only the giver raises a transfer, in the transaction that takes the units off its shelf. A holder can therefore sell its share
-/// however late it hears of the others. This is the escrow method (O'Neil, TODS 1986).
+/// Only the giver raises a transfer, in the transaction that removes the units from its available stock. A holder can
+/// therefore sell its share even if its view of the others is stale. This is the escrow method (O'Neil, TODS 1986).
 ///
 /// The name of a holder must not contain `>`. Sums stop at the limits of `Int64`.
 public struct StockLedger: Sendable, Equatable {
@@ -51,7 +51,7 @@ public struct StockLedger: Sendable, Equatable {
     /// No argument may be negative.
     public static func units(toGive available: Int64, to theirs: Int64, wanted: Int64, isLeaving: Bool) -> Int64 {
         if isLeaving { return available }
-        // Small differences are left alone, or units would always be in transit.
+        // Small differences are not rebalanced, or units would always be in transit.
         let levelling = theirs < available - theirs ? (available - theirs) / 2 : 0
         return min(available, max(wanted, levelling))
     }

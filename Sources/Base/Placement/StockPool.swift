@@ -41,7 +41,7 @@ public struct StockPool: Sendable, Equatable {
 
     /// The number of the partition that stores this pool.
     public let partition: Int
-    /// The units on this partition's shelf.
+    /// The units that this partition can sell, also called its shelf.
     public var available: Int64
     /// The net number of units that this partition has reserved. A reservation that moves changes neither this nor `sold`, so
     /// both can be negative, and their sums over all partitions are right at every moment of a move.
@@ -120,13 +120,14 @@ extension StockPool {
         return known.returned > own.returned || (known.version >= own.version && known != own)
     }
 
-    /// Puts the units that are new in the home's response on the shelf, and removes those whose return the borrower has forgotten.
+    /// Adds the units that the home has newly lent. After a restore, it also removes those that were already returned.
     public mutating func receive(_ grant: Grant) {
         available += record(grant.lent, from: Self.home, to: partition)
         maxShare = grant.maxShare
         guard isOlder(than: grant), let known = grant.report else { return }
         var own: Report = reports[partition] ?? Report()
-        // The rest was taken again. The home lends it when it gets the next report, and a later call removes it.
+        // Units that were sold or reserved again cannot be returned. The home lends them at the next report, and a
+        // later call removes them.
         let units: Int64 = max(0, min(available, known.returned - own.returned))
         available -= units
         own.returned += units
