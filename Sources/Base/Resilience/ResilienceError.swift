@@ -1,8 +1,8 @@
 import ApusPrimitives
 
-/// Why a policy rejected or gave up a call, and what the caller can do about it.
+/// The reason why a policy rejected or gave up on a call, and when the caller can retry.
 public struct ResilienceError: Error, Sendable {
-    /// Machine-readable reason. Open: later policies add codes, so a `switch` needs a `default`.
+    /// A machine-readable reason. More codes may be added, so a `switch` needs a `default`.
     public struct Code: RawRepresentable, Hashable, Sendable {
         public let rawValue: String
 
@@ -25,11 +25,11 @@ public struct ResilienceError: Error, Sendable {
     }
 
     public var code: Code
-    /// Human-readable, with the policy's numbers.
+    /// A human-readable description, with the policy's counts and limits.
     public var message: String
     /// The policy, for example "deadline" or the name of a breaker.
     public var policy: String
-    /// After what time a retry makes sense; nil if unknown.
+    /// The time after which a retry makes sense; nil if unknown.
     public var retryAfter: Duration?
     /// The underlying error, if any.
     public var cause: (any Error)?
@@ -49,7 +49,7 @@ extension ResilienceError: CustomStringConvertible {
     public var description: String {
         var text = "\(policy): \(message) (\(code.rawValue))"
         if let retryAfter { text += ", retry in \(DurationText.rounded(retryAfter))" }
-        // A timeout cancels the work, so a cancellation is its effect.
+        // Omit a cancellation, because it is the effect of a timeout and not its cause.
         if let cause, !(cause is CancellationError) { text += ", cause: \(ErrorText.describe(cause))" }
         return text
     }

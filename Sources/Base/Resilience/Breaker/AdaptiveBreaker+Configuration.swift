@@ -3,8 +3,8 @@ extension AdaptiveBreaker {
     public struct Configuration: Hashable, Sendable {
         /// The period over which requests and accepts are counted: 1 s to an hour.
         public let window: Duration
-        /// The requests allowed for each accept: 1.01 to 100. A higher value detects recovery sooner, and a lower one
-        /// protects the callee more.
+        /// The number of requests allowed for each accepted one: 1.01 to 100. A higher value detects recovery sooner,
+        /// and a lower one protects the callee more.
         public let k: Double
         /// Nothing is rejected until the window holds this many requests: 1 to 65,536.
         public let minimumCalls: Int

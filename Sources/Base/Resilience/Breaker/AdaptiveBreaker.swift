@@ -1,13 +1,13 @@
 public import ApusPrimitives
 
-/// Rejects as many calls as the overloaded service would, instead of all or none.
+/// A breaker that rejects the share of calls that an overloaded service would reject, instead of all calls or none.
 ///
-/// Client-side throttling of Google's "Site Reliability Engineering" (2016), chapter 21, "Handling Overload": a call is
-/// rejected with the probability `max(0, (requests − k × accepts) / (requests + 1))` over a window, where locally
-/// rejected calls count as requests. The formula alone takes about a window to recover after an outage. So one call is
-/// admitted in each `probeInterval`, and once no call sent after the first success has failed for `recovery`, the
-/// earlier counts are discarded; meanwhile the probability falls linearly. A pure value: its owner passes in time and
-/// random numbers.
+/// This is the client-side throttling of Google's "Site Reliability Engineering" (2016), chapter 21, "Handling
+/// Overload". A call is rejected with the probability `max(0, (requests − k × accepts) / (requests + 1))` over a
+/// window, where locally rejected calls count as requests. The formula alone takes about a window to recover after an
+/// outage, so one call is always admitted in each `probeInterval`. After a success, the probability falls linearly, and
+/// the earlier counts are discarded once no later call has failed for `recovery`. This is a pure value whose owner
+/// passes in the time and random numbers.
 public struct AdaptiveBreaker: Sendable {
     public typealias Outcome = CircuitBreaker.Outcome
 
@@ -41,7 +41,6 @@ public struct AdaptiveBreaker: Sendable {
         public let rejectionProbability: Double
     }
 
-    /// The number of buckets in the sliding window.
     static let buckets = 20
 
     /// Names the breaker in its errors.
@@ -68,7 +67,7 @@ public struct AdaptiveBreaker: Sendable {
 
     /// Asks for permission to call now.
     ///
-    /// - Throws: a `ResilienceError` with the code `.throttled`, the numbers, and when a call is admitted in any case.
+    /// - Throws: a `ResilienceError` with the code `.throttled`, the counts, and the time until the next probe.
     public mutating func acquire(
         at now: MonotonicTime, using random: inout some RandomNumberGenerator
     ) throws(ResilienceError) -> Permit {

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension CircuitBreaker {
-    /// The calls over which a closed breaker computes its rates.
+    /// The sliding window over which a closed breaker computes its rates.
     public enum Window: Hashable, Sendable {
         /// This many of the most recent calls: 1 to 65,536.
         case calls(Int)
@@ -31,7 +31,7 @@ extension CircuitBreaker {
         }
     }
 
-    /// When the breaker opens and closes. The initializer clamps a value that is out of range, and decoding rejects it.
+    /// The settings of a breaker. The initializer clamps a value that is out of range, and decoding rejects it.
     public struct Configuration: Hashable, Sendable {
         public let window: Window
         /// The breaker does not open before this many calls: 1 to 65,536, and at most the size of a `.calls` window.

@@ -25,7 +25,7 @@ public struct CircuitBreaker: Sendable {
     public enum Outcome: Hashable, Sendable {
         case success
         case failure
-        /// The call says nothing about the callee, for example because it was cancelled. A probe frees its slot.
+        /// The call says nothing about the callee, as when it was cancelled. If it was a probe, its slot is freed.
         case ignored
     }
 
@@ -54,7 +54,7 @@ public struct CircuitBreaker: Sendable {
     struct Verdict: Sendable {
         let counts: Counts
         let threshold: Double
-        /// Nil if failures opened the breaker, not slow calls.
+        /// The slow-call threshold if slow calls opened the breaker; nil if failures did.
         var slowerThan: Duration?
     }
 
@@ -65,7 +65,7 @@ public struct CircuitBreaker: Sendable {
         case open(since: MonotonicTime, Verdict)
         /// → `closed` or `open` on a recorded outcome.
         case halfOpen(Probes)
-        /// Only `forceOpen`, `forceClosed` and `reset` leave these.
+        /// Manual overrides, which end only with `forceOpen`, `forceClosed` or `reset`.
         case forcedOpen, forcedClosed
     }
 
@@ -155,7 +155,7 @@ public struct CircuitBreaker: Sendable {
         }
     }
 
-    /// Changes the settings, and keeps the outcomes that fit the new window, the time of opening and the probes. New
+    /// Changes the settings. The outcomes that fit the new window, the time of opening and the probes are kept. New
     /// thresholds apply from the next outcome.
     ///
     /// - Returns: the state change, if the probes that have ended already reach the new `halfOpenProbes`.

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The sliding window of a closed breaker, by count or by time.
 struct OutcomeWindow: Sendable {
-    // Exactly one is set. An enum's payload would be copied on each mutation.
+    // Exactly one of the two is set. This is not an enum, because its payload would be copied on each mutation.
     private var byCalls: CallWindow?
     private var byTime: TimeWindow<CircuitBreaker.Counts>?
 

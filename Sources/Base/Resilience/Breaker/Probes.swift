@@ -12,16 +12,16 @@ struct Probes: Sendable {
         let started: MonotonicTime
     }
 
-    /// The number of outcomes required.
+    /// The number of probe outcomes that the breaker needs to decide whether to close.
     var limit: Int
     /// A probe that runs this long loses its slot, so that a leaked permit cannot keep the breaker half-open. Its
     /// outcome still counts, because the breaker of a callee that is always this slow would otherwise never close.
     var patience: Duration
-    /// The probes with an outcome.
+    /// The counts of the probes that have reported an outcome.
     private(set) var ended = CircuitBreaker.Counts.zero
-    /// The running probes, oldest first; at most the highest `limit` so far.
+    /// The running probes, oldest first. There can be more than `limit` only after it was lowered.
     private var started: [Probe] = []
-    /// The probes that lost their slot and may still report. Beyond `mostOverdue`, the oldest are forgotten.
+    /// The probes that lost their slot and may still report. Beyond `maxOverdue`, the oldest are forgotten.
     private var overdue: [UInt64] = []
     private static let mostOverdue = 1_000
     private var lastID: UInt64 = 0
@@ -59,7 +59,7 @@ struct Probes: Sendable {
         return lastID
     }
 
-    /// Returns false for an unknown probe, such as one that has already reported.
+    /// Records a probe's outcome. Returns false for an unknown probe, such as one that has already reported.
     mutating func finish(_ id: UInt64, _ outcome: CircuitBreaker.Outcome, slow: Bool) -> Bool {
         if let index = started.firstIndex(where: { $0.id == id }) {
             started.remove(at: index)
@@ -74,7 +74,7 @@ struct Probes: Sendable {
         return true
     }
 
-    /// Decides as soon as the missing outcomes cannot change the result.
+    /// Decides whether the callee has recovered, as soon as the missing outcomes cannot change the result.
     func finding(_ settings: CircuitBreaker.Configuration) -> Finding {
         // If the limit was lowered, more probes than that may have ended.
         let all = max(limit, ended.calls)

@@ -7,7 +7,7 @@ extension Deadline {
     /// The largest valid header value: one day.
     public static let maximumHeaderMilliseconds: Int64 = 86_400_000
 
-    /// The whole milliseconds left, rounded down, so that each hop shrinks the deadline; at least 1 and at most a day.
+    /// Returns the remaining milliseconds, from 1 to a day. They are rounded down, so that no hop extends the deadline.
     ///
     /// A call whose deadline has passed should not be sent at all; check `hasPassed(at:)` first.
     public func headerValue(at now: MonotonicTime) -> String {

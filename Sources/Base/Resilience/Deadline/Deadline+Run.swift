@@ -9,7 +9,7 @@ extension Deadline {
     /// error, with the thrown error as its `cause`. `body` starts immediately on the caller's thread, unless the
     /// deadline has already passed.
     ///
-    /// - Throws: `ResilienceError` with the code `.deadlineExceeded`, or what `body` throws.
+    /// - Throws: `ResilienceError` with the code `.deadlineExceeded`, or the error of `body`.
     @inlinable
     public func run<Value: Sendable>(
         on time: TimeSource = .continuous, _ body: @Sendable () async throws -> Value
@@ -19,7 +19,7 @@ extension Deadline {
 
     /// Runs `body` with a deadline `limit` from now, as `run(on:_:)` does.
     ///
-    /// - Throws: `ResilienceError` with the code `.deadlineExceeded`, or what `body` throws.
+    /// - Throws: `ResilienceError` with the code `.deadlineExceeded`, or the error of `body`.
     @inlinable
     public static func within<Value: Sendable>(
         _ limit: Duration, on time: TimeSource = .continuous, _ body: @Sendable () async throws -> Value
@@ -33,10 +33,10 @@ extension Deadline {
     package func run<Value: Sendable>(
         on time: TimeSource, from start: MonotonicTime, _ body: @Sendable () async throws -> Value
     ) async throws -> Value {
-        let (deadline, isKept) = try narrowed(at: start)
+        let (deadline, isEnforced) = try narrowed(at: start)
         let value: Value
         do {
-            if isKept {
+            if isEnforced {
                 // The earlier deadline already cancels this task, so no new task is needed.
                 value = try await body()
             } else {
@@ -56,12 +56,12 @@ extension Deadline {
     @inlinable
     package func runInCurrentTask<Value>(on time: TimeSource, _ body: () async throws -> Value) async throws -> Value {
         try check(at: time.now())
-        let keeper = DeadlineKeeper()
-        keeper.begin()
-        defer { keeper.end() }
+        let enforcer = DeadlineKeeper()
+        enforcer.begin()
+        defer { enforcer.end() }
         let value: Value
         do {
-            value = try await Self.$current.withValue(Deadline(expires: expires, keeper: keeper)) { try await body() }
+            value = try await Self.$current.withValue(Deadline(expires: expires, keeper: enforcer)) { try await body() }
         } catch {
             try check(at: time.now(), cause: error)
             throw error
@@ -70,18 +70,18 @@ extension Deadline {
         return value
     }
 
-    /// Returns the earlier of this deadline and `current`, and whether it already cancels the current task.
+    /// Returns the earlier of this deadline and `current`, and whether that one already cancels the current task.
     ///
-    /// - Throws: as `check`.
+    /// - Throws: the deadline's error if it has passed.
     @usableFromInline
-    func narrowed(at now: MonotonicTime) throws -> (deadline: Deadline, isKept: Bool) {
-        var (deadline, isKept) = (Deadline(expires: expires), false)
+    func narrowed(at now: MonotonicTime) throws -> (deadline: Deadline, isEnforced: Bool) {
+        var (deadline, isEnforced) = (Deadline(expires: expires), false)
         if let current = Self.current, current <= self {
             deadline = Deadline(expires: current.expires)
-            isKept = current.isKeptHere
+            isEnforced = current.isKeptHere
         }
         try deadline.check(at: now)
-        return (deadline, isKept)
+        return (deadline, isEnforced)
     }
 
     /// Throws the deadline's error if it has passed.
@@ -100,17 +100,17 @@ extension Deadline {
     @inlinable @inline(never)
     func keep<Value: Sendable>(on time: TimeSource, _ body: @Sendable () async throws -> Value) async throws -> Value {
         try await withoutActuallyEscaping(body) { body in
-            let keeper = DeadlineKeeper()
-            let work = Self.$current.withValue(Deadline(expires: expires, keeper: keeper)) {
+            let enforcer = DeadlineKeeper()
+            let work = Self.$current.withValue(Deadline(expires: expires, keeper: enforcer)) {
                 Task.startImmediately {
-                    keeper.begin()
-                    defer { keeper.end() }
+                    enforcer.begin()
+                    defer { enforcer.end() }
                     return try await body()
                 }
             }
-            if keeper.hasEnded { return try await work.value }
-            keeper.setAlarm(at: expires, on: time) { work.cancel() }
-            defer { keeper.cancelAlarm() }
+            if enforcer.hasEnded { return try await work.value }
+            enforcer.setAlarm(at: expires, on: time) { work.cancel() }
+            defer { enforcer.cancelAlarm() }
             return try await withTaskCancellationHandler {
                 try await work.value
             } onCancel: {

@@ -10,19 +10,19 @@ final class DeadlineKeeper: Sendable {
     /// The address of the body's task; zero before it has begun, and `ended` afterwards.
     private let task = Atomic(0)
     private let wasCancelled: Bool
-    // Safe: only the caller's task touches it.
+    // Safe: only the caller's task accesses it.
     @exclusivity(unchecked) nonisolated(unsafe) private var alarm: TimeSource.Alarm?
 
-    /// No task has this address.
+    /// The value of `task` once the body has ended. No task has this address.
     private static let ended = -1
 
-    /// Call this in the caller's task.
+    /// Records whether the caller is already cancelled. Call this in the caller's task.
     @usableFromInline
     init() {
         wasCancelled = Task.isCancelled
     }
 
-    /// Call this first in the body's task. It cancels that task if the caller was already cancelled.
+    /// Registers the body's task, and cancels it if the caller was already cancelled. Call this first in that task.
     @usableFromInline
     func begin() {
         withUnsafeCurrentTask { task in
@@ -31,7 +31,7 @@ final class DeadlineKeeper: Sendable {
         }
     }
 
-    /// Call this last in the body's task, because another task may reuse its address.
+    /// Unregisters the body's task, because another task may reuse its address. Call this last in that task.
     @usableFromInline
     func end() {
         task.store(Self.ended, ordering: .releasing)
@@ -39,7 +39,7 @@ final class DeadlineKeeper: Sendable {
 
     @usableFromInline var hasEnded: Bool { task.load(ordering: .acquiring) == Self.ended }
 
-    /// Call this in the caller's task, which must later call `cancelAlarm`.
+    /// Schedules `action` for `moment`. Call this in the caller's task, which must later call `cancelAlarm`.
     @usableFromInline
     func setAlarm(at moment: MonotonicTime, on time: TimeSource, _ action: @escaping @Sendable () -> Void) {
         alarm = time.setAlarm(at: moment, action)
@@ -55,7 +55,7 @@ final class DeadlineKeeper: Sendable {
         return address != 0 && address == task.load(ordering: .acquiring)
     }
 
-    /// Returns zero for no task. Hashing the task instead would cost as much as the rest of this class.
+    /// Returns the task's address, or zero for nil. Hashing the task instead would double the cost of this class.
     private static func address(_ task: UnsafeCurrentTask?) -> Int {
         unsafeBitCast(task, to: Int.self)
     }

@@ -1,7 +1,7 @@
 public import ApusChannels
 public import ApusPrimitives
 
-/// A task in which several bodies with deadlines run one after the other, where `Deadline.run` would create one for each.
+/// A task that runs several bodies with deadlines in sequence, whereas `Deadline.run` would create a task for each.
 ///
 /// A deadline that passes cancels the whole task permanently. So the user must check `isSpent` after each body, and
 /// continue in a new task if it is true.

@@ -1,5 +1,5 @@
 extension Hedge {
-    /// When and how often to hedge. The initializer clamps a value that is out of range, and decoding rejects it.
+    /// The settings of a hedge. The initializer clamps a value that is out of range, and decoding rejects it.
     public struct Configuration: Hashable, Sendable {
         public let delay: Delay
         /// The maximum number of calls besides the first: 1 to 10. Each starts one delay after the previous one.

@@ -7,7 +7,7 @@ extension Locked where State == Hedge {
     /// fail, the first failure is thrown. A failure does not itself start an extra call; use a retry for that. `run`
     /// waits for all of its calls to end, even if they ignore cancellation.
     ///
-    /// No extra call starts once the task is cancelled, or if `Deadline.current` is earlier than the delay.
+    /// No extra call starts once the task is cancelled, or if `Deadline.current` expires before the delay ends.
     ///
     /// - Parameters:
     ///   - isFailure: whether the callee is at fault (a refused connection, a 5xx) and not the request (a 4xx).
@@ -75,7 +75,6 @@ extension Locked where State == Hedge {
     }
 }
 
-/// The result of a child task in a race.
 private enum HedgeEvent<Value: Sendable>: Sendable {
     case succeeded(Int, Value)
     case failed(any Error)

@@ -19,7 +19,7 @@ public struct Hedge: Sendable {
     public private(set) var calls = 0
     /// Extra calls so far; never more than `budget` of `calls`.
     public private(set) var extraCalls = 0
-    /// The calls in which an extra call responded first.
+    /// The number of calls in which an extra call responded first.
     public private(set) var wins = 0
 
     private var latencies = LatencyHistogram()
@@ -62,8 +62,8 @@ public struct Hedge: Sendable {
 
     /// Records how long the first call took to succeed, or how long it ran until an extra call overtook it.
     ///
-    /// The latter underestimates the latency, but still exceeds the delay, so the quantile stays correct. Omitting
-    /// hedged calls would bias it downward.
+    /// An overtaken call's time underestimates its latency, but still exceeds the delay, so the quantile stays correct.
+    /// Omitting hedged calls would bias it downward.
     public mutating func recordFirstCall(_ latency: Duration, wasOvertaken: Bool = false) {
         if wasOvertaken { wins += 1 }
         latencies.record(latency)

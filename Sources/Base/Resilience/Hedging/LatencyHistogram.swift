@@ -20,7 +20,7 @@ public struct LatencyHistogram: Sendable {
         count += 1
     }
 
-    /// The latency that a share `rank` (0 to 1) of the calls stayed under; nil when nothing was recorded.
+    /// Returns the latency that a share `rank` (0 to 1) of the calls stayed under; nil if nothing was recorded.
     public func quantile(_ rank: Double) -> Duration? {
         guard count > 0 else { return nil }
         let position = min(max(rank, 0), 1) * Double(count)
@@ -53,7 +53,7 @@ public struct LatencyHistogram: Sendable {
         count = 0
     }
 
-    /// In units of 1,024 ns, the first 16 buckets have width 1, and each further power of two has 16 buckets.
+    /// Returns a latency's bucket. The first 16 are 1,024 ns wide, and each further power of two has 16 buckets.
     static func bucket(of latency: Duration) -> Int {
         let units = UInt64(max(latency.nanoseconds, 0)) >> 10
         guard units >= 16 else { return Int(units) }

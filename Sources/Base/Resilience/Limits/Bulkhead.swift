@@ -16,7 +16,7 @@ public final class Bulkhead: Sendable {
     public let name: String
     private let time: TimeSource
     private let state: Locked<State>
-    /// The free permits while no call waits. `state` counts them as taken.
+    /// The free permits, which calls take without locking while the queue is empty. `state` counts them as taken.
     private let lent: LentPlaces
 
     public init(
@@ -67,7 +67,7 @@ public final class Bulkhead: Sendable {
 
     /// Calls `body` within the limit.
     ///
-    /// - Throws: as `acquire`, without calling `body`; or the error of `body`.
+    /// - Throws: the errors of `acquire`, without calling `body`; or the error of `body`.
     public func run<Value>(_ body: () async throws -> Value) async throws -> Value {
         try await acquire()
         defer { release() }
@@ -87,7 +87,7 @@ public final class Bulkhead: Sendable {
         }
     }
 
-    /// Mutates the state, and then moves any free permits to `lent`.
+    /// Mutates the state, and then moves any free permits to `pool`.
     private func change<Result>(_ body: (inout State) -> Result) -> Result {
         state.withLock { state in
             let result = body(&state)
@@ -114,8 +114,8 @@ public final class Bulkhead: Sendable {
     private func waitForPlace() async throws {
         let start = time.now()
         let maxWait = configuration.maxWait
-        let patience = Deadline.current.map { min($0.remaining(at: start), maxWait) } ?? maxWait
-        guard patience > .zero else {
+        let timeout = Deadline.current.map { min($0.remaining(at: start), maxWait) } ?? maxWait
+        guard timeout > .zero else {
             let why = maxWait > .zero ? "the deadline has passed" : "no free slot"
             throw state.withLock { refusal($0, why) }
         }
@@ -128,15 +128,15 @@ public final class Bulkhead: Sendable {
                 case .inside: hand(to: waiter)
                 case .refused:
                     waiter.answer(.failure(state.withLock { refusal($0, "the queue is full") }))
-                case .waiting(let place):
-                    number = place
-                    cancelAlarm = time.alarm(at: start + patience) { [self] in
+                case .waiting(let ticket):
+                    number = ticket
+                    cancelAlarm = time.alarm(at: start + timeout) { [self] in
                         // `begin` succeeds only once, so a waiter cannot get both a permit and a timeout.
                         guard waiter.begin() else { return }
                         let why =
-                            patience < maxWait
+                            timeout < maxWait
                             ? "no free slot before the deadline"
-                            : "no free slot within \(DurationText.rounded(patience))"
+                            : "no free slot within \(DurationText.rounded(timeout))"
                         waiter.answer(.failure(state.withLock { refusal($0, why) }))
                     }
                 }

@@ -7,13 +7,12 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         case inside
         /// The call is queued under this number, until it is admitted or calls `leave`.
         case waiting(UInt64)
-        /// The queue is full.
         case refused
     }
 
     private(set) var configuration: Bulkhead.Configuration
     private(set) var running = 0
-    /// The wait queue. Its numbers ascend, so `next` and `last` give the order.
+    /// The waiters by their ascending numbers. `next` and `last` are the numbers at the head and the tail.
     private var line: [UInt64: Waiter] = [:]
     private var next: UInt64 = 1
     private var last: UInt64 = 0
@@ -27,7 +26,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
 
     var waiting: Int { line.count }
 
-    /// Fails if any call waits, so that the queue is not overtaken.
+    /// Takes a free permit. Returns false if there is none, or if a call is waiting, which must not be overtaken.
     mutating func tryEnter() -> Bool {
         guard running < configuration.maxConcurrent, line.isEmpty else { return false }
         running += 1
@@ -69,7 +68,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return passOn()
     }
 
-    /// Like `release`, but without a sample for `pace`, because the permit's waiter has gone.
+    /// Releases the permit of a waiter that has gone. Unlike `release`, it takes no sample for `releaseInterval`.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()
@@ -89,7 +88,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return nil
     }
 
-    /// Keeps the running and waiting calls. Call `admitNext` afterwards.
+    /// Changes the settings, and keeps the running and waiting calls. Call `admitNext` afterwards.
     mutating func reconfigure(_ configuration: Bulkhead.Configuration) {
         self.configuration = configuration
         forgetPace()

@@ -1,7 +1,7 @@
 public import ApusPrimitives
 
 extension Locked {
-    /// Takes `permits` from the key's limit and waits until they are due. A cancelled wait returns them.
+    /// Takes `permits` from the key's limit and waits until they are due. A cancelled wait gives them back.
     ///
     /// - Throws: a `ResilienceError` with the code `.rateLimited`, immediately, if the wait would exceed `maxWait` or
     ///   `Deadline.current`; `CancellationError`.
@@ -26,7 +26,7 @@ extension Locked {
 
     /// Waits for the key's permits, and then calls `body`.
     ///
-    /// - Throws: as `wait`, without calling `body`; or the error of `body`.
+    /// - Throws: the errors of `wait`, without calling `body`; or the error of `body`.
     @inlinable
     public func run<Key, Value>(
         _ permits: Int = 1, for key: Key, on time: TimeSource = .continuous, _ body: () async throws -> Value

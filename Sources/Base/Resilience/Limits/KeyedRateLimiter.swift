@@ -2,9 +2,10 @@ public import ApusPrimitives
 
 /// A rate limit for each key (a user, an address, a tenant), in bounded memory.
 ///
-/// A key that has all its permits is evicted when its slot is needed. When `maxKeys` keys are in use, all further keys
-/// share one limiter until a slot is free, so inventing keys gains only that one limit. A key can get up to twice its limit
-/// once, when it moves from the shared limiter to its own. This is a pure value, like `RateLimiter`; use `.gcra` for many keys.
+/// A key whose limiter is full can be evicted when its slot is needed. When `maxKeys` keys are in use, all further keys
+/// share one limiter until a slot is free, so a client that invents keys gains only that one limit. A key can get up to
+/// twice its limit once, when it moves from the shared limiter to its own. This is a pure value, like `RateLimiter`.
+/// Use `.gcra` for many keys.
 public struct KeyedRateLimiter<Key: Hashable & Sendable>: Sendable {
     public private(set) var configuration: KeyedRateLimit
 
@@ -23,7 +24,7 @@ public struct KeyedRateLimiter<Key: Hashable & Sendable>: Sendable {
     /// Names the limiter in its errors.
     public var name: String { table.name }
 
-    /// How many keys are known now; at most `maxKeys`.
+    /// The number of keys that have their own limiter; at most `maxKeys`.
     public var keyCount: Int { keys.count }
 
     /// The number of calls that used the shared limiter because too many keys were in use.

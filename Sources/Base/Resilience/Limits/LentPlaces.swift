@@ -24,8 +24,8 @@ struct LentPlaces: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns false if a call may be waiting, or if all permits already seem free. The two counters are not read
-    /// atomically, so the caller must then decide under the lock.
+    /// Puts a permit back. Returns false if a call may be waiting, or if all permits already seem free. The two
+    /// counters are not read atomically, so the caller must then decide under the lock.
     func giveBack() -> Bool {
         var seen = free.load(ordering: .acquiring)
         while seen > 0, seen < all.load(ordering: .relaxed) {
@@ -49,7 +49,7 @@ struct LentPlaces: ~Copyable, Sendable {
         if count > 0 { free.add(count, ordering: .acquiringAndReleasing) }
     }
 
-    /// Returns the number of permits removed.
+    /// Removes up to `count` free permits, and returns how many it removed.
     func remove(upTo count: Int) -> Int {
         var removed = 0
         while removed < count, take() { removed += 1 }

@@ -5,11 +5,11 @@ import ApusPrimitives
 struct LimitRate: Sendable {
     let permits: Int
     let burst: Int
-    /// In nanoseconds, as is `maxWait`.
+    /// The period in nanoseconds. `maxWait` has the same unit.
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The most units that waiting calls can reserve in advance.
+    /// The maximum number of units that waiting calls can reserve in advance.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {
@@ -35,7 +35,7 @@ struct LimitRate: Sendable {
         return Int64(clamping: rest > 0 ? whole + 1 : whole)
     }
 
-    /// Converts a bucket's level from another rate, and clamps it between the longest debt and the capacity.
+    /// Converts a bucket's level from another rate, and clamps it to `-longestDebt...capacity`.
     func level(_ level: Int128, under old: LimitRate) -> Int128 {
         let (whole, rest) = level.quotientAndRemainder(dividingBy: Int128(old.period))
         let converted = whole * Int128(period) + rest * Int128(period) / Int128(old.period)

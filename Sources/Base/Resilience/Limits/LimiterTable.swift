@@ -37,18 +37,18 @@ struct LimiterTable: Sendable {
     ) throws(ResilienceError) -> Duration {
         guard permits > 0 else { return .zero }
         guard permits <= rate.burst else { throw .rateLimited(by: name, tooMany: permits, limit) }
-        let patience = rate.patience(until: deadline, at: now)
+        let allowedWait = rate.patience(until: deadline, at: now)
         let wait: Int64
         if let slot {
             touch(slot)
-            wait = slots[slot].state.reserve(permits, rate, at: now, limit: patience)
+            wait = slots[slot].state.reserve(permits, rate, at: now, limit: allowedWait)
         } else {
             sharedCalls += 1
-            wait = others.reserve(permits, rate, at: now, limit: patience)
+            wait = others.reserve(permits, rate, at: now, limit: allowedWait)
         }
-        guard wait <= patience else {
+        guard wait <= allowedWait else {
             var error = ResilienceError.rateLimited(
-                by: name, limit, permits: permits, wait: wait, patience: patience)
+                by: name, limit, permits: permits, wait: wait, patience: allowedWait)
             if slot == nil { error.message += "; shared with other new keys, since \(slots.count) keys are in use" }
             throw error
         }
@@ -129,7 +129,6 @@ struct LimiterTable: Sendable {
         link(slot)
     }
 
-    /// Links a slot as the most recently used.
     private mutating func link(_ slot: Int) {
         slots[slot].older = newest
         slots[slot].newer = -1

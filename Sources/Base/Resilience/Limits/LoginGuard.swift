@@ -3,8 +3,8 @@ import ApusPrimitives
 
 /// Runs password checks under a `LoginThrottle`.
 ///
-/// An attempt that is blocked while others for its account are undecided waits for them, so that many clients with the right
-/// password can log in concurrently.
+/// An attempt that is blocked while other checks for its account are still running waits for their results, so that
+/// many clients with the right password can log in concurrently.
 public final class LoginGuard: Sendable {
     /// The account has had too many wrong passwords.
     public struct BlockedError: Error {
@@ -24,15 +24,15 @@ public final class LoginGuard: Sendable {
     private let time: TimeSource
     private let state = Locked(State())
 
-    /// Creates a guard that knows no failures.
+    /// Creates a guard with no recorded failures.
     public init(time: TimeSource = .continuous) {
         self.time = time
     }
 
-    /// Returns the result of `check`, for which nil means a wrong password. An attempt that throws is not counted.
+    /// Returns the result of `check`, which returns nil for a wrong password. An attempt that throws is not counted.
     ///
-    /// - Parameter account: one spelling for each account, of bounded length.
-    /// - Throws: `BlockedError`, `CancellationError`, or what `check` throws.
+    /// - Parameter account: the account's canonical name, which must be of bounded length.
+    /// - Throws: `BlockedError`, `CancellationError`, or the error of `check`.
     public func attempt<Value>(
         _ account: String, limits: LoginThrottle.Limits = .init(), _ check: () async throws -> Value?
     ) async throws -> Value? {
@@ -51,7 +51,7 @@ public final class LoginGuard: Sendable {
         }
     }
 
-    /// Returns nil if the attempt has begun, or else what it has to wait for.
+    /// Begins an attempt and returns nil, or returns the signal to wait for before trying again.
     private func begin(_ account: String, _ limits: LoginThrottle.Limits) throws -> Signal<Void>? {
         try state.withLock { state -> Signal<Void>? in
             guard let backoff = state.throttle.begin(account, limits: limits, at: time.now()) else {

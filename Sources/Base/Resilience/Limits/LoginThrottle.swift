@@ -16,7 +16,7 @@ public struct LoginThrottle: Sendable {
         /// Failures are forgotten when there has been none for this long.
         var memory = Duration.seconds(900)
 
-        /// Creates limits of five failures and five minutes.
+        /// Creates the default limits: five free failures, and a backoff of at most five minutes.
         public init() {}
     }
 
@@ -31,7 +31,7 @@ public struct LoginThrottle: Sendable {
     }
 
     private var records: [String: Record] = [:]
-    /// Accounts by their last failure. Entries that a later failure has made stale are skipped.
+    /// The accounts in the order of their last failure. Entries that a later failure has made stale are skipped.
     private var queue: [(order: UInt64, account: String)] = []
     private var nextOrder: UInt64 = 0
 
@@ -39,12 +39,12 @@ public struct LoginThrottle: Sendable {
 
     package var accountCount: Int { records.count }
 
-    /// Returns for how long no attempt may begin, or nil if one may.
+    /// Returns how long the account remains blocked, or nil if it is not blocked.
     package func backoff(of account: String, at now: MonotonicTime) -> Duration? {
         records[account].flatMap { now < $0.blockedUntil ? $0.blockedUntil - now : nil }
     }
 
-    /// Begins an attempt, or returns for how long none may begin.
+    /// Begins an attempt and returns nil, or returns how long the account remains blocked.
     package mutating func begin(_ account: String, limits: Limits, at now: MonotonicTime) -> Duration? {
         var record = records[account] ?? Record(failures: 0, lastFailure: now, blockedUntil: .zero, order: 0)
         if now - record.lastFailure >= limits.memory { record.failures = 0 }
@@ -65,7 +65,7 @@ public struct LoginThrottle: Sendable {
         records[account] = nil
     }
 
-    /// Withdraws an attempt that could not be decided.
+    /// Withdraws an attempt whose check ended without a result, so that it does not count as a failure.
     package mutating func abandon(_ account: String) {
         guard var record = records[account] else { return }
         record.failures -= 1

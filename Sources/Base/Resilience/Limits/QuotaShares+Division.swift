@@ -12,8 +12,8 @@ extension QuotaShares {
         var rest = total
         // Serve the smallest demand first. If it is below an even part of the rest, the others get the difference.
         let order = demands.indices.sorted { (demands[$0], $0) < (demands[$1], $1) }
-        for (place, index) in order.enumerated() {
-            let part = min(demands[index], rest / (order.count - place))
+        for (position, index) in order.enumerated() {
+            let part = min(demands[index], rest / (order.count - position))
             parts[index] = part
             rest -= part
         }

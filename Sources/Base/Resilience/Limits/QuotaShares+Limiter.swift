@@ -3,10 +3,10 @@ public import ApusPrimitives
 extension QuotaShares {
     /// Takes `permits` from this instance's share, as `RateLimiter.acquire` does.
     ///
-    /// - Parameter patience: the `retryAfter` of the error if this instance has no share at all.
+    /// - Parameter retryAfter: the `retryAfter` of the error if this instance has no share at all.
     /// - Throws: a `ResilienceError` with the code `.rateLimited`.
     public mutating func acquire(
-        _ permits: Int = 1, at now: MonotonicTime, until deadline: Deadline? = nil, retryAfter patience: Duration? = nil
+        _ permits: Int = 1, at now: MonotonicTime, until deadline: Deadline? = nil, retryAfter: Duration? = nil
     ) throws(ResilienceError) -> Duration {
         if let nextChange, now >= nextChange { apply(at: now) }
         demand.count(permits)
@@ -21,7 +21,7 @@ extension QuotaShares {
             code: .rateLimited,
             message:
                 "no share: \(why); the limit for all instances is \(configuration.permits) in \(DurationText.rounded(configuration.per))",
-            policy: name, retryAfter: patience)
+            policy: name, retryAfter: retryAfter)
     }
 
     /// Returns reserved permits that will not be used, as `RateLimiter.giveBack` does.
@@ -61,7 +61,7 @@ extension QuotaShares {
         return RateLimiter.Configuration(
             permits: isLarge ? share / Self.unit : share,
             per: isLarge ? configuration.per : configuration.per * Self.unit,
-            // At least one, or nothing could ever be taken.
+            // The burst must be at least one, or no permit could ever be taken.
             burst: max(Int(burst), 1), maxWait: configuration.maxWait)
     }
 }

@@ -1,12 +1,12 @@
 public import ApusPrimitives
 
-/// One instance's share of a limit that all instances of a service have together.
+/// One instance's share of a rate limit that applies to all instances of a service together.
 ///
-/// A store records each instance's grant, and a grant is raised only in a transaction that finds enough left, so the
-/// grants never add up to more than the limit. This pure value makes one instance's decisions. It lowers its share
-/// before writing that, raises it only after the store confirms, and falls back while the store is unavailable. Shares
-/// and demands are in thousandths of a permit per period, so that a limit can be smaller than the number of instances.
-/// `SharedQuota` in Coordination does the I/O.
+/// A store records each instance's grant. A grant is raised only in a transaction that finds enough unassigned quota,
+/// so the grants never add up to more than the limit. This pure value makes one instance's decisions: it applies a
+/// lower share before writing it, applies a higher one only after the store confirms it, and falls back to an even
+/// share while the store is unavailable. Shares and demands are in thousandths of a permit per period, so that a limit
+/// can be smaller than the number of instances. `SharedQuota` in Coordination does the I/O.
 ///
 /// Calls are admitted by a local limiter that follows the share.
 public struct QuotaShares: Sendable {
@@ -27,7 +27,7 @@ public struct QuotaShares: Sendable {
         }
     }
 
-    /// What to write to the store.
+    /// A change of the share that the owner must write to the store.
     public enum Write: Hashable, Sendable {
         /// Lower the share, provided that it has not changed since it was read.
         case lower(to: Int)
@@ -35,7 +35,7 @@ public struct QuotaShares: Sendable {
         case raise(to: Int)
     }
 
-    /// What the share is based on.
+    /// The state of the instance's grant, which determines its share.
     public enum Standing: String, Hashable, Sendable {
         /// The quota is not running, and the share is zero. → `starting`.
         case stopped
@@ -43,8 +43,8 @@ public struct QuotaShares: Sendable {
         case starting
         /// The share is granted by the store, and other instances rely on it. → `cautious`.
         case granted
-        /// The grant has expired and may have been reassigned, so the share is the smaller of it and an even part. →
-        /// `granted`, or → `alone` once every instance that lost the store at the same time is cautious too.
+        /// The grant has expired and may have been reassigned, so the share is at most the grant and an even part.
+        /// → `granted`, or → `alone` after another `lifetime`, when all disconnected instances' grants have expired.
         case cautious
         /// The store is unavailable, and the share is an even part. → `granted`.
         case alone
@@ -62,7 +62,8 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The usable share while the grant lasts, which never exceeds the stored one.
     private var granted = 0
-    /// The revision that a write with an unknown outcome was to replace. It may still apply while that is stored.
+    /// The revision that a write with an unknown outcome was conditional on. The write may still take effect as long as
+    /// the store has this revision.
     private var unknown: Int64?
     /// The revision of our share at the last read.
     private var revision: Int64 = 0
@@ -133,7 +134,7 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // Only a confirmed write rules out that an earlier one with an unknown outcome still applies.
+        // An earlier write with an unknown outcome may still take effect, until another write is confirmed.
         return unknown == nil ? nil : .raise(to: stored)
     }
 
@@ -196,7 +197,7 @@ public struct QuotaShares: Sendable {
         }
     }
 
-    /// Returns the time of the next change of standing, or nil if none is scheduled.
+    /// Returns when `standing(at:)` next changes, or nil if no change is scheduled.
     func nextChange(after now: MonotonicTime) -> MonotonicTime? {
         switch standing(at: now) {
         case .stopped, .starting, .alone: nil

@@ -1,7 +1,7 @@
 public import ApusPrimitives
 
 extension Locked where State == RateLimiter {
-    /// Takes `permits` and waits until they are due. A cancelled wait returns them.
+    /// Takes `permits` and waits until they are due. If the wait is cancelled, they are given back.
     ///
     /// - Throws: a `ResilienceError` with the code `.rateLimited`, immediately, if the wait would exceed `maxWait` or
     ///   `Deadline.current`; `CancellationError`.
@@ -23,7 +23,7 @@ extension Locked where State == RateLimiter {
 
     /// Waits for the permits, and then calls `body`.
     ///
-    /// - Throws: as `wait`, without calling `body`; or the error of `body`.
+    /// - Throws: the errors of `wait`, without calling `body`; or the error of `body`.
     public func run<Value>(
         _ permits: Int = 1, on time: TimeSource = .continuous, _ body: () async throws -> Value
     ) async throws -> Value {

@@ -13,7 +13,7 @@ public struct RateLimiter: Sendable {
     private var rate: LimitRate
     private var state: LimiterState
 
-    /// A limiter with all its permits available.
+    /// Creates a limiter with all its permits available.
     public init(_ name: String = "rate limiter", configuration: Configuration) {
         self.name = name
         self.configuration = configuration
@@ -21,13 +21,13 @@ public struct RateLimiter: Sendable {
         state = LimiterState(configuration.algorithm, rate)
     }
 
-    /// Takes `permits`, now or in advance.
+    /// Takes `permits` now, or reserves them for a later time.
     ///
-    /// Waiting calls go in the order in which they asked.
+    /// Waiting calls are served in the order of their arrival.
     ///
     /// - Parameters:
     ///   - permits: 0 or less is always granted.
-    ///   - deadline: a wait beyond it is rejected.
+    ///   - deadline: the call is rejected if it would have to wait beyond this.
     /// - Returns: how long the caller must wait: zero, or up to the configuration's `maxWait`.
     /// - Throws: a `ResilienceError` with the code `.rateLimited`, without taking permits. `retryAfter` is when the
     ///   same request would be granted without other callers; nil for more permits than the burst.
@@ -36,10 +36,10 @@ public struct RateLimiter: Sendable {
     ) throws(ResilienceError) -> Duration {
         guard permits > 0 else { return .zero }
         guard permits <= rate.burst else { throw tooMany(permits) }
-        let patience = rate.patience(until: deadline, at: now)
-        let wait = state.reserve(permits, rate, at: now, limit: patience)
+        let allowedWait = rate.patience(until: deadline, at: now)
+        let wait = state.reserve(permits, rate, at: now, limit: allowedWait)
         if wait == 0 { return .zero }
-        guard wait <= patience else { throw refusal(permits, wait: wait, patience: patience) }
+        guard wait <= allowedWait else { throw refusal(permits, wait: wait, patience: allowedWait) }
         return .nanoseconds(wait)
     }
 
@@ -52,7 +52,7 @@ public struct RateLimiter: Sendable {
         state.giveBack(permits, rate, due: due, at: now)
     }
 
-    /// The number of permits available now.
+    /// Returns the number of permits available now.
     public func available(at now: MonotonicTime) -> Int {
         state.available(rate, at: now)
     }
@@ -77,7 +77,7 @@ public struct RateLimiter: Sendable {
 }
 
 extension LimitRate {
-    /// How long a call may wait, in nanoseconds.
+    /// Returns how long a call may wait, in nanoseconds.
     func patience(until deadline: Deadline?, at now: MonotonicTime) -> Int64 {
         guard maxWait > 0, let deadline else { return maxWait }
         // A call that starts exactly at its deadline is too late.
@@ -89,9 +89,9 @@ extension ResilienceError {
     static func rateLimited(
         by name: String, _ limit: RateLimiter.Configuration, permits: Int, wait: Int64, patience: Int64
     ) -> ResilienceError {
-        let turn = Duration.nanoseconds(wait)
+        let delay = Duration.nanoseconds(wait)
         let asked = permits == 1 ? "the next permit" : "\(permits) permits"
-        var text = "\(asked) in \(DurationText.rounded(turn))"
+        var text = "\(asked) in \(DurationText.rounded(delay))"
         if patience < limit.maxWait.nanoseconds {
             text += ", after the deadline"
         } else if patience > 0 {

@@ -2,9 +2,9 @@ import ApusPrimitives
 
 /// Admits at most `permits` calls in any interval of the window's length.
 ///
-/// It logs the calls, exactly for up to 64 permits. Above that, calls within 1/64 of the window share an entry dated at
-/// the last of them. This bounds memory, and may make a call wait up to 1/64 of the window too long, but never too
-/// short.
+/// It keeps a log of the calls, which is exact for limits of up to 64 permits. Above that, calls within 1/64 of the
+/// window share an entry that has the time of the last of them. This bounds memory, and may make a call wait up to 1/64
+/// of the window too long, but never too short.
 struct SlidingWindowLimit: Sendable {
     private struct Entry: Sendable {
         let first: MonotonicTime
@@ -33,17 +33,17 @@ struct SlidingWindowLimit: Sendable {
         // Do not overtake the calls that are already waiting.
         let earliest = max(now, entries.last?.last ?? now)
         forget(before: earliest, rate)
-        var turn = earliest
+        var due = earliest
         var excess = total - (rate.permits - count)
         for entry in entries {
             guard excess > 0 else { break }
             excess -= entry.count
-            turn = max(turn, entry.last + .nanoseconds(rate.period))
+            due = max(due, entry.last + .nanoseconds(rate.period))
         }
-        let wait = (turn - now).nanoseconds
+        let wait = (due - now).nanoseconds
         if wait <= limit {
-            append(count, at: turn, rate)
-            forget(before: turn, rate)
+            append(count, at: due, rate)
+            forget(before: due, rate)
         }
         return wait
     }

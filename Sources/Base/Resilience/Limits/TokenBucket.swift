@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// A bucket that fills steadily and pays for calls; it goes into debt for calls that wait (J. Turner, "New Directions in
+/// A token bucket, whose level goes negative when waiting calls reserve future tokens (J. Turner, "New Directions in
 /// Communications", IEEE Communications Magazine 24(10), 1986).
 struct TokenBucket: Sendable {
     /// In units of `LimitRate`; negative while future tokens are reserved.

@@ -8,10 +8,10 @@ struct VacantPlaces: Sendable {
         var permits: Int
     }
 
-    /// Further cancelled reservations count as used.
+    /// The maximum number of reservations kept. The permits of further ones count as used.
     static let maximum = 64
 
-    /// Earliest first.
+    /// The reservations, earliest first.
     private var places: [Place] = []
 
     var isEmpty: Bool { places.isEmpty }

@@ -103,7 +103,7 @@ struct HostHealth: Sendable {
         return now + time
     }
 
-    /// Keeps the host in because too many others are ejected. Its next failure triggers the check again.
+    /// Keeps the host in service because too many others are ejected. Its next failure triggers the check again.
     mutating func spared(at now: MonotonicTime, _ settings: OutlierConfiguration) {
         guard case .returning = phase else { return }
         comeBack(at: now, settings)

@@ -14,7 +14,7 @@ public struct OutlierConfiguration: Hashable, Sendable {
     /// The rate must also be this far below the mean, 0 to 1, because among nearly perfect hosts any difference is many
     /// standard deviations.
     public let successRateMargin: Double
-    /// The length of the first ejection, which each further one adds again: 1 ms to an hour.
+    /// The length of the first ejection: 1 ms to an hour. The nth ejection lasts n times as long.
     public let baseEjection: Duration
     /// The longest ejection: `baseEjection` to a day.
     public let maxEjection: Duration

@@ -157,7 +157,7 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
         return ejections
     }
 
-    /// The hosts with a bad success rate, the worst first.
+    /// Returns the hosts whose success rate is an outlier, the worst first.
     private func outliers() -> [(position: Int, reason: EjectionReason)] {
         let compared = health.indices.filter {
             guard case .healthy = health[$0].phase else { return false }

@@ -10,24 +10,21 @@ struct PolicyCall: Sendable {
     private var isCallers = false
     /// Whether the caller's deadline already cancels this task at `expires`.
     private(set) var isKept = false
-    /// Nil before the call arrives and after it ends.
+    /// The policy's settings; nil before the call arrives and after it ends.
     var settings: PolicySettings?
-    /// When its rate-limit permit is due; nil if it need not wait.
+    /// The time at which the call's rate-limit permit is due; nil if it need not wait.
     var turn: PolicyLeave<MonotonicTime>?
-    /// Its load-shedding permit.
+    /// The call's load-shedding permit.
     var place: Place?
     /// Whether the call has finished waiting, and holds a permit of the bulkhead if there is one.
     var isInside = false
     var attempts = 0
     /// The backoff before the current attempt.
     var wait = Duration.zero
-    /// The breaker permits of the current attempt.
     var leave = BreakerLeave()
-    /// When the current attempt began.
     private(set) var begun: MonotonicTime
-    /// When the current attempt is cancelled.
+    /// The time limit of the current attempt.
     private(set) var cutOff = CutOff(moment: nil, isOurs: false)
-    /// Why the last attempt failed.
     var failure: (any Error)?
 
     typealias Place = PolicyLeave<ConcurrencyLimit.Permit>
@@ -62,14 +59,12 @@ struct PolicyCall: Sendable {
 
     private var isHedged: Bool { hedge != nil }
 
-    /// Releases the bulkhead permit at the end of the call.
     mutating func leaveBulkhead() {
         guard isInside, let settings = settings.take() else { return }
         isInside = false
         settings.bulkhead?.release()
     }
 
-    /// Starts an attempt.
     mutating func begin(at now: MonotonicTime) -> Start {
         begun = now
         if isHedged {
@@ -83,7 +78,6 @@ struct PolicyCall: Sendable {
             attempt: ResiliencePolicy.Attempt(number: attempts, hedge: 1), cutOff: cutOff.own, isHedged: isHedged)
     }
 
-    /// The parameters of an attempt that is starting.
     @usableFromInline
     struct Start: Sendable {
         @usableFromInline let attempt: ResiliencePolicy.Attempt
@@ -92,15 +86,15 @@ struct PolicyCall: Sendable {
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the cut-off of a hedged call that starts now, in its own task.
+    /// Returns the time limit of a hedged call that starts now, in its own task.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isKept: false, from: now)
     }
 
-    /// When an attempt is cancelled.
+    /// The time at which an attempt is cancelled, and who cancels it.
     struct CutOff: Sendable {
         let moment: MonotonicTime?
-        /// Whether the policy must do the cancelling.
+        /// Whether the policy must cancel the attempt, because the caller's deadline does not.
         let isOurs: Bool
 
         init(moment: MonotonicTime?, isOurs: Bool) {
@@ -108,7 +102,7 @@ struct PolicyCall: Sendable {
             self.isOurs = isOurs
         }
 
-        /// `expires` is the call's deadline, and `isKept` says that the caller already enforces it.
+        /// `expires` is the call's deadline, and `isEnforced` says that the caller already enforces it.
         init(after timeout: Duration?, within expires: MonotonicTime?, isKept: Bool, from now: MonotonicTime) {
             let own = timeout.map { now + $0 }
             if let own, expires.map({ own < $0 }) ?? true {
@@ -122,7 +116,7 @@ struct PolicyCall: Sendable {
         var own: Deadline? { isOurs ? moment.map { Deadline(expires: $0) } : nil }
     }
 
-    /// Classifies an attempt that ended at `now` by the clock, regardless of whether its cancellation arrived first.
+    /// Returns whether an attempt that ended at `now` was late. Only the clock counts, not whether it was cancelled.
     func lateness(_ cutOff: CutOff, at now: MonotonicTime) -> Lateness {
         // The cut-off is never later than the call's deadline, so it can be checked first.
         guard let moment = cutOff.moment, now >= moment else { return .inTime }

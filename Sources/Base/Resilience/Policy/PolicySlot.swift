@@ -1,4 +1,5 @@
-/// Holds a part that can be switched off and on during calls. The generation invalidates the old part's permits.
+/// Holds a part of a policy that can be disabled and enabled while calls run. Each change increments the
+/// generation, which invalidates the old part's permits.
 struct PolicySlot<Part: Sendable>: Sendable {
     private(set) var generation: UInt32 = 0
     var part: Part?
@@ -7,13 +8,12 @@ struct PolicySlot<Part: Sendable>: Sendable {
         self.part = part
     }
 
-    /// Tags a permit with the current generation.
     func leave<Permit>(_ permit: Permit) -> PolicyLeave<Permit> {
         PolicyLeave(permit: permit, generation: generation)
     }
 
-    func gave<Permit>(_ leave: PolicyLeave<Permit>) -> Bool {
-        leave.generation == generation
+    func gave<Permit>(_ permit: PolicyLeave<Permit>) -> Bool {
+        permit.generation == generation
     }
 
     /// Mutates the part. It is moved out meanwhile, to avoid a copy-on-write.

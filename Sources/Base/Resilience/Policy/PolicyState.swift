@@ -30,8 +30,8 @@ struct PolicyState: Sendable {
         random = SeededRandom(seed: seed)
     }
 
-    /// Starts admission. Unless `call.isInside` is then true, the call must wait: for its `turn` if it has one,
-    /// followed by `takePlace`, and for the bulkhead. `outer` is the caller's deadline.
+    /// Starts admission. Unless `call.isAdmitted` is then true, the call must wait for its `reservation` if it has one
+    /// (and then call `takeLimitPermit`), and for the bulkhead. `outer` is the caller's deadline.
     mutating func arrive(
         _ call: inout PolicyCall, _ outer: Deadline?, at now: MonotonicTime
     ) throws(PolicyRejection) {
@@ -74,7 +74,7 @@ struct PolicyState: Sendable {
     /// Releases the permits of a call that was cancelled before admission.
     mutating func abandon(_ call: PolicyCall, at now: MonotonicTime) -> Int? {
         counts.abandoned += 1
-        if let turn = call.turn, rateLimit.gave(turn) { rateLimit.part?.giveBack(due: turn.permit, at: now) }
+        if let held = call.turn, rateLimit.gave(held) { rateLimit.part?.giveBack(due: held.permit, at: now) }
         return leavePlace(call.place, .ignored, at: now)
     }
 
@@ -106,31 +106,31 @@ struct PolicyState: Sendable {
     mutating func askBreakers(
         after failure: (any Error)?, at now: MonotonicTime
     ) throws(PolicyRejection) -> PolicyCall.BreakerLeave {
-        var leave = PolicyCall.BreakerLeave()
+        var permits = PolicyCall.BreakerLeave()
         do throws(ResilienceError) {
             if let permit = try adaptive.part?.acquire(at: now, using: &random) {
-                leave.adaptive = adaptive.leave(permit)
+                permits.adaptive = adaptive.leave(permit)
             }
-            if let permit = try breaker.part?.acquire(at: now) { leave.breaker = breaker.leave(permit) }
+            if let permit = try breaker.part?.acquire(at: now) { permits.breaker = breaker.leave(permit) }
         } catch {
             // Return any permit of the adaptive breaker without counting an outcome.
-            _ = record(leave, .ignored, at: now)
+            _ = record(permits, .ignored, at: now)
             var error = error
             error.cause = failure
             throw reject(.breaker, error)
         }
-        return leave
+        return permits
     }
 
     /// Records an attempt's outcome in the breakers, and returns the transition that it caused.
     mutating func record(
-        _ leave: PolicyCall.BreakerLeave, _ outcome: CircuitBreaker.Outcome, at now: MonotonicTime
+        _ permits: PolicyCall.BreakerLeave, _ outcome: CircuitBreaker.Outcome, at now: MonotonicTime
     ) -> CircuitBreaker.Transition? {
-        if let leave = leave.adaptive, adaptive.gave(leave) {
-            adaptive.part?.record(leave.permit, outcome, at: now)
+        if let tagged = permits.adaptive, adaptive.gave(tagged) {
+            adaptive.part?.record(tagged.permit, outcome, at: now)
         }
-        guard let leave = leave.breaker, breaker.gave(leave) else { return nil }
-        return breaker.part?.record(leave.permit, outcome, at: now)
+        guard let tagged = permits.breaker, breaker.gave(tagged) else { return nil }
+        return breaker.part?.record(tagged.permit, outcome, at: now)
     }
 
     /// Ends a call and releases its load-shedding permit. Returns the new limit if it changed.
@@ -170,15 +170,15 @@ struct PolicyState: Sendable {
             call.failure = error
             return .wait(wait)
         case .giveUp(let reason):
-            let refusal = retry.refusal(reason, afterAttempt: call.attempts, cause: error, policy: names.retry)
-            return refusal.map { .reject(reject(.retry, $0)) } ?? .pass(.failed)
+            let rejection = retry.refusal(reason, afterAttempt: call.attempts, cause: error, policy: names.retry)
+            return rejection.map { .reject(reject(.retry, $0)) } ?? .pass(.failed)
         }
     }
 
     enum Next {
-        /// Another attempt, after this wait.
+        /// The call is retried after this backoff.
         case wait(Duration)
-        /// A part gave the call up.
+        /// A part gave up on the call.
         case reject(PolicyRejection)
         /// The call ends with the error of its last attempt.
         case pass(PolicyEvent.Ending)
@@ -198,9 +198,9 @@ struct PolicyState: Sendable {
     }
 
     private mutating func leavePlace(
-        _ place: PolicyCall.Place?, _ outcome: ConcurrencyLimit.Outcome, at now: MonotonicTime
+        _ tagged: PolicyCall.Place?, _ outcome: ConcurrencyLimit.Outcome, at now: MonotonicTime
     ) -> Int? {
-        guard let place, limit.gave(place) else { return nil }
-        return limit.part?.release(place.permit, outcome, at: now)
+        guard let tagged, limit.gave(tagged) else { return nil }
+        return limit.part?.release(tagged.permit, outcome, at: now)
     }
 }

@@ -8,7 +8,7 @@ extension ResiliencePolicy {
     /// {"deadlineMilliseconds": 2000, "retry": {"maxAttempts": 2}, "breaker": false}
     /// ```
     public struct Configuration: Hashable, Sendable {
-        /// The time limit of a call, including waits and retries: 1 ms to a year. An earlier caller deadline applies.
+        /// The time limit of a call, including waits and retries: 1 ms to a year. A caller's earlier deadline wins.
         public var deadline: Duration?
         public var rateLimit: RateLimiter.Configuration?
         public var loadShedding: ConcurrencyLimit.Configuration?

@@ -8,7 +8,7 @@ extension ResiliencePolicy {
         _ call: inout PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
-        // It is passed `inout` only so that the frame of `run` has no second copy.
+        // The parameter is `inout` only to avoid a second copy of the call in the frame of `run`.
         let call = call
         do {
             guard let hedge = call.hedge, safety != .never else { return try await single(call, 1, outcome, body) }
@@ -31,16 +31,16 @@ extension ResiliencePolicy {
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
         let start = time.now()
-        let leave: PolicyCall.BreakerLeave
+        let permits: PolicyCall.BreakerLeave
         do throws(PolicyRejection) {
-            leave = try state.withLock { state throws(PolicyRejection) in
+            permits = try state.withLock { state throws(PolicyRejection) in
                 try state.askBreakers(after: call.failure, at: start)
             }
         } catch {
             report(.rejected(by: error.part, error.error))
             throw error
         }
-        reportProbing(leave)
+        reportProbing(permits)
         let attempt = Attempt(number: call.attempts, hedge: number)
         let cutOff = call.hedgedCutOff(at: start)
         var cause: (any Error)?
@@ -48,7 +48,7 @@ extension ResiliencePolicy {
             let value = try await perform(attempt, cutOff, body)
             let now = time.now()
             if call.lateness(cutOff, at: now) == .inTime {
-                record(leave, .success, .inTime, of: call, at: now)
+                record(permits, .success, .inTime, of: call, at: now)
                 return value
             }
         } catch {
@@ -57,8 +57,8 @@ extension ResiliencePolicy {
         let now = time.now()
         let lateness = call.lateness(cutOff, at: now)
         let error = names.error(of: call, lateness, cause, at: now)
-        let isHurried = call.isHurried(lateness, since: start)
-        record(leave, isHurried ? .ignored : Self.verdict(on: error, lateness, outcome), lateness, of: call, at: now)
+        let isExcused = call.isHurried(lateness, since: start)
+        record(permits, isExcused ? .ignored : Self.verdict(on: error, lateness, outcome), lateness, of: call, at: now)
         throw error
     }
 
@@ -71,12 +71,12 @@ extension ResiliencePolicy {
     }
 
     private func record(
-        _ leave: PolicyCall.BreakerLeave, _ outcome: CircuitBreaker.Outcome, _ lateness: PolicyCall.Lateness,
+        _ permits: PolicyCall.BreakerLeave, _ outcome: CircuitBreaker.Outcome, _ lateness: PolicyCall.Lateness,
         of call: PolicyCall, at now: MonotonicTime
     ) {
         let transition = state.withLock { state in
             if lateness == .attemptTooLate { state.counts.attemptTimeouts += 1 }
-            return state.record(leave, outcome, at: now)
+            return state.record(permits, outcome, at: now)
         }
         if lateness == .attemptTooLate { report(.attemptTimedOut(attempt: call.attempts)) }
         if let transition { report(.breakerChanged(transition)) }

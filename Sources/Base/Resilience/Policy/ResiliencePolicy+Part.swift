@@ -3,7 +3,6 @@ extension ResiliencePolicy {
     public enum Part: String, Hashable, Sendable, CaseIterable {
         case fallback, deadline, rateLimit, loadShedding, bulkhead, retry, hedge, breaker, attemptTimeout
 
-        /// The position, from 0 for the outermost.
         var rank: Int {
             switch self {
             case .fallback: 0

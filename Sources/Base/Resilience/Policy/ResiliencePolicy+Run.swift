@@ -16,8 +16,8 @@ extension ResiliencePolicy {
     ///   - outcome: classifies an error for the breakers and the hedge: `.failure` if the callee is at fault (a refused
     ///     connection, a 500), `.success` if it rejected an invalid request (a 4xx), `.ignored` if it never started the
     ///     call.
-    /// - Throws: a `ResilienceError` with the part that rejected or gave up the call, its numbers and the time to
-    ///   retry; the error of `body` if it is not retried; `CancellationError`.
+    /// - Throws: a `ResilienceError` that names the part that rejected or gave up on the call, with its counts and the
+    ///   time to retry; the error of `body` if it is not retried; `CancellationError`.
     @inlinable
     public func run<Value: Sendable>(
         _ safety: RetrySafety = .never, classify: ((any Error) -> RetryDecision)? = nil,

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The steps of `run`: each takes the lock once, and reports outside it.
+/// The steps of `run`. Each takes the lock once, and reports its events after releasing it.
 extension ResiliencePolicy {
     @usableFromInline
     func newCall() -> PolicyCall { PolicyCall(at: time.now()) }
@@ -10,9 +10,9 @@ extension ResiliencePolicy {
     func arrive(_ call: inout PolicyCall) throws -> PolicyCall.Start? {
         let now = call.started
         let outer = Deadline.current
-        var refusal: PolicyRejection?
+        var rejection: PolicyRejection?
         do throws(PolicyRejection) {
-            refusal = try state.withLock { state throws(PolicyRejection) in
+            rejection = try state.withLock { state throws(PolicyRejection) in
                 try state.arrive(&call, outer, at: now)
                 return call.isInside ? state.admit(&call, at: now) : nil
             }
@@ -20,15 +20,15 @@ extension ResiliencePolicy {
             report(.rejected(by: error.part, error.error))
             throw error.error
         }
-        return call.isInside ? try admitted(&call, refusal, at: now) : nil
+        return call.isInside ? try admitted(&call, rejection, at: now) : nil
     }
 
     /// Waits for the rate limit and the bulkhead, and then starts the first attempt.
     @usableFromInline
     func enter(_ call: inout PolicyCall) async throws -> PolicyCall.Start {
         do {
-            if let turn = call.turn {
-                try await time.sleep(until: turn.permit)
+            if let reservation = call.turn {
+                try await time.sleep(until: reservation.permit)
                 let now = time.now()
                 try state.withLock { try $0.takePlace(&call, at: now) }
             }
@@ -51,8 +51,8 @@ extension ResiliencePolicy {
         }
         call.isInside = true
         let now = time.now()
-        let refusal = state.withLock { $0.admit(&call, at: now) }
-        return try admitted(&call, refusal, at: now)
+        let rejection = state.withLock { $0.admit(&call, at: now) }
+        return try admitted(&call, rejection, at: now)
     }
 
     /// Handles a failed attempt: starts the next one after its backoff, or throws the call's final error.
@@ -71,9 +71,9 @@ extension ResiliencePolicy {
             do { try await time.sleep(for: wait) } catch { throw ended(&call, .cancelled, at: time.now(), error) }
             now = time.now()
         }
-        if let refusal = state.withLock({ $0.beginAttempt(&call, at: now) }) {
-            report(.rejected(by: refusal.part, refusal.error))
-            throw ended(&call, .failed, at: now, refusal.error)
+        if let rejection = state.withLock({ $0.beginAttempt(&call, at: now) }) {
+            report(.rejected(by: rejection.part, rejection.error))
+            throw ended(&call, .failed, at: now, rejection.error)
         }
         reportProbing(call.leave)
         return call.begin(at: now)
@@ -106,21 +106,21 @@ extension ResiliencePolicy {
     ) -> PolicyState.Failure {
         let error = names.error(of: call, lateness, cause, at: now)
         let isCancelled = lateness == .inTime && Task.isCancelled
-        let refusal = error as? ResilienceError
-        let isOwnRefusal = refusal.map { $0.policy == names.breaker || $0.policy == names.adaptiveBreaker } ?? false
+        let known = error as? ResilienceError
+        let isOwnRejection = known.map { $0.policy == names.breaker || $0.policy == names.adaptiveBreaker } ?? false
         let decision: RetryDecision
-        if isCancelled || isOwnRefusal || lateness == .callTooLate {
+        if isCancelled || isOwnRejection || lateness == .callTooLate {
             decision = .stop
         } else {
             decision = classify?(error) ?? safety.decision(on: error)
         }
-        let isHurried = call.isHurried(lateness, since: call.begun)
+        let isExcused = call.isHurried(lateness, since: call.begun)
         return PolicyState.Failure(
             error: error, lateness: lateness,
-            outcome: isHurried ? .ignored : Self.verdict(on: error, lateness, outcome), decision: decision,
+            outcome: isExcused ? .ignored : Self.verdict(on: error, lateness, outcome), decision: decision,
             // `Deadline.runInCurrentTask` in the body cancels this task too, which counts as a failure.
-            isCancelled: isCancelled && refusal?.code != .deadlineExceeded,
-            isDropped: !isHurried && (lateness != .inTime || ConcurrencyLimit.Outcome.of(error) == .dropped))
+            isCancelled: isCancelled && known?.code != .deadlineExceeded,
+            isDropped: !isExcused && (lateness != .inTime || ConcurrencyLimit.Outcome.of(error) == .dropped))
     }
 
     /// Records a failed attempt, and returns the backoff before the next one or throws the call's final error.
@@ -158,20 +158,20 @@ extension ResiliencePolicy {
     }
 
     private func admitted(
-        _ call: inout PolicyCall, _ refusal: PolicyRejection?, at now: MonotonicTime
+        _ call: inout PolicyCall, _ rejection: PolicyRejection?, at now: MonotonicTime
     ) throws -> PolicyCall.Start {
         report(.admitted(waited: now - call.started))
-        if let refusal {
-            report(.rejected(by: refusal.part, refusal.error))
-            throw ended(&call, .failed, at: now, refusal.error)
+        if let rejection {
+            report(.rejected(by: rejection.part, rejection.error))
+            throw ended(&call, .failed, at: now, rejection.error)
         }
         reportProbing(call.leave)
         return call.begin(at: now)
     }
 
     /// Reports the transition to half-open when the first probe gets its permit.
-    func reportProbing(_ leave: PolicyCall.BreakerLeave) {
-        guard onEvent != nil, let permit = leave.breaker?.permit, permit.isFirstProbe else { return }
+    func reportProbing(_ permits: PolicyCall.BreakerLeave) {
+        guard onEvent != nil, let permit = permits.breaker?.permit, permit.isFirstProbe else { return }
         report(.breakerChanged(CircuitBreaker.Transition(from: .open(until: permit.started), to: .halfOpen)))
     }
 

@@ -44,7 +44,7 @@ public final class ResiliencePolicy: Sendable {
         let (changed, settings) = state.withLock { state in
             (state.reconfigure(configuration, on: time, at: now), state.settings)
         }
-        // This has no effect on a part that was just created.
+        // The bulkhead and the hedge have their own locks. If they were just created, this changes nothing.
         if let bulkhead = configuration.bulkhead { settings.bulkhead?.reconfigure(bulkhead) }
         if let hedge = configuration.hedge { settings.hedge?.withLock { $0.reconfigure(hedge, at: now) } }
         report(.reconfigured)

@@ -41,7 +41,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try value(key, expected) { range.contains($0) }
     }
 
-    /// A whole number of milliseconds; the key should end in `Milliseconds`.
+    /// Decodes a whole number of milliseconds. The key should end in `Milliseconds`.
     func milliseconds(
         _ key: Key, in range: ClosedRange<Duration> = .zero...Self.longest,
         default standard: @autoclosure () -> Duration
@@ -62,7 +62,6 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try milliseconds(key, in: range, default: .zero)
     }
 
-    /// Decodes an enum by its raw value.
     func choice<Choice: RawRepresentable<String> & CaseIterable>(
         _ key: Key, default standard: @autoclosure () -> Choice
     ) throws -> Choice {
@@ -74,7 +73,6 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return choice
     }
 
-    /// Decodes a nested object.
     func nested<Value: Decodable>(_ key: Key, default standard: @autoclosure () -> Value) throws -> Value {
         guard has(key) else { return standard() }
         if try container.decodeNil(forKey: key) { throw error(key, "an object") }
@@ -100,7 +98,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try container.decode(Value.self, forKey: key)
     }
 
-    /// Returns the error that says what `key` should have been, also for rules that span several members.
+    /// Returns an error that says what `key` should have been. Rules that span several members use it too.
     func error(_ key: Key, _ expected: String) -> DecodingError {
         Self.error("\(found(key)) is not \(expected)", at: container.codingPath + [key])
     }

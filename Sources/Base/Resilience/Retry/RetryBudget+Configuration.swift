@@ -5,7 +5,7 @@ extension RetryBudget {
     public struct Configuration: Hashable, Sendable {
         /// The retries allowed for each call: 0 to 10.
         public let share: Double
-        /// The additional retries allowed per second: 0 to 10,000. Those of a whole `window` may be used together.
+        /// The additional retries allowed per second: 0 to 10,000. A whole window's allowance may be used in one burst.
         public let floorPerSecond: Double
         /// The period over which calls and retries are counted: 1 s to an hour.
         public let window: Duration

@@ -2,9 +2,9 @@ public import ApusPrimitives
 
 /// Limits retries to a share of the current calls, plus a floor for clients with few calls.
 ///
-/// Without a budget, an outage multiplies the load by the number of attempts, at the worst moment. As in Finagle and
-/// Linkerd, with a sliding window: within any `window` there are at most `share × calls + floorPerSecond × window`
-/// retries. All calls to the same service share one budget. A pure value, used by `RetryPolicy.run`.
+/// Without a budget, an outage multiplies the load by the number of attempts. As in Finagle and Linkerd, any sliding
+/// `window` has at most `share × calls + floorPerSecond × window` retries. All calls to the same service share one
+/// budget. This is a pure value, which `RetryPolicy.run` uses.
 public struct RetryBudget: Sendable {
     struct Counts: Hashable, Sendable, AdditiveArithmetic {
         var calls = 0
@@ -39,8 +39,7 @@ public struct RetryBudget: Sendable {
         public let name: String
         public let configuration: Configuration
         public let numbers: Numbers
-        /// When the next retry is allowed if there are no further calls; nil for a budget that allows none without
-        /// calls.
+        /// The time until a retry is allowed if there are no further calls; nil if only further calls can earn one.
         public let retryAfter: Duration?
 
         func error(after prefix: String = "", policy: String? = nil, cause: (any Error)?) -> ResilienceError {
@@ -53,7 +52,6 @@ public struct RetryBudget: Sendable {
         }
     }
 
-    /// The number of buckets in the sliding window.
     static let buckets = 10
 
     /// Names the budget in its errors.
@@ -72,7 +70,7 @@ public struct RetryBudget: Sendable {
         window.add(Counts(calls: 1), at: now)
     }
 
-    /// Whether one more retry is allowed; if so, it counts. Nothing is refunded.
+    /// Returns whether one more retry is allowed, and if so charges it to the budget. It is never refunded.
     public mutating func withdraw(at now: MonotonicTime) -> Bool {
         let counts = window.total(at: now)
         guard counts.retries < configuration.allowed(for: counts.calls) else { return false }
@@ -86,14 +84,14 @@ public struct RetryBudget: Sendable {
             calls: counts.calls, retries: counts.retries, allowed: configuration.allowed(for: counts.calls))
     }
 
-    /// Why no retry is allowed at `now`.
+    /// Returns the counts that explain why no retry is allowed at `now`.
     public func shortage(at now: MonotonicTime) -> Shortage {
         Shortage(
             name: name, configuration: configuration, numbers: numbers(at: now),
             retryAfter: window.wait(from: now) { $0.retries < configuration.allowed(for: $0.calls) })
     }
 
-    /// The error when no retry is allowed.
+    /// Returns the error to throw when no retry is allowed.
     public func refusal(at now: MonotonicTime, cause: (any Error)? = nil) -> ResilienceError {
         shortage(at: now).error(cause: cause)
     }

@@ -1,20 +1,20 @@
 public import ApusPrimitives
 
 extension RetryPolicy {
-    /// What follows a failed attempt.
+    /// The action to take after a failed attempt.
     public enum Next: Hashable, Sendable {
-        /// The next attempt, after this wait.
+        /// Retry after this backoff.
         case wait(Duration)
         case giveUp(Reason)
     }
 
     /// Why there is no further attempt.
     public enum Reason: Hashable, Sendable {
-        /// The classification said `.stop`.
+        /// The error was classified as `.stop`.
         case notRetryable
         /// The attempt was the last that `maxAttempts` allows.
         case attemptsExhausted
-        /// The wait, of this length, would not end before the deadline.
+        /// A backoff of this length would not end before the deadline.
         case deadline(wait: Duration)
         /// The error asked for this wait, which is longer than `maxDelay`.
         case retryAfterTooLong(Duration)
@@ -22,11 +22,11 @@ extension RetryPolicy {
         case budgetExhausted(RetryBudget.Shortage)
     }
 
-    /// Decides what follows the failure of attempt number `n` (from 1).
+    /// Decides whether and when to retry after attempt number `n` (from 1) has failed.
     ///
     /// - Parameters:
     ///   - previous: the wait before attempt `n`; zero when there was none.
-    ///   - remaining: what is left until the deadline; nil without a deadline.
+    ///   - remaining: the time until the deadline; nil without a deadline.
     public func next(
         afterAttempt n: Int, decision: RetryDecision, previous: Duration = .zero, remaining: Duration? = nil,
         using random: inout some RandomNumberGenerator

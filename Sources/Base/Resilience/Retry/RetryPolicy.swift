@@ -42,7 +42,7 @@ public struct RetryPolicy: Hashable, Sendable {
     /// One attempt.
     public static let never = RetryPolicy(maxAttempts: 1)
 
-    /// The wait after attempt number `n` (from 1) failed, before `maxAttempts` or a deadline is considered.
+    /// Returns the backoff after attempt number `n` (from 1) has failed, ignoring `maxAttempts` and any deadline.
     ///
     /// - Parameter previous: the wait before attempt `n`, for decorrelated jitter; zero when there was none.
     public func delay(

@@ -5,7 +5,7 @@ extension ConcurrencyLimit {
     private static let steepest = 0.5
     /// A probe halves the limit for several latencies, so periodic probes are at least this many latencies apart.
     private static let latenciesBetweenProbes = 100.0
-    /// If a probe lowers the latency below this fraction, another follows at half its limit.
+    /// If a probe lowers the latency below this fraction of its previous value, another follows at half its limit.
     private static let improvement = 0.8
     /// The weight of a new sample when the baseline is measured without a probe.
     private static let freshness = 0.3
@@ -77,7 +77,7 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // Behind a queue the limit is always in use, and doubling would outrun a latency that depends on it.
+        // Requests are queueing, so the limit is always in use. Stop doubling it, as the latency would grow with it.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
         // If the latency fell, there was a queue, and half of it may be left. If it rose, the queue was still growing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
@@ -94,7 +94,7 @@ extension ConcurrencyLimit {
         settle(median, at: now)
     }
 
-    /// Returns the seconds from which a latency lowers the limit.
+    /// Returns the latency, in seconds, above which the limit is lowered.
     private func maxLatency(over baseline: Duration) -> Double {
         max(configuration.tolerance * baseline.seconds, targetLatency.seconds)
     }

@@ -18,10 +18,10 @@ extension ConcurrencyLimit {
         /// How often a busy limit is halved briefly to measure the latency without queueing again: 100 ms to 1 h. The
         /// effective interval is at least a hundred times that latency.
         public let probeInterval: Duration
-        /// The share of the limit, 0.01 to 1, that each priority may fill; a higher one at least as much as a lower.
+        /// The share of the limit that each priority may fill: 0.01 to 1. A higher priority never has a smaller share.
         public let shares: Shares
 
-        /// The share of the limit that requests of a priority may fill, together with all others in flight.
+        /// For each priority, the share of the limit that may be in use before its requests are rejected.
         public struct Shares: Hashable, Sendable {
             public let normal: Double
             public let background: Double

@@ -14,18 +14,18 @@ public import ApusPrimitives
 public struct ConcurrencyLimit: Sendable {
     /// How a request ended.
     public enum Outcome: Hashable, Sendable {
-        /// It got a response, and its latency counts.
+        /// The request got a response, and its latency counts.
         case completed
-        /// It timed out, or was rejected downstream for overload: the limit falls by the share of these.
+        /// The request timed out, or was shed downstream. The limit falls in proportion to the share of such requests.
         case dropped
-        /// Its latency does not count: it failed immediately, was served from a cache, or was cancelled.
+        /// The request failed immediately, was served from a cache, or was cancelled, so its latency does not count.
         case ignored
     }
 
     /// Permission for one request.
     public struct Permit: Hashable, Sendable {
         let started: MonotonicTime
-        /// The number of the probe that it belongs to, or zero.
+        /// The number of the probe during which the request was admitted, or zero.
         let probe: UInt64
     }
 
@@ -68,7 +68,7 @@ public struct ConcurrencyLimit: Sendable {
     public internal(set) var baseline: Duration?
     /// The median latency of the last window; nil before there was one.
     public internal(set) var latency: Duration?
-    /// A latency up to this never lowers the limit. Work that is batched gets cheaper as its latency grows.
+    /// A latency up to this never lowers the limit. This suits batched work, which gets cheaper as its latency grows.
     package var targetLatency: Duration = .zero
 
     var estimate: Double
@@ -100,7 +100,7 @@ public struct ConcurrencyLimit: Sendable {
     /// Whether the limit is lowered to measure the latency without a queue.
     public var isProbing: Bool { probe != nil }
 
-    /// The current limit for a request of this priority; at least 1.
+    /// Returns the current limit for a request of this priority; at least 1.
     @inline(__always)
     public func limit(for priority: RequestPriority) -> Int {
         priority == .critical
@@ -143,7 +143,7 @@ public struct ConcurrencyLimit: Sendable {
         return limit == before ? nil : limit
     }
 
-    /// Changes the settings; requests in flight and latencies are kept, and the limit is moved between the new bounds.
+    /// Changes the settings. Requests in flight and latencies are kept, and the limit is clamped to the new bounds.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         self.configuration = configuration
         set(estimate)
@@ -164,9 +164,9 @@ public struct ConcurrencyLimit: Sendable {
 
     /// Estimates when there will be room, given that about `limit` requests finish in each latency.
     private var roomAfter: Duration {
-        let turn = latency ?? baseline ?? .milliseconds(100)
-        let turns = 1 + Double(max(window.refused - 1, 0)) / Double(max(limit, 1))
-        return min(max(turn, .milliseconds(1)) * turns, .seconds(30))
+        let duration = latency ?? baseline ?? .milliseconds(100)
+        let rounds = 1 + Double(max(window.refused - 1, 0)) / Double(max(limit, 1))
+        return min(max(duration, .milliseconds(1)) * rounds, .seconds(30))
     }
 }
 

@@ -38,7 +38,7 @@ extension RequestPriority {
 
     public var headerValue: String { description }
 
-    /// Reads exactly what `headerValue` writes; nil for anything else, which is best taken as `.normal`.
+    /// Parses a `headerValue`. Returns nil for any other text, which should be treated as `.normal`.
     public init?(headerValue: some StringProtocol) {
         switch headerValue {
         case "sheddable": self = .sheddable
