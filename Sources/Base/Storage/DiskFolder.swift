@@ -51,18 +51,18 @@ package struct DiskFolder: Sendable {
     /// Creates the directory and its missing parents, and syncs their names so that they survive a power loss.
     package func create() throws {
         var new: [URL] = []
-        var folder = URL(filePath: path, directoryHint: .isDirectory).standardizedFileURL
-        while !FileManager.default.fileExists(atPath: folder.path(percentEncoded: false)), folder.path() != "/" {
-            new.append(folder)
-            folder.deleteLastPathComponent()
+        var directory = URL(filePath: path, directoryHint: .isDirectory).standardizedFileURL
+        while !FileManager.default.fileExists(atPath: directory.path(percentEncoded: false)), directory.path() != "/" {
+            new.append(directory)
+            directory.deleteLastPathComponent()
         }
         do {
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
         } catch {
             throw Failure.cannotBeMade(error)
         }
-        for folder in new {
-            let above = folder.deletingLastPathComponent().path(percentEncoded: false)
+        for directory in new {
+            let above = directory.deletingLastPathComponent().path(percentEncoded: false)
             try DiskFile(above, .read, disk: disk).sync()
         }
     }

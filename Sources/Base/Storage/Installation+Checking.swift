@@ -1,5 +1,5 @@
 extension Installation {
-    /// - Parameter whole: an enclosing directory that cannot do without this one.
+    /// - Parameter whole: an enclosing directory that is unusable without this one.
     @discardableResult
     func inspect(
         _ parts: [Part], includingRecorded: Bool, acceptsSignals: Bool, within whole: String? = nil
@@ -82,7 +82,7 @@ extension Installation {
 
     private func location(of part: Part) -> String { part.location ?? folder.file(part.name) }
 
-    /// - Parameter whole: the directory that cannot do without the part.
+    /// - Parameter whole: the directory that is unusable without the part.
     private func error(_ part: Part, _ finding: String, whole: String?) -> InstallationError {
         let exists = part.location == nil ? folder.has(part.name) : part.mark != nil
         let afresh =

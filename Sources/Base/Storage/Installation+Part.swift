@@ -37,7 +37,7 @@ extension Installation {
         }
     }
 
-    /// What the caller found in an `inspected` part.
+    /// The identity and generation that the caller found in an `inspected` part.
     package struct Mark: Sendable, Equatable {
         /// Must equal the recorded one. It has no tabs or line breaks.
         package var identity: String

@@ -19,11 +19,11 @@ package struct Installation: Sendable {
     let advice: String
     let wayOut: WayOut
 
-    /// What an error offers to an operator who cannot restore a part.
+    /// The option that an error offers to an operator who cannot restore a part.
     package enum WayOut: String, Sendable {
-        /// Going on without that part.
+        /// Continuing without that part.
         case withoutPart = "separable"
-        /// Only a new directory, because the other parts are useless or unsafe without it.
+        /// Starting with a new directory, because the other parts are useless or unsafe without that part.
         case newDirectory = "inseparable"
     }
 

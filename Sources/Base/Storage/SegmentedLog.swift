@@ -144,8 +144,8 @@ package final class SegmentedLog {
             guard CRC32C.checksum(payload) == header.checksum else { break }
             do {
                 try visit(payload, position)
-            } catch let flaw as ByteReader.Malformed {
-                throw damage(at: position, "expected \(flaw.expected)")
+            } catch let malformed as ByteReader.Malformed {
+                throw damage(at: position, "expected \(malformed.expected)")
             }
             rest = rest.dropFirst(header.frameBytes)
             position.byte += header.frameBytes
