@@ -1,7 +1,7 @@
 import ApusPrimitives
 import Foundation
 
-/// Unbuffered text for a person. It is dropped if nobody reads it or the disk is full, where `FileHandle.write(_:)` would crash.
+/// Unbuffered text output. It drops text on a closed pipe or a full disk, where `FileHandle.write(_:)` would crash.
 public enum StandardStream: Sendable {
     case output, error
 
