@@ -44,7 +44,7 @@ public struct PNCounter: CRDT {
     }
 }
 
-/// A counter whose `clear` takes away exactly what it has seen. It keeps every addition until then.
+/// A counter whose `clear` removes exactly the additions that it has seen. It stores every addition until then.
 public struct ORCounter: CRDT {
     public static var typeName: String { "ORCounter" }
 

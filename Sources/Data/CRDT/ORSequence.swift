@@ -1,6 +1,6 @@
 /// A list that replicas edit concurrently. Elements keep their order everywhere, and removals leave no tombstones.
 ///
-/// Runs that two replicas insert at the same place at the same time may interleave.
+/// Runs that two replicas concurrently insert at the same position may interleave.
 public struct ORSequence<Element: CRDTElement>: CRDT {
     public static var typeName: String { "ORSequence<\(Element.elementName)>" }
 

@@ -1,6 +1,6 @@
 public import ApusPrimitives
 
-/// A place in an `ORSequence`. There is always another between two (Weiss, Urso and Molli, "Logoot", 2009).
+/// A position in an `ORSequence`. There is always another between any two (Weiss, Urso and Molli, "Logoot", 2009).
 public struct SequencePosition: CRDTElement, Comparable {
     private struct Step: Hashable, Comparable {
         let digit: Int64
