@@ -2,7 +2,7 @@ public import ApusPrimitives
 
 /// Why a cache or its store failed, and what the caller can do about it.
 public struct CacheError: Error, Sendable, CustomStringConvertible {
-    /// Machine-readable reason. Open: stores can add their own codes.
+    /// A machine-readable reason. Stores can add their own codes.
     public struct Code: RawRepresentable, Hashable, Sendable {
         public let rawValue: String
 

@@ -78,7 +78,7 @@ struct EvictionPolicy {
         return Int32(bitPattern: victim.pointee.lastUse &- ghost.lastUse) < 0
     }
 
-    /// Nil if an entry has moved to the main queue instead.
+    /// Evicts and returns an entry, or returns nil if it has promoted one to the main queue instead.
     private mutating func nextVictim(comingToSmall: Int) -> CacheNode.Pointer? {
         if let node = small.oldest, small.weight + comingToSmall > smallTarget || main.oldest == nil {
             small.remove(node)

@@ -91,7 +91,7 @@ public final class LocalCache<Key: Hashable & Sendable, Value: Sendable>: @unche
         write(isFreeing: true) { $0.removeAll { _ in true } }
     }
 
-    /// Frees all that has expired or was removed; writes do that a little at a time. Takes time in proportion to the count.
+    /// Frees all expired and removed entries, in time linear in the count. Writes also do this incrementally.
     public func removeExpired() {
         let now = time.now()
         write(isFreeing: true) { $0.removeAll { $0.pointee.expires <= now } }
@@ -112,7 +112,7 @@ public final class LocalCache<Key: Hashable & Sendable, Value: Sendable>: @unche
         }
     }
 
-    /// In no order; does not count as a use.
+    /// All entries, in no particular order. Reading them does not count as a use.
     var contents: [Content] {
         writer.withLock { _ in
             (0...readers.table.mask).compactMap(readers.table.node).map {

@@ -53,16 +53,16 @@ public struct BestEffortMutex: ExclusiveLock {
         var random = SystemRandomNumberGenerator()
         var attempts = 0
         while true {
-            let (sent, answer) = try await ask(name, for: owner, until: limit)
-            switch answer {
+            let (sent, response) = try await ask(name, for: owner, until: limit)
+            switch response {
             case .granted(let token): return (token, sent)
             case .held(let other) where calls.time.now() >= limit:
                 throw CoordinationError(
                     .lockBusy, "\(name) is held by \(LockOwner(other).holder)", retry: .after(.zero))
             case .held:
                 attempts += 1
-                let pause = Self.polling.delay(afterAttempt: attempts, using: &random)
-                try await calls.time.sleep(until: min(limit, calls.time.now() + pause))
+                let backoff = Self.polling.delay(afterAttempt: attempts, using: &random)
+                try await calls.time.sleep(until: min(limit, calls.time.now() + backoff))
             }
         }
     }
@@ -73,12 +73,12 @@ public struct BestEffortMutex: ExclusiveLock {
         do {
             return try await calls.retrying(until: limit) {
                 let sent = calls.time.now()
-                let answer = try await calls.limited {
+                let response = try await calls.limited {
                     try await client.translating {
                         try await client.store.lock(Self.key(name), for: owner, ttl: calls.ttl)
                     }
                 }
-                return (sent, answer)
+                return (sent, response)
             }
         } catch {
             // The lock may have been granted. Release it in a separate task, because this one may be cancelled.

@@ -11,7 +11,7 @@ public struct LockOwner: Hashable, Sendable {
 
     /// The `holder` of its `BestEffortLockClient`, or the whole value if another program took the lock.
     public let holder: String
-    /// What a candidate of an election announced.
+    /// The value that the candidate of an election announced.
     public let announcement: String?
 
     init(_ value: Bytes) {

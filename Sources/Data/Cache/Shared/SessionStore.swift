@@ -4,16 +4,16 @@ import Foundation
 /// Sessions that all instances see, in a `CacheStore`. A store that loses its data signs everybody out.
 ///
 /// ```swift
-/// let sessions = SessionStore<Visitor>("web", store: redis, idleTimeout: .seconds(1800))
-/// let id = try await sessions.begin(Visitor(user: "ada"))     // for a cookie
-/// let visitor = try await sessions.session(id)
+/// let sessions = SessionStore<Login>("web", store: redis, idleTimeout: .seconds(1800))
+/// let id = try await sessions.begin(Login(user: "ada"))     // for a cookie
+/// let login = try await sessions.session(id)
 /// ```
 ///
 /// Every function throws `CacheError` or `CancellationError`. There is no fallback while the store is unavailable.
 public struct SessionStore<Session: Codable & Sendable>: Sendable {
     private struct Record: Codable {
         var session: Session
-        /// Seconds since 1970.
+        /// The end of the session's lifetime, in seconds since 1970.
         var ends: Double
     }
 
@@ -44,7 +44,7 @@ public struct SessionStore<Session: Codable & Sendable>: Sendable {
         return id
     }
 
-    /// Nil if it has ended or never existed. Starts the idle timeout again.
+    /// Returns the session and restarts its idle timeout; nil if it has ended or never existed.
     ///
     /// - Throws: also `DecodingError`.
     public func session(_ id: String) async throws -> Session? {

@@ -20,7 +20,7 @@ public final class SharedRateLimiter: Sendable {
     private let store: any CacheStore
     private let guardian: StoreGuard
     private let time: TimeSource
-    /// By a keyed hash, so that a long key takes no more memory than a short one.
+    /// The fallback limiter. It stores keyed hashes, so that a long key takes no more memory than a short one.
     private let local: Locked<(limiter: KeyedRateLimiter<Int>, decisions: Int)>
 
     /// - Parameters:
@@ -55,18 +55,18 @@ public final class SharedRateLimiter: Sendable {
     {
         guard permits > 0 else { return .zero }
         guard permits <= configuration.effectiveBurst else { throw refusal("\(permits) permits requested in one call") }
-        let patience = max(
+        let allowedWait = max(
             .zero, min(configuration.maxWait, deadline?.remaining(at: time.now()) ?? configuration.maxWait))
         if key.utf8.count <= Self.maxKeyBytes,
             let wait = try? await guardian.call({
                 try await store.reserve(
-                    permits, of: storeKey("limit", name, key), limit: configuration, patience: patience)
+                    permits, of: storeKey("limit", name, key), limit: configuration, patience: allowedWait)
             })
         {
-            guard wait > patience else { return wait }
+            guard wait > allowedWait else { return wait }
             throw refusal(
                 "\(permits == 1 ? "the next permit" : "\(permits) permits") in \(DurationText.rounded(wait))",
-                after: wait - patience)
+                after: wait - allowedWait)
         }
         try Task.checkCancellation()
         let (hash, now) = (key.hashValue, time.now())

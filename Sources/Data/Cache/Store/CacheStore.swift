@@ -31,7 +31,7 @@ public protocol CacheStore: Sendable {
 
     /// Reads an entry of a cache, and tries to take the claim unless that is fresh for longer than `freshness`.
     ///
-    /// - Parameter freshness: nil tries in any case.
+    /// - Parameter freshness: with nil, it tries to take the claim however fresh the entry is.
     func lookUp(_ claim: CacheClaim, unlessFreshFor freshness: Duration?) async throws -> CacheLookup
 
     /// - Returns: false, with nothing done, if the claim has expired or its key was invalidated.

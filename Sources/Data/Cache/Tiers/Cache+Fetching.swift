@@ -10,7 +10,7 @@ extension Cache {
     func fetch(_ key: ExactKey, refreshing: Bool = false) async throws -> CacheReading<Value> {
         let asked = time.now()
         var (reading, began) = try await join(key, refreshing: refreshing)
-        // Without a local tier, no confirmed invalidation may be missed, and an older fetch may have missed one.
+        // Without a local tier, a read must see every confirmed invalidation, which an earlier fetch may have missed.
         if began < asked, local.maxWeight == 0 { reading = try await join(key, refreshing: refreshing).reading }
         if reading.isStale, !refreshing { count(\.staleReads) }
         return reading
@@ -28,12 +28,12 @@ extension Cache {
             let wait = try state.withLock { try $0.rate?.acquire(at: now) } ?? .zero
             if wait > .zero { try await time.sleep(for: wait) }
             try await bulkhead.acquire()
-        } catch let refusal as ResilienceError {
+        } catch let rejection as ResilienceError {
             count(\.refusedLoads)
             throw CacheError(
                 .overloaded, "the origin of '\(name)' is at its limit",
-                retry: .after(refusal.retryAfter ?? .seconds(1)),
-                cause: refusal)
+                retry: .after(rejection.retryAfter ?? .seconds(1)),
+                cause: rejection)
         }
         defer { bulkhead.release() }
         count(\.loads)

@@ -4,7 +4,6 @@ import ApusResilience
 import Synchronization
 
 extension Cache {
-    /// How many keys go to the store in one call.
     private static var batch: Int { 256 }
 
     /// Drops the key from every tier and instance. Call it after each change of the origin, including a creation.
@@ -31,7 +30,7 @@ extension Cache {
         try await send(nil, number: begin(invalidating: nil))
     }
 
-    /// Sends what the store has not confirmed.
+    /// Resends the invalidations that the store has not confirmed.
     func sendPending() async throws {
         while let (keys, number) = state.withLock({ $0.pending.next(limit: Self.batch) }) {
             try await send(keys, number: number)
@@ -64,7 +63,7 @@ extension Cache {
         guard let store else { return }
         do {
             if keys == nil {
-                // It may take longer than the guard allows.
+                // This bypasses the guard, because invalidating all keys may take longer than its timeout.
                 try await store.invalidate(nil, in: name)
             } else {
                 try await guardian.call { try await store.invalidate(keys, in: name) }
@@ -84,7 +83,7 @@ extension Cache {
             for key in keys ?? [] { state.filter.insert(key) }
             if keys == nil { state.filter.discard() }
         }
-        // Void before the removal, so that no fetch stores afterwards; and again for any that read the entry meanwhile.
+        // Void fetches before the removal, so that none stores later, and again for any that read the entry meanwhile.
         voidFetches(of: exact)
         if let exact { exact.forEach(local.remove) } else { local.removeAll() }
         voidFetches(of: exact)

@@ -85,14 +85,14 @@ extension Cache {
         _ = await Task { await ask { try await store.update(claim, .release) } }.value
     }
 
-    /// Nil if the store fails.
-    private func ask<Answer: Sendable>(_ call: @Sendable () async throws -> Answer) async -> Answer? {
-        let answer = try? await guardian.call(call)
-        if answer == nil, !Task.isCancelled { count(\.storeFailures) }
-        return answer
+    /// Calls the store, and returns nil if that fails.
+    private func ask<Response: Sendable>(_ call: @Sendable () async throws -> Response) async -> Response? {
+        let response = try? await guardian.call(call)
+        if response == nil, !Task.isCancelled { count(\.storeFailures) }
+        return response
     }
 
-    /// Nil if it is not to be shared.
+    /// Encodes an entry for the store, or returns nil if it must not be shared.
     private func encode(_ entry: CacheEntry<Value>) -> SharedEntry? {
         let (freshFor, staleFor) = (entry.freshUntil - time.now(), entry.value == nil ? .zero : settings.staleFor)
         guard freshFor + staleFor > .zero else { return nil }

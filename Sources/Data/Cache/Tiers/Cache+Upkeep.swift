@@ -7,7 +7,6 @@ import Metrics
 import Synchronization
 
 extension Cache {
-    /// The number of refreshes that run concurrently.
     private static var refreshers: Int { 8 }
 
     private static var listingInterval: Duration { .seconds(600) }

@@ -163,8 +163,8 @@ public final class Cache<Value: Codable & Sendable>: Service, Sendable {
 
     @inline(never)
     private func isServed(stale entry: AnyCacheEntry, for key: ExactKey, at now: MonotonicTime) -> Bool {
-        let patience = entry.originIsDown ? settings.staleFor : settings.staleWhileRevalidate
-        guard !entry.isAbsent, now < freshUntil(entry) + patience, isRunning.load(ordering: .relaxed) else {
+        let maxStale = entry.originIsDown ? settings.staleFor : settings.staleWhileRevalidate
+        guard !entry.isAbsent, now < freshUntil(entry) + maxStale, isRunning.load(ordering: .relaxed) else {
             return false
         }
         refresh(key, entry, at: now)

@@ -10,14 +10,14 @@ final class CacheFetch: Sendable {
 }
 
 /// A type-erased entry of the local tier, so that its table is specialized for this one class.
-// Safe: it and its only subclass have constants and atomics alone.
+// Safe: this class and its only subclass have only constants and atomics.
 @usableFromInline
 class AnyCacheEntry: @unchecked Sendable {
     let isAbsent: Bool
     let version: Int64?
     let freshUntil: MonotonicTime
     let fetch: CacheFetch
-    /// Stops at the count that makes it hot, so that cores do not contend for it.
+    /// The number of reads. It stops rising once the entry is hot, so that cores do not contend for it.
     private let reads = Atomic(0)
     private let hotSince = Atomic(Int64.max)
     private let quietUntil = Atomic(Int64.min)
@@ -27,7 +27,7 @@ class AnyCacheEntry: @unchecked Sendable {
         (self.isAbsent, self.version, self.freshUntil, self.fetch) = (isAbsent, version, freshUntil, fetch)
     }
 
-    /// Counts a read.
+    /// Counts a read, and returns whether the entry is hot.
     func isHot(after count: Int, at now: MonotonicTime) -> Bool {
         guard hotSince.load(ordering: .relaxed) == .max else { return true }
         guard reads.add(1, ordering: .relaxed).newValue >= count else { return false }
@@ -35,13 +35,13 @@ class AnyCacheEntry: @unchecked Sendable {
         return true
     }
 
-    /// How long it took to become hot; nil if it has not.
+    /// The time that the entry took to become hot; nil if it is not hot.
     var warmUp: Duration? {
         let moment = hotSince.load(ordering: .relaxed)
         return moment == .max ? nil : MonotonicTime(nanoseconds: moment) - fetch.began
     }
 
-    /// True for one caller in each `pause`.
+    /// Returns true for one caller in each `interval`, which should then refresh the entry.
     func takeTurnToRefresh(at now: MonotonicTime, pause: Duration) -> Bool {
         let until = quietUntil.load(ordering: .relaxed)
         return now.nanoseconds >= until

@@ -36,7 +36,7 @@ public struct CacheStatistics: Hashable, Sendable {
     /// Loads that the budget did not allow.
     public internal(set) var refusedLoads = 0
     public internal(set) var staleReads = 0
-    /// Reads that the Bloom filter answered.
+    /// Reads of keys that the Bloom filter ruled out.
     public internal(set) var filteredReads = 0
     /// Calls of the store that failed or were rejected.
     public internal(set) var storeFailures = 0

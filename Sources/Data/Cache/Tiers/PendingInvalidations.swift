@@ -13,7 +13,7 @@ struct PendingInvalidations: Sendable {
     private var latest = 0
     /// Invalidations up to this number must be resent. Later ones are still on their first attempt.
     private var due = 0
-    /// Nil for all keys.
+    /// The recently confirmed invalidations. A nil key stands for all keys.
     private var confirmed: Deque<(key: String?, at: MonotonicTime)> = []
 
     init(maxCount: Int) { self.maxCount = maxCount }
@@ -47,7 +47,7 @@ struct PendingInvalidations: Sendable {
         for key in sent.map(ExactKey.init) where keys[key] ?? .max <= number { keys[key] = nil }
     }
 
-    /// Makes the invalidations that were confirmed within `doubt` pending again.
+    /// Makes the invalidations that were confirmed within `failoverWindow` pending again.
     mutating func storeWentAway(at now: MonotonicTime) {
         let doubted = exchange(&confirmed, with: []).filter { now <= $0.at + Self.doubt }.map(\.key)
         if !doubted.isEmpty { failed(add(doubted.contains(nil) ? nil : doubted.compactMap { $0 })) }

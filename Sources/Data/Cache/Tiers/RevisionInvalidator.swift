@@ -26,7 +26,7 @@ public final class RevisionInvalidator<Value: Codable & Sendable>: Service, Send
     /// Follows until graceful shutdown or cancellation.
     public func run() async throws {
         try await runUntilShutdown { [self] in
-            let pauses = RetryPolicy(
+            let backoff = RetryPolicy(
                 maxAttempts: .max, baseDelay: .milliseconds(50), maxDelay: .seconds(3), jitter: .full)
             var (failures, random) = (0, SystemRandomNumberGenerator())
             while true {
@@ -39,7 +39,7 @@ public final class RevisionInvalidator<Value: Codable & Sendable>: Service, Send
                     }
                 }
                 failures += 1
-                try await cache.time.sleep(for: pauses.delay(afterAttempt: failures, using: &random))
+                try await cache.time.sleep(for: backoff.delay(afterAttempt: failures, using: &random))
             }
         }
     }
