@@ -10,11 +10,11 @@ extension CassandraClient {
     func perform(_ statements: [CQLStatement], batch: CQLBatchKind?, options: CQLOptions) async throws -> CQLResult {
         try check(statements, options)
         let deadline = deadline(from: TimeSource.continuous.now())
-        var answer = try await bounded { try await route(statements, batch: batch, options: options, begin: $0) }
-        if answer.result.changedSchema, await !topology.awaitSchema(of: answer.coordinator, until: deadline) {
-            answer.result.warnings.append("not all nodes may have the new schema yet")
+        var response = try await bounded { try await route(statements, batch: batch, options: options, begin: $0) }
+        if response.result.changedSchema, await !topology.awaitSchema(of: response.coordinator, until: deadline) {
+            response.result.warnings.append("not all nodes may have the new schema yet")
         }
-        return answer.result
+        return response.result
     }
 
     /// The next timestamp; it is greater than `earlier` unless that is more than `lead` microseconds ahead.

@@ -68,7 +68,7 @@ public final class CassandraClient: Service, Sendable {
         CQLRows(client: self, statement: statement, options: options)
     }
 
-    /// Keeps the ring current while no calls come, and closes the client at graceful shutdown or cancellation.
+    /// Refreshes the token ring even while the client is idle, and closes it at graceful shutdown or cancellation.
     public func run() async throws {
         defer { close() }
         try await runUntilShutdown { [topology] in

@@ -12,17 +12,17 @@ public struct CassandraSettings: Hashable, Sendable {
     public var maxTries = 3
     /// The hedging of idempotent statements to the next node; nil disables it.
     public var speculation: Hedge.Configuration? = Hedge.Configuration(minimumDelay: .milliseconds(10))
-    /// How many requests may be unanswered on the connection to one node, at most 32,767; one more goes to the next node.
+    /// The maximum number of pending requests to one node, at most 32,767. Further ones go to the next node.
     public var maxStreams = 4_096
     /// The maximum total size of those requests, in bytes. A single request may be larger.
     public var maxPendingBytes = 64 << 20
-    /// How many calls may be under way; one more is `.overloaded`.
+    /// The maximum number of concurrent calls. Further ones fail with `.overloaded`.
     public var maxPendingCalls = 50_000
     /// A larger request is `.invalid`. The server closes a connection at more than its own limit, by default the same.
     public var maxRequestBytes = 16 << 20
     /// A larger reply closes its connection.
     public var maxReplyBytes = 256 << 20
-    /// How many prepared statements are remembered; with one more, all are forgotten and prepared again when used.
+    /// The maximum number of cached prepared statements. Beyond it, all are dropped, and prepared again when used.
     public var maxPreparedStatements = 4_096
 
     public init() {}

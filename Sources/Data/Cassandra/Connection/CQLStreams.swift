@@ -19,11 +19,11 @@ struct CQLStreams {
         /// The heartbeat is overdue, and the caller must probe the node on a new connection.
         case probing
         case silent
-        /// Half of the ids are held by requests that will not be answered any more.
+        /// Half of the stream IDs are held by requests that will never get a response.
         case clogged
     }
 
-    /// Heartbeats have an id to themselves.
+    /// The stream ID that is reserved for heartbeats.
     private static let heartbeat: Int16 = 0
     /// The heartbeat interval of an idle connection, which keeps firewalls from dropping it.
     private static let maxIdle = Duration.seconds(30)
@@ -78,7 +78,7 @@ struct CQLStreams {
         if asked != nil { asked = now }
     }
 
-    /// The node has responded to a probe.
+    /// Records that the node has responded to a probe.
     mutating func confirm(at now: MonotonicTime) {
         probed = nil
         confirmed = now
@@ -117,7 +117,7 @@ struct CQLStreams {
         return .asking
     }
 
-    /// - Returns: those that waited; nil if it had failed before.
+    /// - Returns: the waiters of the pending requests; nil if the connection had already failed.
     mutating func fail(_ error: CassandraError) -> [Waiter<CQLFrame>]? {
         guard failure == nil else { return nil }
         (failure, outbox) = (error.with(mayHaveHappened: false), ByteBuffer())

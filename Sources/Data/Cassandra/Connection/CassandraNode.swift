@@ -41,11 +41,11 @@ final class CassandraNode: Sendable {
         connection?.fail(error)
     }
 
-    private func dial(after pause: Duration) throws -> Signal<CassandraConnection> {
+    private func dial(after backoff: Duration) throws -> Signal<CassandraConnection> {
         let (dial, isNew) = try state.withLock { state in
             if let end = state.end { throw end }
             if let dial = state.dial { return (dial, false) }
-            if let refusal = state.refusal, TimeSource.continuous.now() < refusal.at + pause { throw refusal.error }
+            if let last = state.refusal, TimeSource.continuous.now() < last.at + backoff { throw last.error }
             let dial = Signal<CassandraConnection>()
             if let made = state.connection, made.isOpen {
                 dial.send(made)

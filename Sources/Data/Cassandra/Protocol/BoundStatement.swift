@@ -5,14 +5,14 @@ struct PreparedStatement: Hashable, Sendable {
     let id: ByteBuffer
     let keyspace: String
     let markers: [CQLColumn]
-    /// Which markers make the partition key, in its order; none unless all of it is bound.
+    /// The indices of the markers that form the partition key, in its order; empty unless the whole key is bound.
     let partitionKey: [Int]
 }
 
 /// A statement with its encoded values.
 struct BoundStatement: Sendable {
     let statement: CQLStatement
-    /// Nil for one without values, which is sent as text.
+    /// Nil for a statement without values, which is sent as text.
     let prepared: PreparedStatement?
     /// The count of the values, followed by each with its length.
     private(set) var values = ByteBuffer()

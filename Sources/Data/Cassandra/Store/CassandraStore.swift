@@ -5,15 +5,15 @@ import Foundation
 
 /// A `ConsistentStore` in one table of Cassandra. docs/guides/data/cassandra.md has what each level is there.
 ///
-/// Of two writes of a key, that with the greater timestamp stays. Plain writes are stamped by the client and lightweight
-/// transactions by their coordinator, so each kind also sets a column of its own, whose write time the other kind can read
-/// even after a deletion.
+/// The write with the greater timestamp wins when two share a key. The client stamps plain writes, and the coordinator
+/// stamps lightweight transactions. So each kind also sets a column of its own, whose write time the other kind can
+/// read even after a deletion.
 public struct CassandraStore: ConsistentStore {
-    /// The sources in a token: the timestamps of the session's last writes that a quorum has, and that one replica has.
+    /// The keys in a session token for the timestamps of its last write to a quorum and its last to one replica.
     private static let (onQuorum, onOne) = ("quorum", "one")
-    /// How far a timestamp may be ahead of the clock that is to follow it, in microseconds.
+    /// The maximum number of microseconds by which the clock is advanced to follow an earlier write's timestamp.
     private static let maxLead: Int64 = 5_000_000
-    /// For how many seconds a deleted key keeps its row.
+    /// The number of seconds for which a deleted key keeps its row.
     private static let keptAfterDeletion = 3_600
     private static let maxTransactions = 3
 
@@ -77,7 +77,7 @@ public struct CassandraStore: ConsistentStore {
         return Receipt(consistency.level, token: SessionToken([isWeak ? Self.onOne : Self.onQuorum: timestamp]))
     }
 
-    /// Writes by Paxos, and again if a plain write before it has a greater timestamp and so hides it.
+    /// Writes with Paxos, and repeats the write if an earlier plain write has a greater timestamp and so hides it.
     ///
     /// - Returns: a timestamp that is not before that of the write.
     private func transact(_ values: [CQLValue], on key: String) async throws -> Int64 {

@@ -47,7 +47,7 @@ extension CassandraTopology {
 
     private static var wallClock: Int64 { Int64(Date().timeIntervalSince1970 * 1e6) }
 
-    /// By how many microseconds the node's clock is ahead at least; behind if negative.
+    /// Returns a lower bound on how many microseconds the node's clock is ahead, or behind if it is negative.
     private func lead(of connection: CassandraConnection) async -> Int64? {
         let before = Self.wallClock
         let rows = try? await dialer.limited {

@@ -2,16 +2,15 @@ import ApusPrimitives
 import ApusResilience
 import Logging
 
-/// Knows the ring, follows its changes on a connection of its own, and says in which order nodes are to be tried.
+/// Tracks the token ring on a control connection, and chooses the order in which nodes are tried.
 final class CassandraTopology: Sendable {
     private struct State {
         var ring: TokenRing?
-        /// Those that statements are sent to.
+        /// The nodes that statements are sent to.
         var nodes: [CassandraNode] = []
         var control: CassandraConnection?
         /// The queued refresh. A caller that knows of a change needs one that has not started yet.
         var next: Signal<Void>?
-        /// The refresh in progress.
         var current: Signal<Void>?
         var isReading = false
         var read = MonotonicTime.zero
@@ -37,12 +36,12 @@ final class CassandraTopology: Sendable {
 
     var nodes: [CassandraNode] { state.withLock { $0.nodes } }
 
-    /// The replicas first, then the other local nodes, then those without a connection.
+    /// Returns the nodes to try: the replicas first, then the other local nodes, then those without a connection.
     ///
     /// - Parameter spreads: false keeps the replicas in the order of the ring, so that proposals meet on one coordinator.
     func plan(for statement: BoundStatement?, spreads: Bool) async throws -> [CassandraNode] {
         if state.withLock({ $0.ring == nil }) { try await (state.withLock { $0.current } ?? refresh()).value }
-        let (ring, nodes, turn) = state.withLock { state in
+        let (ring, nodes, rotation) = state.withLock { state in
             if spreads { state.turn += 1 }
             return (state.ring, state.nodes, state.turn)
         }
@@ -55,20 +54,19 @@ final class CassandraTopology: Sendable {
         }
         let others = nodes.filter { node in !replicas.contains { $0 === node } }
         var (up, down) = ([CassandraNode](), [CassandraNode]())
-        for node in replicas.rotated(by: spreads ? turn : 0) + others.rotated(by: turn) {
+        for node in replicas.rotated(by: spreads ? rotation : 0) + others.rotated(by: rotation) {
             if node.probe() { up.append(node) } else { down.append(node) }
         }
         if state.withLock({ !$0.isReading && $0.control?.isOpen != true }) { refresh() }
         return up + down
     }
 
-    /// Call this periodically.
+    /// Refreshes the ring if that is due. Call this periodically.
     func maintain() {
         let now = TimeSource.continuous.now()
         if state.withLock({ $0.control?.isOpen != true || now - $0.read > Self.maxAge }) { refresh() }
     }
 
-    /// Reads the ring again.
     @discardableResult
     func refresh() -> Signal<Void> {
         let (next, starts) = state.withLock { state in
@@ -167,7 +165,7 @@ final class CassandraTopology: Sendable {
 }
 
 extension [CassandraNode] {
-    fileprivate func rotated(by turn: Int) -> Self {
-        isEmpty ? [] : Array(self[(turn % count)...] + self[..<(turn % count)])
+    fileprivate func rotated(by offset: Int) -> Self {
+        isEmpty ? [] : Array(self[(offset % count)...] + self[..<(offset % count)])
     }
 }

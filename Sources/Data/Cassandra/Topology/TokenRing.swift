@@ -55,7 +55,7 @@ struct TokenRing: Sendable {
         case .simple(let copies): chosen = walk(from: token, count: min(copies, members.count)) { _ in true }
         case .networkTopology(let copies):
             let count = min(copies[dataCenter] ?? 0, owners.count)
-            // A rack is taken twice only as often as there are more copies than racks.
+            // A rack is repeated only as many times as the number of replicas exceeds the number of racks.
             var (racks, repeats) = (Set<String>(), count - owners.racks)
             chosen = walk(from: token, count: count) { member in
                 guard member.dataCenter == dataCenter else { return false }

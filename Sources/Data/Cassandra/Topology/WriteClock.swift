@@ -12,8 +12,8 @@ struct WriteClock {
     private var origin: (microseconds: Int64, at: MonotonicTime) = (0, .zero)
     private var last: Int64 = 0
 
-    /// - Parameter leads: how far the clocks of some nodes are ahead of `microseconds` at least. Without any, a clock that
-    ///   has been set runs on.
+    /// - Parameter leads: lower bounds on how far the clocks of some nodes are ahead of `microseconds`. If it is empty,
+    ///   a clock that is already set stays unchanged.
     /// - Returns: the correction. The wall clock is corrected only if all nodes disagree in the same direction.
     @discardableResult
     mutating func set(to microseconds: Int64, leads: [Int64], at now: MonotonicTime) -> Int64 {

@@ -102,13 +102,13 @@ struct CQLSortKey: Comparable {
         var digits: [UInt8] = []
         for (index, byte) in unscaled.enumerated() {
             var carry: Int = isNegative ? Int(~byte) + (index == unscaled.count - 1 ? 1 : 0) : Int(byte)
-            var place: Int = 0
-            while place < digits.count || carry > 0 {
-                if place == digits.count { digits.append(0) }
-                carry += Int(digits[place]) * 256
-                digits[place] = UInt8(carry % 10)
+            var position: Int = 0
+            while position < digits.count || carry > 0 {
+                if position == digits.count { digits.append(0) }
+                carry += Int(digits[position]) * 256
+                digits[position] = UInt8(carry % 10)
                 carry /= 10
-                place += 1
+                position += 1
             }
         }
         bytes.append(digits.isEmpty ? 1 : isNegative ? 0 : 2)

@@ -18,7 +18,6 @@ public struct CQLColumn: Hashable, Sendable {
 }
 
 extension CQLType {
-    /// How deep types may nest.
     static let maxDepth = 32
 
     private static let native: [UInt16: CQLType] = [
@@ -57,7 +56,6 @@ extension CQLType {
         }
     }
 
-    /// The type's name in CQL.
     var name: String {
         switch self {
         case .list(let element): "list<\(element.name)>"
