@@ -22,11 +22,11 @@ public enum Consistency: Hashable, Sendable {
         case eventual
     }
 
-    /// What a call does when its level is currently unavailable.
+    /// The behaviour of a call when its level is currently unavailable.
     public enum Shortfall: Hashable, Sendable {
         /// Throws `ConsistencyError`: consistency before availability.
         case fail
-        /// Tries again at `eventual`, and says so in the receipt. A write that may have happened is not tried again.
+        /// Retries at `eventual`, and reports that in the receipt. A write that may have taken effect is not retried.
         case degrade
     }
 

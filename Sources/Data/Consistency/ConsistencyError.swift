@@ -2,7 +2,7 @@ public import ApusPrimitives
 
 /// Why a read or a write did not get its level, and what the caller can do about it.
 public struct ConsistencyError: Error, Sendable, CustomStringConvertible {
-    /// Machine-readable reason. Open: engines can add their own codes.
+    /// A machine-readable reason. Engines can add their own codes.
     public struct Code: RawRepresentable, Hashable, Sendable {
         public let rawValue: String
 

@@ -7,8 +7,8 @@ public import ApusPrimitives
 public protocol ConsistentStore: Sendable {
     var offer: ConsistencyOffer { get }
 
-    /// The token of the answer covers that of a write of the key only if the value is no older than that write. An engine that
-    /// cannot tell returns the empty token.
+    /// Reads a key. The response's token may cover a write of the key only if the value is at least as new as that
+    /// write. An engine that cannot determine this returns the empty token.
     func load(_ key: String, at consistency: Consistency) async throws -> Answer<Bytes?>
 
     /// - Parameter value: nil deletes the key.

@@ -12,7 +12,7 @@ public struct CachedKeys: ConsistentStore {
 
         var value: Bytes?
         var token: SessionToken
-        /// Identifies the instance whose clock `freshAt` refers to. Others cannot tell the age of the entry.
+        /// Identifies the instance whose clock `freshAt` refers to. Other instances cannot compute the entry's age.
         var loader: UInt64
         /// When the value was known to be the newest.
         var freshAt: MonotonicTime?
@@ -86,6 +86,6 @@ public struct CachedKeys: ConsistentStore {
 }
 
 extension SessionToken {
-    /// An empty token proves nothing: it comes from an engine that cannot tell what a read has seen.
+    /// Returns whether this token covers `session`. An empty one never does, as its engine cannot track reads.
     fileprivate func vouches(for session: SessionToken) -> Bool { !positions.isEmpty && covers(session) }
 }

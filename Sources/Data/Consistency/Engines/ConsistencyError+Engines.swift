@@ -14,7 +14,7 @@ extension ConsistencyError {
 func reaching<Value: Sendable>(
     _ engine: String, within timeout: Duration, writing: Bool = false, _ call: @Sendable () async throws -> Value
 ) async throws -> Value {
-    func away(_ cause: any Error, mayHaveHappened: Bool) -> ConsistencyError {
+    func unavailable(_ cause: any Error, mayHaveHappened: Bool) -> ConsistencyError {
         ConsistencyError(
             .unavailable, "\(engine) does not respond", retry: .after(.seconds(1)),
             mayHaveHappened: writing && mayHaveHappened, cause: cause)
@@ -23,10 +23,10 @@ func reaching<Value: Sendable>(
         return try await Deadline.within(timeout, call)
     } catch let error as ResilienceError where error.code == .deadlineExceeded {
         try Task.checkCancellation()
-        throw away(error, mayHaveHappened: true)
+        throw unavailable(error, mayHaveHappened: true)
     } catch let error as CoordinationError where [.unavailable, .timeout, .overloaded].contains(error.code) {
-        throw away(error, mayHaveHappened: error.mayHaveHappened)
+        throw unavailable(error, mayHaveHappened: error.mayHaveHappened)
     } catch let error as SQLError where error.retry == .soon || error.code == .outcomeUnknown {
-        throw away(error, mayHaveHappened: error.code == .outcomeUnknown)
+        throw unavailable(error, mayHaveHappened: error.code == .outcomeUnknown)
     }
 }

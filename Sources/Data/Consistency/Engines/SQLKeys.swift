@@ -6,11 +6,11 @@ public import ApusSQL
 /// fresh enough.
 ///
 /// Each write increments a counter in its transaction, and a replica's copy of that counter shows its position, so no
-/// server's clock is read. A replica that has reached a position seen on the primary is no staler than that sighting.
+/// server's clock is read. A replica that has reached a position of the primary is no staler than that observation.
 public final class SQLKeys: ConsistentStore {
     private struct Sighting {
         let time: MonotonicTime
-        /// By stripe.
+        /// The counter of each stripe.
         let positions: [String: Int64]
     }
 
@@ -49,7 +49,7 @@ public final class SQLKeys: ConsistentStore {
     private let state = Locked(State())
 
     /// - Parameters:
-    ///   - name: sets its keys apart from those of other stores in the database.
+    ///   - name: separates its keys from those of other stores in the database.
     ///   - replicas: copies that apply the primary's commits in order, such as PostgreSQL's streaming replicas.
     ///   - timeout: for each server that a call asks.
     public init(

@@ -37,7 +37,7 @@ private final class FrameLink: Sendable {
 
     private let addresses: [(host: String, port: Int)]
     private let certificate: SharedCertificate?
-    private let state = Locked<(client: FrameClient?, turn: Int)>((nil, 0))
+    private let state = Locked<(client: FrameClient?, dials: Int)>((nil, 0))
 
     init(_ addresses: [(host: String, port: Int)], certificate: SharedCertificate?) {
         self.addresses = addresses
@@ -54,9 +54,9 @@ private final class FrameLink: Sendable {
             var settings = FrameSettings()
             settings.maxMessageBytes = Self.maxAnswerBytes
             settings.certificate = certificate
-            let address = addresses[state.turn % addresses.count]
+            let address = addresses[state.dials % addresses.count]
             let client = FrameClient(host: address.host, port: address.port, settings: settings)
-            state = (client, state.turn + 1)
+            state = (client, state.dials + 1)
             return client
         }
         do {

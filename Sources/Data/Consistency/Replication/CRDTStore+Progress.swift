@@ -6,8 +6,8 @@ extension CRDTStore {
     /// The peers whose changes this process has read to their end at least once.
     public var caughtUpPeers: Set<String> { contacts.withLock { Set($0.keys) } }
 
-    /// The lag behind each peer, and the keys that were updated here and that no peer is known to have, oldest first. What was
-    /// merged from a peer is not among them.
+    /// Returns the lag behind each peer, and the locally updated keys that no peer is known to have, oldest first.
+    /// Changes that were merged from a peer are not included.
     ///
     /// - Throws: `SQLError`.
     public func progress() async throws -> ReplicationProgress {

@@ -77,11 +77,11 @@ extension CRDTStore: Service {
                 try CRDTTables<Value>(store: name, connection: $0).cursor(in: peer.name)
             }
             let asked = identity.time.now()
-            let answer = try await Deadline.within(settings.timeout) {
+            let response = try await Deadline.within(settings.timeout) {
                 [method] in
                 try await peer.call(method, cursor.encoded)
             }
-            let page = try ChangePage(decoding: answer)
+            let page = try ChangePage(decoding: response)
             guard try await merge(page, from: peer.name, after: cursor), let seen = page.seen else { continue }
             return contacts.withLock { $0[peer.name] = Contact(time: asked, seen: seen) }
         }
@@ -91,10 +91,10 @@ extension CRDTStore: Service {
     private func merge(_ page: ChangePage, from peer: String, after cursor: ChangeCursor) async throws -> Bool {
         if page.cursor == cursor {
             // Idle sites must not write to their disks.
-            let news = try await database.read { [name] in
+            let newCount = try await database.read { [name] in
                 try CRDTTables<Value>(store: name, connection: $0).news(in: page.seen ?? [:]).count
             }
-            if news == 0 { return true }
+            if newCount == 0 { return true }
         }
         let changes = try page.changes.map { (key: $0.key, value: try Value(decoding: $0.value)) }
         return try await writing { [self] tables, claim -> (Bool, Int64?) in
@@ -113,8 +113,9 @@ extension CRDTStore: Service {
         }.result
     }
 
-    /// Forgets retired replicas in one page of the keys that every peer has and that have not changed for
-    /// `CRDTStoreSettings.grace`, and deletes those of which nothing is left. `run` does this every minute.
+    /// Collects garbage in one page of the keys that every peer has and that have not changed for
+    /// `CRDTStoreSettings.grace`: it forgets retired replicas, and deletes the keys that are then empty. `run` does
+    /// this every minute.
     ///
     /// - Returns: whether there may be more.
     @discardableResult public func collect() async throws -> Bool {

@@ -81,7 +81,7 @@ public final class CRDTStore<Value: CRDT>: Sendable {
             time: time, milliseconds: milliseconds ?? { WallClock.system.milliseconds })
     }
 
-    /// This site has every write that any peer acknowledged this long ago. Nil until this process has synced with all.
+    /// This site has every write that a peer acknowledged at least this long ago. Nil until it has synced with all.
     public var staleness: Duration? {
         let now = identity.time.now()
         let ages = contacts.withLock { contacts in peers.compactMap { contacts[$0.name].map { now - $0.time } } }

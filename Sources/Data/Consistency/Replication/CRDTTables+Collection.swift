@@ -19,11 +19,11 @@ extension CRDTTables {
         for key in keys {
             var value = try row(key).value
             value.forget { WriterIdentity.birthSeconds(of: $0) < retired }
-            let place: SQLQuery = "WHERE store = \(store) AND key = \(key)"
+            let match: SQLQuery = "WHERE store = \(store) AND key = \(key)"
             try connection.execute(
                 value == Value()
-                    ? "DELETE FROM apus_crdt_values \(place)"
-                    : "UPDATE apus_crdt_values SET value = \(value.encoded()), delta = NULL, changed_at_ms = NULL \(place)"
+                    ? "DELETE FROM apus_crdt_values \(match)"
+                    : "UPDATE apus_crdt_values SET value = \(value.encoded()), delta = NULL, changed_at_ms = NULL \(match)"
             )
         }
         try forgetOldWriters()

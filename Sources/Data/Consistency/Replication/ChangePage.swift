@@ -5,7 +5,7 @@ import ApusPrimitives
 struct ChangeCursor: Hashable, Sendable {
     /// The number of the last change that was read.
     var after: Int64 = 0
-    /// The peer's head when the reader last reached it: the reader has every key as it was then, so deltas since then suffice.
+    /// The peer's head when the reader last caught up. The reader has every key as of then, so later deltas suffice.
     var complete: Int64 = 0
     /// The peer's head at the last read, and its writer. A peer that lacks that write was restored from a backup, and
     /// reuses its numbers for other changes.
@@ -13,7 +13,6 @@ struct ChangeCursor: Hashable, Sendable {
     var headWriter: Int64 = 0
 }
 
-/// The keys that changed after a cursor.
 struct ChangePage: Sendable {
     var cursor = ChangeCursor()
     /// Each value is an encoded delta or a whole value.

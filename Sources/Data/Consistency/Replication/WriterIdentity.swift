@@ -4,7 +4,7 @@ import ApusResilience
 
 /// The replica ID under which this process writes. It is never read from the database, so a restore cannot revive one.
 ///
-/// An ID begins with its creation time in seconds and is used for a day, so every site can tell when it has retired.
+/// An ID begins with its creation time in seconds and is used for a day, so every site knows when it has retired.
 struct WriterIdentity: Sendable {
     /// An ID, and the number of its last change that is known to be committed.
     struct Claim: Sendable {
