@@ -31,23 +31,23 @@ public struct PostgresAddress: Sendable, Hashable, CustomStringConvertible {
     /// - Throws: `SQLError`: `misuse` when it does not parse, `cannotOpen` without libpq.
     public init(_ text: String) throws {
         let pq = try LibPQ.shared.get()
-        var flaw: UnsafeMutablePointer<CChar>?
+        var parseError: UnsafeMutablePointer<CChar>?
         let url: ProviderURL = try ProviderURL(
             text.trimmingCharacters(in: .whitespacesAndNewlines), libraryVersion: pq.libVersion())
-        var parsed: [String: String] = pq.takeOptions(pq.conninfoParse(url.text, &flaw))
+        var parsed: [String: String] = pq.takeOptions(pq.conninfoParse(url.text, &parseError))
         parsed[Self.passwordVariableKey] = url.passwordVariable
         self.init(options: parsed, poolMode: url.poolMode)
-        defer { pq.freemem(flaw) }
+        defer { pq.freemem(parseError) }
         // libpq's other messages quote the whole text, with its password.
-        if let flaw,
-            let name = String(cString: flaw).firstMatch(
+        if let parseError,
+            let name = String(cString: parseError).firstMatch(
                 of: /^invalid (?:URI query parameter:|connection option) "(\w+)"/)
         {
             throw SQLError(.misuse, "the address has the unknown parameter '\(name.1)'")
         }
         // An unescaped character splits a password, and part of it would appear in errors as the host or port.
         let ports = (options["port"] ?? "").split(separator: ",")
-        guard flaw == nil, !text.contains(/:\/\/[^\/?]*\/[^?]*@/), options["host"]?.contains("@") != true,
+        guard parseError == nil, !text.contains(/:\/\/[^\/?]*\/[^?]*@/), options["host"]?.contains("@") != true,
             ports.allSatisfy({ UInt16($0) != nil })
         else {
             throw SQLError(

@@ -21,8 +21,8 @@ public final class PostgresDatabase: SQLDatabase {
         public var maxWaiting = 10_000
         /// How long a call may wait for a connection and retries (`busy`, `conflict`), and a commit for a response.
         public var maxWait: Duration = .seconds(30)
-        /// How long a statement waits for a lock (`busy`), unless the server has a `lock_timeout`; and how long an unanswered
-        /// commit waits for the server to come back (`outcomeUnknown`).
+        /// How long a statement waits for a lock (`busy`), unless the server has a `lock_timeout`; and how long a
+        /// commit that got no response waits for the server to come back (`outcomeUnknown`).
         public var busyTimeout: Duration = .seconds(5)
         /// How long a statement may go without a response before its connection counts as broken; migrations are
         /// exempt. Nil relies on the caller's cancellation, as a hung server cannot enforce `statement_timeout`.
@@ -32,9 +32,9 @@ public final class PostgresDatabase: SQLDatabase {
         /// Whether the transactions of the schema run one at a time, over all processes, and share commits, as on SQLite. Faster
         /// where most of them would conflict; slower where they are independent, or one is long.
         public var writesTakeTurns = false
-        /// With `writesTakeTurns`: promises that every program that writes to the schema takes turns, and that none prepares
-        /// transactions. The turns then make transactions serializable, and the server need not track what they read. A body's
-        /// last `execute(each:)` statements travel with the commit, and can then no longer be cancelled.
+        /// With `writesTakeTurns`: promises that every program that writes to the schema sets it too, and that none
+        /// prepares transactions. The schema's lock then makes transactions serializable, so the server need not track
+        /// their reads. A body's last `execute(each:)` statements are sent with the commit, and cannot be cancelled.
         public var allWritersTakeTurns = false
         /// Streaming replicas, which serve `read` whenever they have all that was committed before it began.
         public var replicas: [PostgresAddress] = []
@@ -56,7 +56,7 @@ public final class PostgresDatabase: SQLDatabase {
     }
 
     @TaskLocal package static var use: Use = .brief
-    /// Set it to false for a transaction whose lock timeouts or settings must not affect the others that wait for their turn.
+    /// Set it to false for a transaction whose lock timeouts or settings must not affect others in the same commit.
     @TaskLocal package static var sharesCommits: Bool = true
 
     /// The address of the primary, completed with what libpq has found in the environment and in files.

@@ -45,12 +45,12 @@ extension PostgresDialect {
         guard ["SELECT", "WITH", "INSERT", "UPDATE", "DELETE"].contains(word(at: 0)) else { return }
         var depth: Int = 0
         var isResult: Bool = false
-        for place in tokens.indices {
-            depth += tokens[place].nesting
+        for index in tokens.indices {
+            depth += tokens[index].nesting
             guard depth == 0 else { continue }
-            if ["SELECT", "SET", "RETURNING"].contains(word(at: place)) { isResult = true }
-            if ["FROM", "WHERE", "CONFLICT"].contains(word(at: place)) { isResult = false }
-            guard isResult, word(at: place) == "CAST", let end = closingParenthesis(after: place),
+            if ["SELECT", "SET", "RETURNING"].contains(word(at: index)) { isResult = true }
+            if ["FROM", "WHERE", "CONFLICT"].contains(word(at: index)) { isResult = false }
+            guard isResult, word(at: index) == "CAST", let end = closingParenthesis(after: index),
                 word(at: end - 2) == "AS", word(at: end - 1) != "TEXT", let type = Self.columnTypes[word(at: end - 1)]
             else { continue }
             tokens[end - 1].text = type
@@ -60,42 +60,41 @@ extension PostgresDialect {
     /// Returns the outermost calls, grouped where only operators and values separate them, so that they have the same scope.
     private func caseCallsByComparison() -> [[CaseCall]] {
         var comparisons: [[CaseCall]] = [[]]
-        var place: Int = 0
-        while place < tokens.count {
-            let name: String = word(at: place)
-            if name == "LOWER" || name == "UPPER", word(at: place - 1) != ".",
-                let end = closingParenthesis(after: place)
+        var index: Int = 0
+        while index < tokens.count {
+            let name: String = word(at: index)
+            if name == "LOWER" || name == "UPPER", word(at: index - 1) != ".",
+                let end = closingParenthesis(after: index)
             {
-                let isOfValues: Bool = ((place + 2)..<end).allSatisfy(isPartOfValue)
-                comparisons[comparisons.count - 1].append(CaseCall(places: place...end, isOfValues: isOfValues))
-                place = end
-            } else if name == ")" || Self.isName(tokens[place]) && !Self.comparisonWords.contains(name) {
+                let isOfValues: Bool = ((index + 2)..<end).allSatisfy(isPartOfValue)
+                comparisons[comparisons.count - 1].append(CaseCall(places: index...end, isOfValues: isOfValues))
+                index = end
+            } else if name == ")" || Self.isName(tokens[index]) && !Self.comparisonWords.contains(name) {
                 if comparisons.last?.isEmpty == false { comparisons.append([]) }
             }
-            place += 1
+            index += 1
         }
         return comparisons
     }
 
     /// Unknown functions do not count, since they may return a range, whose bounds `lower` and `upper` also give.
-    private func isPartOfValue(_ place: Int) -> Bool {
-        let name: String = word(at: place)
-        if word(at: place + 1) == "(", Self.textFunctions.contains(name) { return true }
-        if name == "TEXT" { return ["AS", ":"].contains(word(at: place - 1)) }
-        return !Self.isName(tokens[place]) || name == "NULL" || name == "AS"
+    private func isPartOfValue(_ index: Int) -> Bool {
+        let name: String = word(at: index)
+        if word(at: index + 1) == "(", Self.textFunctions.contains(name) { return true }
+        if name == "TEXT" { return ["AS", ":"].contains(word(at: index - 1)) }
+        return !Self.isName(tokens[index]) || name == "NULL" || name == "AS"
     }
 
     /// Returns nil unless a parenthesis opens right after `place`, and closes.
-    private func closingParenthesis(after place: Int) -> Int? {
-        guard word(at: place + 1) == "(" else { return nil }
+    private func closingParenthesis(after index: Int) -> Int? {
+        guard word(at: index + 1) == "(" else { return nil }
         var depth: Int = 0
-        return tokens[(place + 1)...].firstIndex { token in
+        return tokens[(index + 1)...].firstIndex { token in
             depth += token.nesting
             return depth == 0
         }
     }
 
-    /// Returns whether it is a keyword or an identifier.
     private static func isName(_ token: SQLToken) -> Bool {
         guard let first = token.text.utf8.first, token.text.utf8.last != UInt8(ascii: "'") else { return false }
         let character: Character = Character(Unicode.Scalar(first))

@@ -41,23 +41,23 @@ struct PostgresDialect {
         }
         let isNew = word(at: 0) == "CREATE"
         var depth = 0
-        for place in tokens.indices {
-            depth += tokens[place].nesting
-            if isNew, depth == 0, word(at: place) == "AS" { return }
+        for index in tokens.indices {
+            depth += tokens[index].nesting
+            if isNew, depth == 0, word(at: index) == "AS" { return }
             // A type follows the name of its column, and that follows one of these.
             let openers = isNew ? ["(", ","] : ["ADD", "COLUMN", "EXISTS"]
-            guard depth == (isNew ? 1 : 0), openers.contains(word(at: place - 2)),
-                !["COLUMN", "CONSTRAINT", "LIKE"].contains(word(at: place - 1)),
-                !["[", "ARRAY"].contains(word(at: place + 1)), !hasCollation(after: place),
-                let type = Self.columnTypes[word(at: place)]
+            guard depth == (isNew ? 1 : 0), openers.contains(word(at: index - 2)),
+                !["COLUMN", "CONSTRAINT", "LIKE"].contains(word(at: index - 1)),
+                !["[", "ARRAY"].contains(word(at: index + 1)), !hasCollation(after: index),
+                let type = Self.columnTypes[word(at: index)]
             else { continue }
-            tokens[place].text = type
+            tokens[index].text = type
         }
     }
 
-    private func hasCollation(after place: Int) -> Bool {
+    private func hasCollation(after index: Int) -> Bool {
         var depth = 0
-        for token in tokens[place...] {
+        for token in tokens[index...] {
             depth += token.nesting
             if depth < 0 || depth == 0 && token.text == "," { break }
             if depth == 0, token.word == "COLLATE" { return true }
@@ -65,5 +65,5 @@ struct PostgresDialect {
         return false
     }
 
-    func word(at place: Int) -> String { tokens.indices.contains(place) ? tokens[place].word : "" }
+    func word(at index: Int) -> String { tokens.indices.contains(index) ? tokens[index].word : "" }
 }

@@ -120,9 +120,9 @@ struct PostgresReplicas: Sendable {
     private func catchUp(
         _ session: PostgresSession, at address: PostgresAddress, to position: (flushed: SQLValue, inserted: SQLValue)
     ) throws -> Bool {
-        let patience = session.givesUp
-        session.givesUp = { $0 > Self.maxSilence || patience($0) }
-        defer { session.givesUp = patience }
+        let previous = session.givesUp
+        session.givesUp = { $0 > Self.maxSilence || previous($0) }
+        defer { session.givesUp = previous }
         // A pooler may spread its sessions over several replicas.
         return try session.pinned {
             try check(session, at: address)

@@ -9,7 +9,7 @@ final class PostgresBatch {
     static let maxCount = 128
     /// After this time, a pipelined batch frees its slot in the lane, so that other jobs can overtake it.
     private static let slow = Duration.milliseconds(20)
-    /// Ending a statement costs its connection, so a short one is left to finish.
+    /// Statements younger than this are left to finish, because cancelling one closes its connection.
     private static let worthCancelling = Duration.milliseconds(100)
 
     /// Nil once the batch has freed its slot in the lane.
@@ -18,7 +18,6 @@ final class PostgresBatch {
     private let session: PostgresSession
     private let pool: PostgresPool
     private var jobs: [PostgresJob] = []
-    /// The index of the job that is running.
     private var current: Int = 0
     /// The jobs that were removed from the batch because one needs its own transaction.
     private var displaced: [PostgresJob] = []
@@ -30,7 +29,7 @@ final class PostgresBatch {
         (self.route, lane, self.session, self.pool) = (route, route.lane, session, pool)
     }
 
-    /// - Returns: the jobs that are to run again; the others wait for `answer`.
+    /// - Returns: the jobs that must run again; the others wait for `resumeCallers`.
     func run(beginningWith first: PostgresJob) -> [PostgresJob] {
         pool.expire()
         guard admit(first) else { return [] }
@@ -44,7 +43,7 @@ final class PostgresBatch {
     }
 
     func answer() {
-        for (place, job) in jobs.enumerated() { job.caller.answer(error ?? ownErrors[place]) }
+        for (index, job) in jobs.enumerated() { job.caller.answer(error ?? ownErrors[index]) }
     }
 
     private func admit(_ job: PostgresJob) -> Bool {
@@ -68,11 +67,11 @@ final class PostgresBatch {
     /// - Returns: the ID of the transaction that is to be committed.
     private func work() throws -> String? {
         // Callers can cancel only the work, and not the commit or rollback that follows.
-        let patience = session.givesUp
+        let previous = session.givesUp
         session.givesUp = givesUp
         session.beforeChangingState = isolate
         defer {
-            session.givesUp = patience
+            session.givesUp = previous
             session.beforeChangingState = nil
         }
         // All jobs join before the snapshot, or one would miss what any program has committed since.
@@ -146,7 +145,7 @@ final class PostgresBatch {
         return .unknown
     }
 
-    /// The session's failure decides, since a body may have wrapped it in an error of its own.
+    /// Returns the jobs to retry. It goes by the session's error, since a body may have wrapped that in its own.
     private func recover() -> [PostgresJob] {
         let (failure, wasShared) = (session.failure, jobs.count > 1)
         if wasShared { error = failure ?? error }

@@ -9,7 +9,7 @@ enum PostgresLane: Int, CaseIterable {
     case queries
     /// Single statements that write.
     case statements
-    /// Transactions under the lock of the schema.
+    /// Transactions that run one at a time under the schema's advisory lock (`writesTakeTurns`).
     case turn
 
     /// The maximum number of connections that serve the lane concurrently.
@@ -26,7 +26,7 @@ enum PostgresLane: Int, CaseIterable {
 
 /// A queued or running call of a database.
 struct PostgresJob: Sendable {
-    /// The work stores its result for `Caller.answer`, and may run more than once.
+    /// The work stores its result for `Caller.resume`, and may run more than once.
     enum Work: Sendable {
         case statement(SQLQuery, keep: @Sendable (PostgresReply) -> Void)
         case body(@Sendable (PostgresSession) throws -> Void)

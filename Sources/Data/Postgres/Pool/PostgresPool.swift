@@ -115,17 +115,17 @@ final class PostgresPool: @unchecked Sendable {
     /// Changes the schedule, and then starts the jobs that can run.
     private func update(_ change: (inout PostgresSchedule) -> Void) {
         var deliveries: [(job: PostgresJob, pool: PostgresPool, slot: PostgresSlot, isNew: Bool)] = []
-        var refused: [PostgresJob] = []
+        var rejected: [PostgresJob] = []
         login.schedule.withLock { schedule in
             change(&schedule)
-            if isShut { refused = queue.remove { _ in true } }
+            if isShut { rejected = queue.remove { _ in true } }
             if queue.count > 0, !schedule.waiting.contains(where: { $0 === self }) {
                 schedule.waiting.append(self)
             }
             while let slot = schedule.removeSurplus() { slot.bell.signal() }
             while let delivery = schedule.next() { deliveries.append(delivery) }
         }
-        for job in refused { job.caller.answer(Self.closed) }
+        for job in rejected { job.caller.answer(Self.closed) }
         for (job, pool, slot, isNew) in deliveries {
             pool.recordWait(of: job)
             slot.mailbox.withLock { $0 = (job, pool) }
@@ -170,7 +170,7 @@ extension PostgresPool {
         for (job, limit) in late {
             job.caller.answer(
                 SQLError(
-                    job.conflicts > 0 ? .conflict : .busy, "others were in the way for \(DurationText.rounded(limit))"))
+                    job.conflicts > 0 ? .conflict : .busy, "blocked by other calls for \(DurationText.rounded(limit))"))
         }
     }
 
@@ -178,13 +178,13 @@ extension PostgresPool {
     ///
     /// - Parameter isFinal: whether a working connection has rejected the settings of this database.
     func resign(_ slot: PostgresSlot, with job: PostgresJob, _ error: any Error, isFinal: Bool) {
-        var refused: [PostgresJob] = []
+        var rejected: [PostgresJob] = []
         update { schedule in
             schedule.slots.removeAll { $0 === slot }
             if !isFinal { schedule.refusal = .now }
             queue.leave(job.route.lane)
             queue.putBack([job])
-            // A worker that is still connecting may get the server's last slot, and comes here if not.
+            // A worker that is still connecting may get the server's last slot. If not, it calls this method too.
             let isFull: Bool = (error as? SQLError)?.isServerFull == true
             let hasOther: Bool = schedule.slots.contains {
                 $0.circulates && (isFull || $0.isConnected && $0.pool.login === login)
@@ -192,10 +192,10 @@ extension PostgresPool {
             guard isFinal || role == .exclusive || !hasOther else { return }
             let isCommon: Bool = !hasOther && (error as? SQLError)?.code == .unavailable
             for pool in [self] + schedule.waiting.filter({ isCommon && $0.login === login }) {
-                refused += pool.queue.remove { _ in true }
+                rejected += pool.queue.remove { _ in true }
             }
         }
-        for job in refused { job.caller.answer(error) }
+        for job in rejected { job.caller.answer(error) }
     }
 
     /// Removes an idle worker. Returns false if it has been assigned a job, or is kept for an exclusive pool.

@@ -18,7 +18,7 @@ final class PostgresSlot: @unchecked Sendable {
         self.pool = pool
     }
 
-    /// Whether other pools can expect to get it.
+    /// Whether the slot will become available to other pools.
     var circulates: Bool { pool.role != .exclusive && use != .held }
     var isRecent: Bool { .now - idleSince < .milliseconds(100) }
 }

@@ -7,7 +7,6 @@ final class PostgresWorker {
     /// How long the queued commit of a read waits for another job whose round trip it can share.
     private static let linger = DispatchTimeInterval.milliseconds(5)
 
-    /// The pool of the latest job.
     private var pool: PostgresPool
     private let slot: PostgresSlot
     private var session: PostgresSession? {
@@ -31,7 +30,7 @@ final class PostgresWorker {
                 if pool.role != .exclusive { try? session?.endJob() }
                 if session?.isBroken == true { session = nil }
                 pool.finish(slot, batch, again: again)
-                // Last, so that the callers' next jobs find this worker free.
+                // Resume the callers last, so that their next jobs find this worker free.
                 batch.answer()
             } catch {
                 return pool.resign(slot, with: job, error, isFinal: session.take() != nil)

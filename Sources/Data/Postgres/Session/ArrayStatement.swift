@@ -18,7 +18,7 @@ struct ArrayStatement {
         elements = zip(types, inferred).map { binary[$1] == $0 ? $0 : .text }
         let numbers = 1...types.count
         let casts = zip(numbers, inferred).map { "CAST(apus_\($0) AS \($1)) AS apus_\($0)" }
-        // The LIMIT cuts nothing off. It makes the planner expect one item, and so look each one up by an index.
+        // The LIMIT removes no rows. It makes the planner expect one item, and so look each one up by an index.
         let source = """
             (SELECT \(casts.joined(separator: ", ")), apus_place
             FROM unnest(\(numbers.map { "$\($0)" }.joined(separator: ", ")))

@@ -38,9 +38,9 @@ final class PostgresReply {
     }
 
     var rows: [SQLRow] {
-        let places = 0..<pq.nfields(result)
-        let columns = places.map { String(cString: pq.fname(result, $0)) }
-        return (0..<pq.ntuples(result)).map { row in SQLRow(columns: columns, values: places.map { value(row, $0) }) }
+        let indices = 0..<pq.nfields(result)
+        let columns = indices.map { String(cString: pq.fname(result, $0)) }
+        return (0..<pq.ntuples(result)).map { row in SQLRow(columns: columns, values: indices.map { value(row, $0) }) }
     }
 
     /// The OIDs of the parameters' types, in the description of a statement.
@@ -90,7 +90,7 @@ final class PostgresReply {
         case .numeric: return Self.number(text, isStored: pq.ftable(result, column) != 0)
         case .bytea:
             // `\x` and hexadecimal digits.
-            func digit(_ place: Int) -> UInt8 { (bytes[place] & 15) + (bytes[place] >> 6) * 9 }
+            func digit(_ offset: Int) -> UInt8 { (bytes[offset] & 15) + (bytes[offset] >> 6) * 9 }
             return .blob(stride(from: 2, to: bytes.count - 1, by: 2).map { digit($0) << 4 | digit($0 + 1) })
         default: return .text(text)
         }

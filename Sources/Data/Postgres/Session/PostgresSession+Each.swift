@@ -31,10 +31,10 @@ extension PostgresSession {
         let count = queries.prefix { query in
             let values = query.bindings
             guard values.count == types.count else { return false }
-            for (place, value) in values.enumerated() {
+            for (index, value) in values.enumerated() {
                 if case .null = value { continue }
-                guard let type = types[place] else {
-                    types[place] = PostgresType(of: value)
+                guard let type = types[index] else {
+                    types[index] = PostgresType(of: value)
                     continue
                 }
                 if type != PostgresType(of: value) { return false }

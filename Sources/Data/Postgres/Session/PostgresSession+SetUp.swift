@@ -11,7 +11,7 @@ struct ServerFacts {
     /// Changes with each start and each crash recovery, after which transaction IDs may be given out again.
     /// Nil if the server does not show it.
     var run: String?
-    /// The key of the advisory lock by which writers of the schema take turns.
+    /// The key of the advisory lock that serializes the writers of the schema.
     var turnKey: Int64 = 0
     /// Whether a replica is known to be a copy of the primary.
     var isOfPrimary = false
@@ -21,7 +21,7 @@ struct ServerFacts {
     /// Databases with the same profile differ only in the settings that the commands in `names` apply.
     var profile: String = ""
     var names: [String] = []
-    /// Whether the user may read the catalogs in which `StatefulFunctions` looks.
+    /// Whether the user may read the catalogs that `StatefulFunctions` queries.
     var showsFunctions: Bool = false
     /// Behind a pooler, it has a `ClientTag`.
     var commitCommand: String = "COMMIT"

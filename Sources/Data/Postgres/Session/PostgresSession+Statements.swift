@@ -135,7 +135,7 @@ extension PostgresSession {
     func send(_ statement: PreparedStatements.Statement, _ values: [SQLValue]) -> Int32 {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(256)
-        let places: [Range<Int>?] = values.map { value in
+        let ranges: [Range<Int>?] = values.map { value in
             let start = bytes.count
             switch value {
             case .null: return nil
@@ -148,10 +148,10 @@ extension PostgresSession {
             return start..<bytes.count
         }
         let count: Int32 = Int32(values.count)
-        let lengths: [Int32] = places.map { Int32(clamping: $0?.count ?? 0) }
+        let lengths: [Int32] = ranges.map { Int32(clamping: $0?.count ?? 0) }
         let formats: [Int32] = values.map { PostgresType(of: $0) == .bytea ? 1 : 0 }
         return bytes.withUnsafeBytes { bytes in
-            let starts: [UnsafeRawPointer?] = places.map {
+            let starts: [UnsafeRawPointer?] = ranges.map {
                 $0.flatMap { bytes.baseAddress?.advanced(by: $0.lowerBound) }
             }
             switch statement {

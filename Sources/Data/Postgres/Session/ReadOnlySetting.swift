@@ -29,7 +29,7 @@ struct ReadOnlySetting {
 
     init() {}
 
-    /// For a pooler, whose sessions have begun at different times and cannot be replaced. The parameters are OIDs.
+    /// Creates the setting for a pooler, whose sessions differ in age and cannot be replaced. The parameters are OIDs.
     init(pooledDatabase database: Int64, role: Int64) {
         // `pg_settings` is slow, and is read only in a session that has begun read-only.
         value = """

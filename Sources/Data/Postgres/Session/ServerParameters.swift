@@ -38,7 +38,7 @@ struct ServerParameters {
             "standard_conforming_strings": "on",
         ]) { $1 }
         if let schema = settings.schema { values["search_path"] = "\"\(schema)\"" }
-        // With these, a read needs no more than its statement; a write asks for the operator's setting in `beginWriting`.
+        // With these defaults, reads need no extra statement. For writes, `beginWriting` uses the operator's setting.
         values["default_transaction_read_only"] = isLocal ? nil : "on"
         values["default_transaction_isolation"] = isLocal ? nil : "repeatable read"
         parameters = values.sorted(by: <).map(set) + [replace("synchronous_commit", from: "off", to: "on")]
