@@ -40,7 +40,7 @@ public final class PostgresStore: CoordinationStore, Service {
 
     /// Creates the tables if they are missing, and loads the store.
     ///
-    /// - Parameter database: has a schema, and its writes do not take turns. The caller closes it after `run` has ended.
+    /// - Parameter database: must have a schema, and not set `writesTakeTurns`. The caller closes it after `run`.
     /// - Throws: `SQLError` if the tables cannot be created, or `CoordinationError`.
     public convenience init(_ database: PostgresDatabase, logger: Logger) async throws {
         try await self.init(database, limits: Limits(), logger: logger)

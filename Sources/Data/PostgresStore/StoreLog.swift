@@ -8,7 +8,6 @@ import Logging
 
 /// Reads and appends the log, and publishes the resulting state to the readers and watchers of this process.
 final class StoreLog: Sendable {
-    /// The result of each command of a batch.
     typealias Results = [Result<CommandResponse, any Error>]
 
     /// The time after which a call of the database is cancelled, so that a dead connection does not hold up later batches.

@@ -46,8 +46,8 @@ struct StoreReplica: Sendable {
     mutating func apply(_ page: [SQLRow]) throws -> Progress {
         guard !page.isEmpty else { throw SQLError(.unavailable, "the address leads to a standby") }
         guard page[0]["seq"] != SQLValue.null else { return seq == 0 ? .current : .diverged }
-        for (place, row) in page.enumerated() {
-            let isKnown: Bool = place == 0 && seq > 0
+        for (index, row) in page.enumerated() {
+            let isKnown: Bool = index == 0 && seq > 0
             guard try row.decode("seq", as: Int64.self) == (isKnown ? seq : seq + 1) else { return .trimmed }
             if isKnown {
                 guard try row.decode("writer", as: Int64.self) == writer else { return .diverged }
