@@ -1,7 +1,6 @@
 import ApusPrimitives
 import Foundation
 
-/// Where one server listens.
 struct RedisEndpoint: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// With the port 0, the path of a Unix socket.
     let host: String

@@ -41,7 +41,7 @@ extension RedisClient {
         return try await perform(commands.asTransaction, repeatable: false).ofTransaction() ?? []
     }
 
-    /// Lends a connection that nobody else uses, for `WATCH` and other commands that change it. Nothing is retried.
+    /// Lends an exclusive connection, for `WATCH` and other commands that change its state. Nothing is retried.
     ///
     /// - Parameter key: in a cluster, chooses the primary.
     public func withConnection<Value>(for key: String? = nil, _ body: (ExclusiveRedisConnection) async throws -> Value)

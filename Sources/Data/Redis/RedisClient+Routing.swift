@@ -79,12 +79,12 @@ extension RedisClient {
             if error.code.rawValue == "READONLY", !topology.mayChange { topology.known(for: nil)?.renewConnections() }
             failures += 1
             // Follow the first redirects immediately, and then back off in case they form a loop.
-            let pause =
+            let delay =
                 redirect != nil && failures < 4 ? .zero : Self.pauses.delay(afterAttempt: failures, using: &random)
             guard redirect != nil || error.retry != .never && error.code != .overloaded, repeatable || !isUnsure,
-                !isOneTooMany, TimeSource.continuous.now() + pause < deadline
+                !isOneTooMany, TimeSource.continuous.now() + delay < deadline
             else { throw error }
-            if pause > .zero { try await TimeSource.continuous.sleep(for: pause) }
+            if delay > .zero { try await TimeSource.continuous.sleep(for: delay) }
             last = await attempt(unit, redirect: redirect, until: deadline)
         }
     }

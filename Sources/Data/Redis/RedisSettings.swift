@@ -5,9 +5,9 @@ public struct RedisSettings: Hashable, Sendable {
     public var timeout = Duration.seconds(5)
     /// The connections to each server that commands share. One is enough unless large values hold up small ones.
     public var connections = 1
-    /// The connections to each server for blocking commands and `withConnection`; one more caller waits for `timeout`.
+    /// The connections to each server for blocking commands and `withConnection`. Further callers wait until `timeout`.
     public var maxExclusiveConnections = 64
-    /// How many calls may wait on one connection, and how many for a server to come back; one more is `.overloaded`.
+    /// The limit on calls that wait on one connection, or for an unavailable server. Further ones are `.overloaded`.
     public var maxPendingCalls = 50_000
     /// How many bytes of commands may wait on one connection; a single call may have more.
     public var maxPendingBytes = 64 << 20

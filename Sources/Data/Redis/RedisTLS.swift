@@ -42,7 +42,6 @@ struct RedisTLS: Sendable {
         return true
     }
 
-    /// Reads the files.
     func context() throws(RedisError) -> NIOSSLContext {
         do {
             var tls: TLSConfiguration = try ClientTLS(

@@ -50,7 +50,7 @@ final class RedisNode: Sendable {
         if let known, known.isOpen { return known }
         let (dial, isNew) = try state.withLock { state in
             if let dial = state.dials[slot] { return (dial, false) }
-            if let refusal = state.refusal, TimeSource.continuous.now() < refusal.until { throw refusal.error }
+            if let last = state.refusal, TimeSource.continuous.now() < last.until { throw last.error }
             let dial = Signal<RedisConnection>()
             if let made = state.shared[slot], made !== known {
                 dial.send(made)
@@ -139,8 +139,8 @@ final class RedisNode: Sendable {
             keep(connection) { ($0.shared[slot], $0.dials[slot], $0.isCluster) = (connection, nil, greeting.isCluster) }
             return .success(connection)
         } catch {
-            let refusal = (error as? RedisError).map { ($0, TimeSource.continuous.now() + .milliseconds(50)) }
-            state.withLock { ($0.shared[slot], $0.dials[slot], $0.refusal) = (nil, nil, refusal) }
+            let failure = (error as? RedisError).map { ($0, TimeSource.continuous.now() + .milliseconds(50)) }
+            state.withLock { ($0.shared[slot], $0.dials[slot], $0.refusal) = (nil, nil, failure) }
             return .failure(error)
         }
     }

@@ -1,10 +1,10 @@
 import Synchronization
 
 /// A lock-free `Waiter` that is specialized for replies. The generic one took a fifth of the time of a command.
-// Safe: `continuation` is written before the state says `waiting`, and taken only by the one who ends that state.
+// Safe: `continuation` is written before the state is `waiting`, and is taken only by the thread that ends that state.
 final class ReplyWaiter: @unchecked Sendable {
     private enum State: UInt8, AtomicRepresentable {
-        /// Next: `waiting`, or `answered` if it is cancelled first.
+        /// Becomes `waiting`, or `resumed` if it is cancelled first.
         case created
         case waiting
         case answered
@@ -33,7 +33,7 @@ final class ReplyWaiter: @unchecked Sendable {
         }
     }
 
-    /// Only the first result counts.
+    /// Resumes the caller. Only the first result counts.
     func answer(_ result: Result<[RedisValue], any Error>) {
         if state.exchange(.answered, ordering: .acquiringAndReleasing) == .waiting {
             continuation?.resume(with: result)

@@ -55,7 +55,7 @@ extension RedisStore {
                 }
             }
             try await send(entries?.map { RedisCommand("UNLINK", $0) } ?? [])
-            // Only now, or a listener might read the old entry again.
+            // Publish after deleting, or a listener might read the old entry again.
             try await send((entries?.map { $0[0] } ?? [""]).map { RedisCommand("PUBLISH", channel, $0) })
         }
     }
@@ -72,14 +72,14 @@ extension RedisStore {
                 }
             } catch let error as RedisError {
                 // Some hosted servers forbid tracking. Pub/sub reports everything except other programs' writes.
-                let isRefusal = ["ERR", "NOPERM"].contains(error.code.rawValue)
-                let pause: Duration = isTracking && isRefusal ? .zero : .seconds(10)
+                let isRejection = ["ERR", "NOPERM"].contains(error.code.rawValue)
+                let backoff: Duration = isTracking && isRejection ? .zero : .seconds(10)
                 client.logger.warning(
-                    pause == .zero
+                    backoff == .zero
                         ? "Redis rejected client tracking; falling back to pub/sub" : "cannot watch a cache in Redis",
                     metadata: ["cache": "\(cache)", "error": "\(error)"])
-                isTracking = pause > .zero
-                try await TimeSource.continuous.sleep(for: pause)
+                isTracking = backoff > .zero
+                try await TimeSource.continuous.sleep(for: backoff)
             }
         }
     }

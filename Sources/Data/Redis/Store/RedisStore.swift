@@ -61,7 +61,7 @@ public struct RedisStore: CacheStore {
             let wait = try await client.evaluate(
                 StoreScripts.reserve, keys: [keys.plain(key)],
                 arguments: [permits, limit.effectiveBurst, interval, patience.nanoseconds / 1_000])
-            // A wait that overflows comes as the least integer.
+            // A wait that overflows is returned as `Int64.min`.
             return .microseconds(Int64(clamping: try wait.integer().magnitude))
         }
     }

@@ -15,7 +15,7 @@ struct StoreKeys: Sendable {
     /// The prefix of a cache's keys, which is also the channel of its invalidations.
     func start(ofCache name: String) -> String { "\(prefix)cache:\(Self.escape(name, and: ":")):" }
 
-    /// The value, the note on who stored it, and the claim.
+    /// Returns the Redis keys of an entry: its value, the note that records who stored it, and its claim.
     func entry(_ key: String, in cache: String) -> [String] {
         let value = start(ofCache: cache) + Self.escape(key)
         return [value, companion("note", of: value), companion("claim", of: value)]
@@ -27,7 +27,7 @@ struct StoreKeys: Sendable {
         return escaped.removingPercentEncoding ?? escaped
     }
 
-    /// A glob for all that begins with `start`.
+    /// Returns a glob for all keys that begin with `start`.
     static func pattern(_ start: String) -> String {
         Bytes(start.utf8.flatMap { #"*?[]\"#.utf8.contains($0) ? [UInt8(ascii: "\\"), $0] : [$0] }).text + "*"
     }

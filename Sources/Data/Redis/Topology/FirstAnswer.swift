@@ -1,13 +1,13 @@
 import ApusPrimitives
 import ApusResilience
 
-/// Returns the first response, asking the next candidate as soon as one fails or is silent for 250 ms.
+/// Returns the first response, asking the next candidate as soon as one fails or has not responded for 250 ms.
 ///
 /// - Throws: a permanent error if there was one, and otherwise the first error.
-func firstAnswer<Answer: Sendable>(
-    among candidates: [RedisEndpoint], _ ask: @escaping @Sendable (RedisEndpoint) async throws -> Answer
-) async throws -> Answer {
-    try await withThrowingTaskGroup(of: Answer?.self) { group in
+func firstAnswer<Response: Sendable>(
+    among candidates: [RedisEndpoint], _ ask: @escaping @Sendable (RedisEndpoint) async throws -> Response
+) async throws -> Response {
+    try await withThrowingTaskGroup(of: Response?.self) { group in
         var waiting = candidates[...]
         var failure: (any Error)?
         defer { group.cancelAll() }
@@ -22,7 +22,7 @@ func firstAnswer<Answer: Sendable>(
                 }
             }
             do {
-                if let answer = try await group.next() ?? nil { return answer }
+                if let response = try await group.next() ?? nil { return response }
             } catch {
                 if failure == nil || (error as? RedisError)?.retry == .never { failure = error }
             }

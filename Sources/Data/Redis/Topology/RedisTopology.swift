@@ -61,7 +61,7 @@ final class RedisTopology: Sendable {
         if mayChange { search() }
     }
 
-    /// Asks where the primaries are, unless that is under way.
+    /// Starts a search for the primaries, unless one is running.
     @discardableResult
     func search() -> Signal<Void> {
         let (search, start) = state.withLock { state -> (Signal<Void>, MonotonicTime?) in

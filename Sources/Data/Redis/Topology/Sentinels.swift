@@ -14,10 +14,10 @@ struct Sentinels: Sendable {
                     RedisCommand("SENTINEL", "SENTINELS", service),
                 ],
                 until: deadline)
-            guard let place = try replies[0].get().optional else {
+            guard let found = try replies[0].get().optional else {
                 throw RedisError(.invalid, "the sentinel \(sentinel) knows no primary '\(service)'")
             }
-            var map = ServerMap(primary: RedisEndpoint(host: try place[0].text(), port: Int(try place[1].integer())))
+            var map = ServerMap(primary: RedisEndpoint(host: try found[0].text(), port: Int(try found[1].integer())))
             for other in (try? replies[1].elements()) ?? [] {
                 guard let fields = try? other.fields(), let host = try? fields["ip"]?.text(),
                     let port = try? fields["port"]?.integer()

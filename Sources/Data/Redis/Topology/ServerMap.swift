@@ -59,8 +59,8 @@ struct Redirect {
     let isTemporary: Bool
 
     init?(_ error: RedisError, from node: RedisEndpoint) {
-        guard ["MOVED", "ASK"].contains(error.code.rawValue), let place = error.message.split(separator: " ").last,
-            let address = HostPort(String(place), defaultHost: ""), address.port > 0
+        guard ["MOVED", "ASK"].contains(error.code.rawValue), let text = error.message.split(separator: " ").last,
+            let address = HostPort(String(text), defaultHost: ""), address.port > 0
         else { return nil }
         target = RedisEndpoint(host: address.host, port: address.port, namedBy: node)
         isTemporary = error.code.rawValue == "ASK"
