@@ -1,7 +1,7 @@
 /// A database that can take part in a two-phase commit. PostgreSQL can; SQLite cannot.
 ///
-/// A prepared transaction has done its work and can no longer fail. It keeps its locks, also across a crash of the server,
-/// until somebody ends it by name.
+/// A prepared transaction has done its work and can no longer fail. It keeps its locks, even across a crash of the
+/// server, until it is committed or rolled back by name.
 public protocol PreparingDatabase: SQLDatabase {
     /// Checks that the server is set up to prepare transactions.
     ///

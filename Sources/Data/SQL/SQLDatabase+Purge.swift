@@ -8,7 +8,7 @@ extension SQLDatabase {
     ///
     /// - Parameters:
     ///   - keys: the columns of the primary key.
-    /// - age: a time column. An index must have it after the columns that the condition fixes.
+    ///   - age: a time column. An index must have it after the columns that the condition fixes.
     @discardableResult
     package func purge(_ table: String, keys: [String], by age: String, where condition: SQLQuery) async throws -> Int {
         try await changeInBatches { last in

@@ -102,7 +102,7 @@ package protocol SQLMigrationCache {
 extension SQLMigration {
     /// Returns whether a database that has been migrated has this migration.
     ///
-    /// "No" is cached only within a transaction, so all processes see the migration from the same point in the order of commits.
+    /// A false result is cached only within a transaction, so all processes see the migration from the same commit on.
     package func isApplied(in connection: any SQLConnection) throws -> Bool {
         func lookUp() throws -> Bool {
             try !connection.query(#"SELECT 1 FROM apus_migrations WHERE "group" = \#(group) AND name = \#(name)"#)

@@ -42,9 +42,9 @@ public struct SQLQuery: Sendable {
         guard !tails.isEmpty else { return head }
         var text = head
         text.reserveCapacity(tails.reduce(head.utf8.count) { $0 + $1.utf8.count + 1 })
-        for place in tails.indices {
-            text += placeholder(place + 1)
-            text += tails[place]
+        for index in tails.indices {
+            text += placeholder(index + 1)
+            text += tails[index]
         }
         return text
     }

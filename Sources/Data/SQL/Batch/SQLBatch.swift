@@ -71,7 +71,7 @@ public final class SQLBatch<Input: Sendable, Output: Sendable>: Sendable {
                 guard outputs.count == count else {
                     throw SQLError(.misuse, "a batch returned \(outputs.count) outputs for \(count) inputs")
                 }
-                for place in 0..<count { unsafeDowncast(calls[done + place], to: Call.self).output = outputs[place] }
+                for index in 0..<count { unsafeDowncast(calls[done + index], to: Call.self).output = outputs[index] }
                 inputs.removeFirst(count)
                 done += count
             }

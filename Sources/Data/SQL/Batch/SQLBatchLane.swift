@@ -86,7 +86,7 @@ final class SQLBatchLane: Identifiable, Sendable {
         interruptIfCancelled()
     }
 
-    /// - Returns: the transactions to run in place of this one, or nil if the callers get the result.
+    /// - Returns: the transactions to run instead of this one, or nil if the callers get the result.
     private func run(_ parts: [SQLBatchPart]) async -> (error: (any Error)?, again: [[SQLBatchPart]]?) {
         let hasThrown = Locked(false)
         let body: @Sendable (any SQLConnection) throws -> Void = { connection in

@@ -2,9 +2,9 @@ import ApusPrimitives
 
 /// Decides when the lanes of a process commit. It is a value without I/O, which `SQLBatchScheduler` drives.
 ///
-/// If every database committed as soon as it could, callers that pass through several batches would spread evenly over them, and
-/// each commit would serve a few. So the lanes take turns, the longest queue first. After a large commit, a short queue also
-/// waits while the callers of that commit are still arriving.
+/// If every database committed as soon as it could, callers that pass through several batches would spread evenly over
+/// them, and each commit would serve only a few. So only a limited number of lanes run at a time (each has a "turn"),
+/// the longest queue first. After a large commit, a short queue also waits while its callers are still arriving.
 struct SQLBatchTurns<Lane: Identifiable, Source> {
     struct Start {
         let lane: Lane
@@ -23,9 +23,9 @@ struct SQLBatchTurns<Lane: Identifiable, Source> {
 
     /// A lane that runs for longer loses its turn, so that a slow or blocked database holds up no other.
     private let maxTurn: Duration
-    /// After so long without an arrival, no more callers are expected.
+    /// After this long without an arrival, no more callers are expected.
     private let maxGap: Duration
-    /// A lane that has waited for so long runs without a turn.
+    /// A lane that has waited this long runs even if no turn is free.
     private let maxWait: Duration
     private var entries: [Entry] = []
     private var freeTurns: Int
@@ -94,8 +94,8 @@ struct SQLBatchTurns<Lane: Identifiable, Source> {
         return entries.reduce(limit) { $1.hasTurn ? min($0, $1.since + maxTurn) : $0 }
     }
 
-    /// The lane that can take a turn. With half as many inputs as are expected it does not wait for them, so that one group of
-    /// callers commits while another computes.
+    /// The next lane to start. A lane that has half of the expected inputs does not wait for the rest, so that one
+    /// group of callers commits while another computes.
     private var next: Int? {
         guard freeTurns > 0 else { return nil }
         var least = min(expected / 2, SQLBatchQueue.maxInputs)

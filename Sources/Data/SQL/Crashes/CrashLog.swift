@@ -6,7 +6,7 @@ import Dispatch
 /// The dying process records which work has trapped. Other deaths, such as `kill -9`, are not counted, and nothing is written
 /// until there is a trap. Coordinators, workers and the event handlers of an `App` have a log already.
 public struct CrashLog: Sendable {
-    /// The crashes of one piece of work.
+    /// The crashes of one unit of work.
     package struct History: Sendable {
         /// Whether the work has been involved in a crash.
         package var isSuspect: Bool = false
@@ -53,7 +53,7 @@ public struct CrashLog: Sendable {
             ])
     }
 
-    /// Returns the recorder for the `CrashScope` of a piece of work; nil if this log counts nothing.
+    /// Returns the recorder for the `CrashScope` of a unit of work; nil if this log counts nothing.
     ///
     /// Naming that type here would need a `package import`, after which the API check misses conformances of Tracing.
     ///
@@ -74,8 +74,8 @@ public struct CrashLog: Sendable {
         Self.history(of: (try? await source?.crashStorage?.records(of: work)) ?? [])
     }
 
-    /// Returns the crashes of a message, and records when they park it. A copy that was published before then is a duplicate, and
-    /// is parked too. A later one is a replay, and begins a new count.
+    /// Returns the crashes of a message, and records the time if they cause it to be parked. A copy published before
+    /// that time is a duplicate, and is parked too. A later copy is a replay, and begins a new count.
     ///
     /// - Parameter published: milliseconds since 1970.
     package func history(of work: String, published: Int64) async -> History {

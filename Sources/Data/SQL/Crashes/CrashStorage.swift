@@ -1,10 +1,10 @@
 import Foundation
 
-/// One trap of one piece of work.
+/// One trap of one unit of work.
 struct CrashRecord: Codable, Sendable {
     /// The saga, workflow or delivery.
     let work: String
-    /// Its step or handler. Only crashes in the same place add up. Empty for the record that a message was parked.
+    /// The step or handler that trapped; each has its own crash count. Empty if this records a parked message.
     let place: String
     /// Nil marks a record in a file that cancels the earlier records of its work.
     let cause: String?
@@ -44,7 +44,7 @@ package enum CrashStorage: CrashStoring {
             guard let json = try? JSONEncoder().encode(record) else { return }
             let descriptor: Int32 = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o600)
             guard descriptor >= 0 else { return }
-            // The leading newline ends a line that a full disk has cut short.
+            // The leading newline ends a line that a full disk has truncated.
             try? FileHandle(fileDescriptor: descriptor, closeOnDealloc: true).write(contentsOf: Data([0x0A]) + json)
         case .table(_, let insert):
             insert(

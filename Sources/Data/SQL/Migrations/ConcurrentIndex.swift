@@ -13,9 +13,9 @@ package struct ConcurrentIndex: Sendable {
         isDrop = cursor.skip("DROP", "INDEX")
         guard isDrop || cursor.skip("CREATE", "INDEX") || cursor.skip("CREATE", "UNIQUE", "INDEX") else { return nil }
         var others: [SQLToken] = tokens
-        let place: Int = cursor.rest.startIndex
+        let position: Int = cursor.rest.startIndex
         guard cursor.skip("CONCURRENTLY") else { return nil }
-        others.remove(at: place)
+        others.remove(at: position)
         _ = cursor.skip("IF", "EXISTS") || cursor.skip("IF", "NOT", "EXISTS")
         name = cursor.rest.prefix { !["ON", "RESTRICT", ";"].contains($0.word) }.map(\.text).joined()
         sql = tokens.map { $0.space + $0.text }.joined()

@@ -29,10 +29,10 @@ extension MigrationHistory {
     private func inOrderOfApplication(_ migrations: [SQLMigration]) -> [AppliedMigration] {
         let groups: [String] = Self.groups(of: migrations)
         var latest: [String: Int] = [:]
-        let ranked: [(rank: (Int, Int, Int), record: AppliedMigration)] = applied.enumerated().map { place, record in
+        let ranked: [(rank: (Int, Int, Int), record: AppliedMigration)] = applied.enumerated().map { index, record in
             let sequence: Int = max(latest[record.group] ?? -1, record.details?.sequence ?? -1)
             latest[record.group] = sequence
-            return ((sequence, groups.firstIndex(of: record.group) ?? groups.count, place), record)
+            return ((sequence, groups.firstIndex(of: record.group) ?? groups.count, index), record)
         }
         return ranked.sorted { $0.rank < $1.rank }.map { $0.record }
     }

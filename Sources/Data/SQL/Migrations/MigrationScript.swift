@@ -1,4 +1,3 @@
-/// The statements of a migration, analyzed.
 struct MigrationScript: Sendable {
     /// The statements as they run within a transaction.
     private(set) var queries: [SQLQuery] = []

@@ -26,8 +26,8 @@ struct TokenCursor {
 
     /// Skips past the next occurrence of the keyword, and returns whether there was one.
     mutating func skip(through keyword: String) -> Bool {
-        guard let place = rest.firstIndex(where: { $0.word == keyword }) else { return false }
-        rest = rest[(place + 1)...]
+        guard let index = rest.firstIndex(where: { $0.word == keyword }) else { return false }
+        rest = rest[(index + 1)...]
         return true
     }
 

@@ -29,7 +29,7 @@ extension SQLDatabase {
     ///
     /// - Parameters:
     ///   - query: a `SELECT` without `ORDER BY` and `LIMIT`, whose result has the columns of `order`.
-    ///   - order: its last column must never be NULL, and must tell apart the rows that are equal in the others.
+    ///   - order: its last column must never be NULL, and must distinguish the rows that are equal in the others.
     ///   - cursor: the `nextCursor` of the previous page; nil or empty for the first.
     ///   - limit: the number of rows that the client wants, which is clamped to `1...maxLimit`; nil for `maxLimit`.
     /// - Throws: `SQLError`: `invalidCursor` for a cursor of another statement or order, or a damaged one; `misuse` if the

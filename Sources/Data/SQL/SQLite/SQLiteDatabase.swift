@@ -42,10 +42,10 @@ public final class SQLiteDatabase: SQLDatabase {
     /// - Throws: `SQLError`: `cannotOpen`, `notADatabase`, `corrupt`, `busy`. The message names the path.
     public convenience init(path: String, settings: Settings = Settings()) throws {
         try Self.createDirectory(of: path)
-        let turn = SQLiteTurn(path, patience: settings.busyTimeout)
+        let writerLock = SQLiteTurn(path, patience: settings.busyTimeout)
         let (engine, log) = try Self.retryingWhileBusy(path, for: settings.busyTimeout) {
-            let pool = try DatabasePool(path: path, configuration: Self.configuration(settings, turn))
-            let log = try SQLiteLog(path, turn: turn)
+            let pool = try DatabasePool(path: path, configuration: Self.configuration(settings, writerLock))
+            let log = try SQLiteLog(path, turn: writerLock)
             try pool.unsafeReentrantWrite { database in
                 // GRDB sets NORMAL, which can lose the last commits if the machine crashes.
                 try database.execute(sql: "PRAGMA synchronous = FULL")
@@ -57,15 +57,15 @@ public final class SQLiteDatabase: SQLDatabase {
             }
             return (pool, log)
         }
-        self.init(engine: engine, path: path, settings: settings, turn: turn, log: log)
+        self.init(engine: engine, path: path, settings: settings, turn: writerLock, log: log)
     }
 
     /// Creates a database for tests, which lasts as long as this instance. Its reads wait for its writes.
     public static func inMemory(settings: Settings = Settings()) throws -> SQLiteDatabase {
-        let turn = SQLiteTurn(nil, patience: settings.busyTimeout)
+        let writerLock = SQLiteTurn(nil, patience: settings.busyTimeout)
         do {
-            let engine = try DatabaseQueue(configuration: configuration(settings, turn))
-            return SQLiteDatabase(engine: engine, path: nil, settings: settings, turn: turn, log: nil)
+            let engine = try DatabaseQueue(configuration: configuration(settings, writerLock))
+            return SQLiteDatabase(engine: engine, path: nil, settings: settings, turn: writerLock, log: nil)
         } catch {
             throw SQLError.mapped(error)
         }
@@ -168,10 +168,10 @@ public final class SQLiteDatabase: SQLDatabase {
         }
     }
 
-    private static func configuration(_ settings: Settings, _ turn: SQLiteTurn) -> Configuration {
+    private static func configuration(_ settings: Settings, _ writerLock: SQLiteTurn) -> Configuration {
         var configuration = Configuration()
         configuration.foreignKeysEnabled = true
-        configuration.busyMode = .callback { _ in turn.mayWait() }
+        configuration.busyMode = .callback { _ in writerLock.mayWait() }
         // `SQLiteLog` runs the checkpoints, and only while there is no writer.
         configuration.prepareDatabase { try $0.execute(sql: "PRAGMA wal_autocheckpoint = 0") }
         // The journals of savepoints and statements would spill to temporary files, which doubles the bytes written.

@@ -13,7 +13,7 @@ final class SQLiteLog: Sendable {
     static let maxPages = 1_000
     /// The size to which a reset truncates the WAL. It only grows larger if a long read has delayed the reset.
     static let maxIdleBytes = 16 << 20
-    /// Short, because the next commit tries again, and the transactions queued behind have timeouts too.
+    /// This is short, because the next commit tries again, and the queued transactions have timeouts too.
     private static let patience = Duration.milliseconds(100)
 
     private let turn: SQLiteTurn

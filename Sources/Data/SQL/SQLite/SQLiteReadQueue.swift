@@ -13,7 +13,7 @@ final class SQLiteReadQueue: Sendable {
         var waiting: Deque<Read> = []
         var running = 0
         var threads = 0
-        /// One of `threads` has not looked for work yet.
+        /// Whether one of `threads` has not checked the queue yet.
         var isStarting = false
         var isClosed = false
 
@@ -47,11 +47,11 @@ final class SQLiteReadQueue: Sendable {
 
     /// Fails all waiting and future reads.
     func close() {
-        let refused = state.withLock { state in
+        let rejected = state.withLock { state in
             state.isClosed = true
             return exchange(&state.waiting, with: [])
         }
-        for read in refused { read(.failure(SQLError(.closed, "the database was closed"))) }
+        for read in rejected { read(.failure(SQLError(.closed, "the database was closed"))) }
     }
 
     private func startThread() {

@@ -49,8 +49,8 @@ final class SQLiteThread: Sendable {
     /// Leaves the pool. Returns false if `run` has already taken this thread for a job.
     private func retires() -> Bool {
         Self.idle.withLock { idle in
-            guard let place = idle.firstIndex(where: { $0 === self }) else { return false }
-            idle.remove(at: place)
+            guard let index = idle.firstIndex(where: { $0 === self }) else { return false }
+            idle.remove(at: index)
             return true
         }
     }

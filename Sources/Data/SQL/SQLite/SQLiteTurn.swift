@@ -27,9 +27,9 @@ final class SQLiteTurn: Sendable {
         if descriptor >= 0 { close(descriptor) }
     }
 
-    /// Runs `begin`, which takes SQLite's lock, when it is this writer's turn.
+    /// Waits for the file lock, and then runs `begin`, which takes SQLite's lock.
     ///
-    /// - Throws: `SQLError.Code.busy` after `patience`, or what `begin` throws.
+    /// - Throws: `SQLError.Code.busy` after `timeout`, or the error of `begin`.
     func take(patience: Duration? = nil, _ begin: () throws -> Void) throws {
         let end = ContinuousClock.now + (patience ?? self.patience)
         self.end.withLock { $0 = end }

@@ -60,12 +60,12 @@ final class SQLiteWriteQueue: Sendable {
 
     /// Fails all waiting and future transactions.
     func close() {
-        let refused = state.withLock { state in
+        let rejected = state.withLock { state in
             state.isClosed = true
             defer { state.waiting = [] }
             return state.waiting
         }
-        for write in refused { write.answer(SQLError(.closed, "the database was closed")) }
+        for write in rejected { write.answer(SQLError(.closed, "the database was closed")) }
     }
 
     /// Runs batches until nothing waits. Called on the writer's thread.
@@ -74,8 +74,8 @@ final class SQLiteWriteQueue: Sendable {
             let next = ContinuousClock.now + interval
             run(batch, on: database)
             log?.writeBackIfLong(database)
-            let pause = ContinuousClock.now.duration(to: next)
-            if (2..<Self.maxBatch).contains(batch.count), pause > .zero { usleep(UInt32(pause.nanoseconds / 1000)) }
+            let delay = ContinuousClock.now.duration(to: next)
+            if (2..<Self.maxBatch).contains(batch.count), delay > .zero { usleep(UInt32(delay.nanoseconds / 1000)) }
         }
     }
 

@@ -19,8 +19,8 @@ extension Statement {
                 sqlite3_clear_bindings(handle)
             }
             var free = scratch[...]
-            for place in bindings.indices {
-                let code = bind(bindings[place], at: Int32(place + 1), keptIn: &free)
+            for index in bindings.indices {
+                let code = bind(bindings[index], at: Int32(index + 1), keptIn: &free)
                 guard code == SQLITE_OK else { throw error(code) }
             }
             while case let code = sqlite3_step(handle), code != SQLITE_DONE {
@@ -36,16 +36,16 @@ extension Statement {
         var rows: [SQLRow] = []
         try run(bindings) {
             // Only after the first step, which prepares the statement again if the schema has changed.
-            let places = 0..<sqlite3_column_count(sqliteStatement)
+            let range = 0..<sqlite3_column_count(sqliteStatement)
             let columns =
-                known ?? rows.first?.columns ?? places.map { String(cString: sqlite3_column_name(sqliteStatement, $0)) }
-            rows.append(SQLRow(columns: columns, values: places.map(value)))
+                known ?? rows.first?.columns ?? range.map { String(cString: sqlite3_column_name(sqliteStatement, $0)) }
+            rows.append(SQLRow(columns: columns, values: range.map(value)))
         }
         return rows
     }
 
     /// - Parameter free: memory that outlives the binding. A text that fits in it spares SQLite an allocation under its global lock.
-    private func bind(_ value: SQLValue, at place: Int32, keptIn free: inout Slice<UnsafeMutableBufferPointer<UInt8>>)
+    private func bind(_ value: SQLValue, at index: Int32, keptIn free: inout Slice<UnsafeMutableBufferPointer<UInt8>>)
         -> Int32
     {
         if case .text(var text) = value, text.utf8.count < free.count {
@@ -53,30 +53,30 @@ extension Statement {
             let count = text.withUTF8 { kept.initialize(fromContentsOf: $0) }
             free = free.dropFirst(count)
             let start = UnsafeRawPointer(kept.baseAddress)?.assumingMemoryBound(to: CChar.self)
-            return sqlite3_bind_text(sqliteStatement, place, start, Int32(count), nil)
+            return sqlite3_bind_text(sqliteStatement, index, start, Int32(count), nil)
         }
         // SQLITE_TRANSIENT: SQLite makes its own copy.
         let (handle, copied) = (sqliteStatement, unsafeBitCast(-1, to: sqlite3_destructor_type.self))
         return switch value {
-        case .null: sqlite3_bind_null(handle, place)
-        case .integer(let number): sqlite3_bind_int64(handle, place, number)
-        case .real(let number): sqlite3_bind_double(handle, place, number)
-        case .text(let text): text.withCString { sqlite3_bind_text(handle, place, $0, -1, copied) }
-        case .blob([]): sqlite3_bind_zeroblob(handle, place, 0)
-        case .blob(let bytes): sqlite3_bind_blob64(handle, place, bytes, UInt64(bytes.count), copied)
+        case .null: sqlite3_bind_null(handle, index)
+        case .integer(let number): sqlite3_bind_int64(handle, index, number)
+        case .real(let number): sqlite3_bind_double(handle, index, number)
+        case .text(let text): text.withCString { sqlite3_bind_text(handle, index, $0, -1, copied) }
+        case .blob([]): sqlite3_bind_zeroblob(handle, index, 0)
+        case .blob(let bytes): sqlite3_bind_blob64(handle, index, bytes, UInt64(bytes.count), copied)
         }
     }
 
-    private func value(at place: Int32) -> SQLValue {
+    private func value(at index: Int32) -> SQLValue {
         let handle = sqliteStatement
         func bytes(_ start: UnsafeRawPointer?) -> UnsafeRawBufferPointer {
-            UnsafeRawBufferPointer(start: start, count: Int(sqlite3_column_bytes(handle, place)))
+            UnsafeRawBufferPointer(start: start, count: Int(sqlite3_column_bytes(handle, index)))
         }
-        return switch sqlite3_column_type(handle, place) {
-        case SQLITE_INTEGER: .integer(sqlite3_column_int64(handle, place))
-        case SQLITE_FLOAT: .real(sqlite3_column_double(handle, place))
-        case SQLITE_TEXT: .text(String(decoding: bytes(sqlite3_column_text(handle, place)), as: UTF8.self))
-        case SQLITE_BLOB: .blob(Array(bytes(sqlite3_column_blob(handle, place))))
+        return switch sqlite3_column_type(handle, index) {
+        case SQLITE_INTEGER: .integer(sqlite3_column_int64(handle, index))
+        case SQLITE_FLOAT: .real(sqlite3_column_double(handle, index))
+        case SQLITE_TEXT: .text(String(decoding: bytes(sqlite3_column_text(handle, index)), as: UTF8.self))
+        case SQLITE_BLOB: .blob(Array(bytes(sqlite3_column_blob(handle, index))))
         default: .null
         }
     }
