@@ -5,7 +5,7 @@ import ApusSQL
 
 /// One database of a sharded set. It is opened on first use, and a bulkhead bounds its calls.
 ///
-/// As an `SQLDatabase`, it checks the pulse in each call and ignores slots.
+/// As an `SQLDatabase`, it ignores slots, but checks in each call that the shard was not restored from a backup.
 final class Shard: SQLDatabase {
     private struct State {
         var session: ShardSession?

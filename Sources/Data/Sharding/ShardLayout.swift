@@ -58,8 +58,8 @@ public struct ShardLayout: Sendable, Codable, Equatable {
         switch scheme {
         case .hash(let slots): return hashed(into: slots)
         case .directory(let keys, let others):
-            let place = Self.count(of: keys, upTo: key) - 1
-            return place >= 0 && keys[place] == key ? place : keys.count + hashed(into: others)
+            let index = Self.count(of: keys, upTo: key) - 1
+            return index >= 0 && keys[index] == key ? index : keys.count + hashed(into: others)
         case .range(let bounds): return Self.count(of: bounds, upTo: key)
         }
     }

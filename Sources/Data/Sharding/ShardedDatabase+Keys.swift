@@ -72,20 +72,20 @@ extension ShardedDatabase {
     ) async throws -> T {
         let route = try await route(of: slot)
         var name: String = route.shard
-        var firstRefusal: ContinuousClock.Instant?
+        var firstRejection: ContinuousClock.Instant?
         for _ in 0..<Self.maxSteps {
             let shard = shard(name)
-            let waited = firstRefusal?.duration(to: .now) ?? .zero
-            let answer: Answer<T>
-            if firstRefusal == nil {
-                answer = try await shard.use { try await attempt($0, route.epoch) }
+            let waited = firstRejection?.duration(to: .now) ?? .zero
+            let response: Answer<T>
+            if firstRejection == nil {
+                response = try await shard.use { try await attempt($0, route.epoch) }
             } else {
                 // Retry with priority: at the back of the queue, the call could run into the next freeze.
-                answer = try await RequestPriority.$current.withValue(.critical) {
+                response = try await RequestPriority.$current.withValue(.critical) {
                     try await shard.use { try await attempt($0, route.epoch) }
                 }
             }
-            switch answer {
+            switch response {
             case .served(let value):
                 if waited > .zero { state.withLock { $0.longestWait = max($0.longestWait, waited) } }
                 return value
@@ -93,8 +93,8 @@ extension ShardedDatabase {
                 guard let record = found, !record.serves || record.epoch >= route.epoch else {
                     throw ShardSession.stale(shard.name)
                 }
-                let since = firstRefusal ?? .now
-                firstRefusal = since
+                let since = firstRejection ?? .now
+                firstRejection = since
                 let origin: SlotAtShard = SlotAtShard(slot: slot, shard: name)
                 name = try await searches.run(origin) {
                     // The deadline of the first caller must not fail the others.

@@ -83,14 +83,14 @@ extension ShardedDatabase {
     ///
     /// - Throws: `SQLError.Code.misuse` unless other shards that respond own all slots, and none is moving.
     public func remove(_ name: String) async throws {
-        let (leaver, survey) = (try member(name), await survey())
-        let others = survey.filter { $0.key != name }.values.compactMap { try? $0.get() }
+        let (leaver, reports) = (try member(name), await survey())
+        let others = reports.filter { $0.key != name }.values.compactMap { try? $0.get() }
         let inUse = SQLError(.misuse, "shard \(name) may still have slots; `apus shards spread` over the others first")
         guard Set(others.flatMap { $0.records.filter { $0.value.state == .owned }.keys }).count == layout.slotCount
         else {
             throw inUse
         }
-        if case .success = survey[name] {
+        if case .success = reports[name] {
             // After this commit, the shard rejects any move that has just begun.
             try await leaver.transaction { connection in
                 guard try connection.query("SELECT 1 FROM apus_shard_slots WHERE state <> 'gone'").isEmpty else {

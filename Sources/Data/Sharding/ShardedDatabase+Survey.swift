@@ -34,10 +34,10 @@ extension ShardedDatabase: Service {
     }
 
     private func beat() async -> [String: Result<Void, any Error>] {
-        let survey = await survey()
+        let reports = await survey()
         let pulses = known.map { ($0.name, $0.pulse) }
-        return await each(survey.keys.sorted()) { shard in
-            _ = try survey[shard.name]?.get()
+        return await each(reports.keys.sorted()) { shard in
+            _ = try reports[shard.name]?.get()
             let pulse = try await shard.transaction { connection -> Int64? in
                 for (name, pulse) in pulses { try ShardSession.witness(pulse, of: name, connection) }
                 return try connection.queryValue("UPDATE apus_shard SET pulse = pulse + 1 RETURNING pulse")
@@ -58,14 +58,14 @@ extension ShardedDatabase: Service {
     /// Reads all shards, including those discovered on the way. The pulses that they report for each other apply only
     /// from the next call, because a shard may have been read before the one that reports on it.
     func survey() async -> Survey {
-        var survey: Survey = [:]
-        while case let unread = shardNames.filter({ survey[$0] == nil }), !unread.isEmpty {
+        var reports: Survey = [:]
+        while case let unread = shardNames.filter({ reports[$0] == nil }), !unread.isEmpty {
             let found = await each(unread) { shard in
                 try await shard.use { session in try await self.read(session) }
             }
-            survey.merge(found) { $1 }
+            reports.merge(found) { $1 }
         }
-        return survey.filter { shard($0.key).pulse != Shard.removed }
+        return reports.filter { shard($0.key).pulse != Shard.removed }
     }
 
     private func read(_ session: ShardSession) async throws -> ShardSession.Report {

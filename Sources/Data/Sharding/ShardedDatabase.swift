@@ -161,11 +161,11 @@ public final class ShardedDatabase: Sendable {
 
     static func check(_ names: [String]) throws {
         guard (1...maxShards).contains(names.count) else { throw SQLError(.misuse, "name 1 to \(maxShards) shards") }
-        for (place, name) in names.enumerated() {
+        for (index, name) in names.enumerated() {
             guard name.wholeMatch(of: /[a-z0-9][a-z0-9_\-]{0,62}/) != nil else {
                 throw SQLError(.misuse, "'\(name)' is not the name of a shard: use 1 to 63 of a-z, 0-9, _ and -")
             }
-            if names[..<place].contains(name) { throw SQLError(.misuse, "shard \(name) is named twice") }
+            if names[..<index].contains(name) { throw SQLError(.misuse, "shard \(name) is named twice") }
         }
     }
 

@@ -13,7 +13,7 @@ struct SlotRecord: Sendable, Equatable {
         case left
         /// Next: `arriving`.
         case gone
-        /// Being filled. Next: `arrived`, set by anyone who saw `left` in this epoch, or `gone` after a later epoch.
+        /// Being filled. Next: `arrived`, set by a process that saw `left` in this epoch, or `gone` in a later one.
         case arriving
         /// Serves, and records the written keys until the rows are verified. Next: `owned`.
         case arrived

@@ -7,7 +7,6 @@ struct SlotSearch {
         case swap(to: SlotRecord)
     }
 
-    /// The shard to ask next.
     private(set) var shard: String
     private var handedOver: Int64?
 

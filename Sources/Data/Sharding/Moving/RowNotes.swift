@@ -32,7 +32,8 @@ struct RowNotes: Sendable {
     static let obstacles: Set<SQLError.Code> = [
         .uniqueViolation, .foreignKeyViolation, .notNullViolation, .constraintViolation,
     ]
-    /// Single rows would not outpace the writers. 16 rows of 2,000 columns fit SQLite's limit of 32,766 values.
+    /// The rows in one statement. Single rows would not outpace the writers, and 16 rows of 2,000 columns fit SQLite's
+    /// limit of 32,766 values.
     private static let statementRows = 16
     private static let prefix = "apus_shard_rows_"
 

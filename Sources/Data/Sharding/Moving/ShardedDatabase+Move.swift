@@ -61,8 +61,8 @@ extension ShardedDatabase {
         for (slot, shard) in open {
             let move = plan(slot, to: shard)
             // Asking again would cost a timeout for each slot of an unavailable shard.
-            if let away = shardNames.first(where: { reports[$0] == nil && (move.step == .look || $0 == shard) }) {
-                failure = failure ?? SQLError(.unavailable, "slot \(slot) needs shard \(away), which cannot be used")
+            if let missing = shardNames.first(where: { reports[$0] == nil && (move.step == .look || $0 == shard) }) {
+                failure = failure ?? SQLError(.unavailable, "slot \(slot) needs shard \(missing), which cannot be used")
                 continue
             }
             do {

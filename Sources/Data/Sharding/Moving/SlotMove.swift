@@ -12,11 +12,11 @@ struct SlotMove {
     }
 
     enum Step: Equatable {
-        /// Read the records again, and call `looked`.
+        /// Read the records again, and call `didRead`.
         case look
         /// Compare-and-swap the record, and call `swapped`.
         case swap(at: String, from: SlotRecord?, to: SlotRecord)
-        /// Empty the target, and copy all rows. Like the next three, it is followed by `completed` or `refused`.
+        /// Empty the target, and copy all rows. Like the next three, it is followed by `completed` or `rejected`.
         case copy(Transfer)
         /// Copy the keys that were written in these rounds again.
         case catchUp(Transfer, rounds: Range<Int64>)
@@ -31,7 +31,7 @@ struct SlotMove {
         case stuck
     }
 
-    /// The slot is frozen when a round had no more keys than this, or after `maxRounds`: a hot key is in every round.
+    /// The slot is frozen once a round has at most this many keys, or after `maxRounds`, as hot keys never settle.
     static let fewKeys = 16
     static let maxRounds = 4
     /// How long writers wait for a frozen slot, in milliseconds. It doubles every `thawsPerGrace` aborted cutovers.

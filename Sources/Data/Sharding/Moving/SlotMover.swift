@@ -16,7 +16,6 @@ struct SlotMover: Sendable {
 
     let shards: ShardedDatabase
     let rows: SlotRows
-    /// Whether old rows are removed without a comparison.
     let skipsVerification: Bool
 
     private var slot: Int { rows.slot }
@@ -47,7 +46,8 @@ struct SlotMover: Sendable {
                     if !skipsVerification { try await verify(transfer) }
                     move.completed()
                 case .remove(let shard, let record) where record.state == .left:
-                    // Nobody adds rows here. Written with the last page, the record would conflict with the writers of all slots.
+                    // No rows are added here. Write the record separately, or the last page would conflict with the
+                    // writers of all slots.
                     try await remove(at: shard, record, leaving: nil)
                     let found = try await swap(at: shard, record, record.becoming(.gone))
                     guard found == record else { throw Refusal(shard: shard, found: found) }
@@ -62,8 +62,8 @@ struct SlotMover: Sendable {
                 case .stuck:
                     throw SQLError(.unavailable, "a shard that slot \(slot) needs is unavailable or not trusted")
                 }
-            } catch let refusal as Refusal {
-                move.refused(at: refusal.shard, found: refusal.found)
+            } catch let error as Refusal {
+                move.refused(at: error.shard, found: error.found)
             } catch let error as SQLError where error.code == .conflict {
                 // The step conflicted with writers on every attempt. All steps are safe to repeat.
             }
@@ -82,7 +82,7 @@ struct SlotMover: Sendable {
         try await shards.shard(shard).use { session in
             let found = try await session.swap(slot, from: old, to: new)
             if found == old, new.state == .owned || new.state == .gone {
-                // Not in the swap, where it would conflict with each writer that the swap has waited for.
+                // This is outside the swap, where it would conflict with each writer that the swap has waited for.
                 try await session.database.transaction { try RowNotes.forget(slot, upTo: new.epoch, session, $0) }
             }
             return found
