@@ -39,8 +39,8 @@ import Testing
         #expect(try await sievePrimes(count: 40) == Array(naive.prefix(40)))
     }
 
-    @Test func bothSpeakersAreHeardInTheirOrder() async throws {
-        // On one thread, so that no speaker is held up while the other says it all.
+    @Test func messagesOfBothSendersArriveInOrder() async throws {
+        // Use one thread, so that neither sender is descheduled while the other sends all its messages.
         let heard = try await ChannelExecutor.run(threads: 1) { try await listen(to: ["a", "b"], sayings: 200) }
         for name in ["a", "b"] {
             let own = heard.filter { $0.hasPrefix(name) }
@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    @Test func aMajorityAnswersThoughOneReplicaIsDown() async throws {
+    @Test func aMajorityRespondsThoughOneReplicaIsDown() async throws {
         let time = ManualTime()
         let reading = Task { try await readFromReplicas(of: 5, within: .seconds(1), time: time.source) }
         for left in [6, 5, 4, 3] {
@@ -79,7 +79,7 @@ import Testing
         }
         let found = try await reading.value
         #expect(found.answers.map(\.source.name).sorted() == ["replica 1", "replica 3", "replica 4"])
-        // On a busy machine the majority may be there before the failure is heard of.
+        // On a busy machine the majority may respond before the failure arrives.
         #expect(found.failures.allSatisfy { $0.source.name == "replica 2" && $0.error is Replica.IsDown })
         let others = found.failures.map(\.source.name) + found.unanswered.map(\.name)
         #expect(others.sorted() == ["replica 2", "replica 5"])

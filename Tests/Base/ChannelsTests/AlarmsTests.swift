@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test func itGoesOffAtItsMomentAndNotBefore() async throws {
+    @Test func anAlarmFiresAtItsTimeAndNotBefore() async throws {
         let alarms = makeAlarms()
         let moment = start + .milliseconds(250) + .nanoseconds(1)
         let went = Locked<MonotonicTime?>(nil)
@@ -47,7 +47,7 @@ import Testing
         #expect(alarms.counts.alarms == 1)
     }
 
-    @Test func oneThatWasCancelledNeverGoesOffAndLeavesNothing() async throws {
+    @Test func aCancelledAlarmNeverFiresAndLeavesNoState() async throws {
         let alarms = makeAlarms()
         let count = 100_000
         for index in 0..<count {
@@ -107,7 +107,7 @@ import Testing
                 let moment = time.now + .microseconds(Int.random(in: 0..<3_000_000, using: &random))
                 set[id] = (alarms.set(moment) { _ = went.withLock { $0.insert(id) } }, moment)
             case 6..<8:
-                // One that is due may be on its way.
+                // An alarm that is due may not have fired yet.
                 let waiting = set.filter { $0.value.moment > time.now + .milliseconds(1) }.keys.sorted()
                 guard let id = waiting.randomElement(using: &random), let entry = set.removeValue(forKey: id) else {
                     break

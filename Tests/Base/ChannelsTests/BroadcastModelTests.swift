@@ -4,8 +4,8 @@ import Testing
 
 @testable import ApusChannels
 
-/// `BroadcastState` against a model that keeps, for each subscriber, everything that was published since it came, and
-/// says after the fact what it must have seen.
+/// Compares `BroadcastState` with a model that keeps everything published since each subscription began, and derives
+/// afterwards what the subscriber must have seen.
 @Suite struct BroadcastModelTests {
     typealias State = BroadcastState<Int, Int, Int>
 
@@ -76,7 +76,7 @@ import Testing
                 try compare(state.unsubscribe(subscriber.id))
             case 15 where random.isOne(in: 8) && !isClosed:
                 isClosed = true
-                expected += publishers.map { "\($0.id) refused" }
+                expected += publishers.map { "\($0.id) rejected" }
                 publishers = []
                 for index in subscribers.indices {
                     expected += subscribers[index].readers.map { "\($0.id) ends" }
@@ -142,7 +142,7 @@ import Testing
             var happened = actions.receptions.map { receiver, reception in
                 if case .element(let element) = reception { "\(receiver) gets \(element)" } else { "\(receiver) ends" }
             }
-            happened += actions.published.map { "\($0) published" } + actions.refused.map { "\($0) refused" }
+            happened += actions.published.map { "\($0) published" } + actions.refused.map { "\($0) rejected" }
             try checkEqual(happened.sorted(), expected.sorted(), "what follows")
         }
     }

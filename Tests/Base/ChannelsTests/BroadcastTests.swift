@@ -23,7 +23,7 @@ import Testing
         for reader in readers { #expect(try await reader.value == Array(0..<100)) }
     }
 
-    @Test func whoComesLaterGetsWhatComesLater() async throws {
+    @Test func aLateSubscriberGetsOnlyLaterElements() async throws {
         try await broadcast.publish(1)
         let late = broadcast.subscribe(capacity: 4, whenSlow: .wait)
         try await broadcast.publish(2)
@@ -32,7 +32,7 @@ import Testing
         #expect(try await drain(broadcast.subscribe(capacity: 1, whenSlow: .wait)) == [])
     }
 
-    @Test func aSubscriberMayStartWithHowThingsStand() async throws {
+    @Test func aSubscriberMayStartWithTheCurrentState() async throws {
         let subscription = broadcast.subscribe(capacity: 1, whenSlow: .dropNewest, startingWith: 0)
         try await broadcast.publish(1)
         #expect(try await subscription.receive() == 0)
@@ -102,21 +102,21 @@ import Testing
         #expect(broadcast.subscriberCount == 0)
     }
 
-    @Test func closingRefusesPublishersAndLetsReadersDrain() async throws {
+    @Test func closingRejectsPublishersAndLetsReadersDrain() async throws {
         let subscription = broadcast.subscribe(capacity: 1, whenSlow: .wait)
         try await broadcast.publish(1)
-        let refused = Task { try await broadcast.publish(2) }
+        let rejected = Task { try await broadcast.publish(2) }
         try await eventually { broadcast.waiting == 1 }
         broadcast.close(throwing: Broken())
         broadcast.close()
-        let error = await #expect(throws: ChannelClosed.self) { try await refused.value }
+        let error = await #expect(throws: ChannelClosed.self) { try await rejected.value }
         #expect(error?.cause is Broken)
         await #expect(throws: ChannelClosed.self) { try await broadcast.publish(3) }
         #expect(try await subscription.receive() == 1)
         await #expect(throws: Broken.self) { try await subscription.receive() }
     }
 
-    @Test func aSubscriberThatNobodyHasHoldsUpNobody() async throws {
+    @Test func aDeallocatedSubscriptionBlocksNoPublisher() async throws {
         var subscription: BroadcastSubscription? = broadcast.subscribe(capacity: 1, whenSlow: .wait)
         try await broadcast.publish(1)
         let second = Task { try await broadcast.publish(2) }
@@ -127,7 +127,7 @@ import Testing
         #expect(broadcast.subscriberCount == 0)
     }
 
-    @Test func cancellingASubscriptionEndsWhoReadsIt() async throws {
+    @Test func cancellingASubscriptionEndsItsReaders() async throws {
         let subscription = broadcast.subscribe(capacity: 1, whenSlow: .wait)
         let reader = Task { try await drain(subscription) }
         try await broadcast.publish(1)
@@ -147,7 +147,7 @@ import Testing
 
     /// Readers and publishers that are cancelled at random: an element that was published reaches every subscriber that
     /// is waited for, once and in one order; one that was not reaches none.
-    @Test(arguments: [UInt64(1), 2, 3]) func nothingIsLostOrDoubledUnderCancellation(seed: UInt64) async throws {
+    @Test(arguments: [UInt64(1), 2, 3]) func nothingIsLostOrDuplicatedUnderCancellation(seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
         for _ in 0..<50 {
             let broadcast = Broadcast<Int>()

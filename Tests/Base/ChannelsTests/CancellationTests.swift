@@ -79,7 +79,7 @@ struct CancellationTests {
 
     /// Tasks that send, receive and select, cancelled at random: what was sent is received, each once, and nothing else.
     @Test(arguments: 0..<60)
-    func cancellingAtRandomLosesAndDoublesNothing(_ seed: Int) async throws {
+    func cancellingAtRandomLosesAndDuplicatesNothing(_ seed: Int) async throws {
         var random = SeededRandom(seed: UInt64(seed))
         let alive = Locked(0)
         let outcome = Locked((sent: Set<Int>(), received: [Int]()))

@@ -49,7 +49,7 @@ private struct ChannelRun: ~Copyable {
     var state: ChannelState<Int, Client>
     var model: NaiveChannel
     var parked: [Parked] = []
-    /// Another channel has won them, and they have not left this one yet.
+    /// The waiters that another channel has claimed, and that have not left this one yet.
     var lost: [Parked] = []
     var nextClient = 0
     var nextValue = 1
@@ -96,7 +96,7 @@ private struct ChannelRun: ~Copyable {
             if receiver?.client != client.id { return "handed to \(client.id), not to \(receiver as Any)" }
             return finish(client, with: value)
         case .closed:
-            return model.isClosed ? nil : "refused while open"
+            return model.isClosed ? nil : "rejected while open"
         case .full:
             if expected { return "full" }
             let client = Client(nextClient)
@@ -158,7 +158,7 @@ private struct ChannelRun: ~Copyable {
         return client === place.client && unsent == wanted ? nil : "cancelled \(place.client.id), which had gone"
     }
 
-    /// Another channel wins a client that stands here as well.
+    /// Lets another channel claim a client that also waits at this one.
     mutating func lose() -> String? {
         guard let index = parked.indices.randomElement(using: &random) else { return nil }
         let place = parked.remove(at: index)
@@ -168,7 +168,7 @@ private struct ChannelRun: ~Copyable {
         return nil
     }
 
-    /// One that was lost leaves, and takes its element along.
+    /// Withdraws a client that another channel has claimed, together with its element.
     mutating func leave() -> String? {
         guard let index = lost.indices.randomElement(using: &random) else { return nil }
         let place = lost.remove(at: index)

@@ -19,9 +19,9 @@ struct ChannelTests {
         } else {
             Issue.record("not closed")
         }
-        let refused = await #expect(throws: ChannelClosed.self) { try await channel.send(2) }
-        #expect(refused?.cause is Reason)
-        #expect("\(refused!)".contains("was not sent"))
+        let rejected = await #expect(throws: ChannelClosed.self) { try await channel.send(2) }
+        #expect(rejected?.cause is Reason)
+        #expect("\(rejected!)".contains("was not sent"))
     }
 
     @Test func theFirstCloseWins() async throws {

@@ -9,12 +9,12 @@ import Testing
         let node: Int
     }
 
-    /// Answers that never come: they end when they are cancelled.
+    /// Simulates a response that never comes: it ends when it is cancelled.
     private func never() async throws -> Int {
         try await Signal<Int>().value
     }
 
-    @Test func allAnswer() async throws {
+    @Test func allRespond() async throws {
         let found = try await gather(from: [1, 2, 3]) { $0 * 10 }
         #expect(found.ending == .enough)
         #expect(try found.enough().sorted() == [10, 20, 30])
@@ -23,7 +23,7 @@ import Testing
         #expect(found.unanswered.isEmpty)
     }
 
-    @Test func theFirstAnswerCancelsTheOthers() async throws {
+    @Test func theFirstResponseCancelsTheOthers() async throws {
         let cancelled = Locked(0)
         let found = try await gather(from: [1, 2, 3], until: .first) { node in
             if node == 2 { return node }
@@ -37,7 +37,7 @@ import Testing
         #expect(cancelled.withLock { $0 } == 2)
     }
 
-    @Test func aQuorumBearsFailuresAndSaysWhoFailedAndWhy() async throws {
+    @Test func aQuorumToleratesFailuresAndReportsThem() async throws {
         let failed = WaitGroup(1)
         let found = try await gather(from: [1, 2, 3], until: .majority) { node in
             if node == 1 {
@@ -62,14 +62,14 @@ import Testing
         #expect(Set(found.failures.map(\.source)) == [1, 2])
         #expect(found.unanswered == [3])
         let error = #expect(throws: NotEnoughAnswers.self) { try found.enough() }
-        #expect(error?.description.contains("1 failed: Refused(node: 1)") == true)
+        #expect(error?.description.contains("1 failed: Rejected(node: 1)") == true)
         #expect(error?.description.contains("no response from 3") == true)
     }
 
-    @Test func theDeadlineCancelsTheLateOnesAndKeepsTheAnswers() async throws {
+    @Test func theDeadlineCancelsTheLateOnesAndKeepsTheResponses() async throws {
         let time = ManualTime()
         let answered = Signal<Void>()
-        // On one thread the deadline cannot come between the signal and the answer.
+        // On one thread the deadline cannot come between the signal and the response.
         let executor = ChannelExecutor(threads: 1)
         let gathering = Task(executorPreference: executor) {
             try await gather(from: [1, 2], within: .seconds(5), time: time.source) { node in
@@ -113,7 +113,7 @@ import Testing
         #expect(GatherGoal.quorum(7).needed(of: 3) == 7)
     }
 
-    /// Against the list of events up to the one that decides.
+    /// The model is the list of events up to the deciding one.
     @Test func anyOrderOfOutcomesDoesWhatTheModelSays() {
         schedules(5_000) { random in
             let asked = random.below(6)

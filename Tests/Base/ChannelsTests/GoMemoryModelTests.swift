@@ -78,7 +78,7 @@ struct GoMemoryModelTests {
         try await received
     }
 
-    @Test func aBufferedChannelLimitsThoseThatWorkAtOnce() async throws {
+    @Test func aBufferedChannelLimitsConcurrency() async throws {
         let limit = Channel<Void>(capacity: 3)
         let most = Locked((now: 0, most: 0))
         try await withThrowingTaskGroup(of: Void.self) { group in

@@ -3,8 +3,8 @@ import ApusPrimitives
 import TestSupport
 import Testing
 
-/// The Swift side of docs/guides/base/channels.md, compiled and run. What stands between the marks Guide and End stands on the page,
-/// in this order and word for word (`GuideTests`).
+/// The samples of docs/guides/base/channels.md, compiled and run. `GuideTests` checks that the code between the marks
+/// Guide and End appears on that page, verbatim and in this order.
 @Suite struct GuideSamples {
     @Test func goStatement() async throws {
         // Guide

@@ -1,4 +1,4 @@
-/// What a channel is, as plainly as it can be said: the oracle of the model tests.
+/// The simplest possible implementation of a channel, which is the oracle of the model tests.
 struct NaiveChannel {
     struct Waiting: Equatable {
         var client: Int
@@ -17,7 +17,7 @@ struct NaiveChannel {
     var maySend: Bool { isClosed || held.count < capacity || !receivers.isEmpty }
     var mayReceive: Bool { isClosed || !held.isEmpty || !senders.isEmpty }
 
-    /// Somebody sends, and `maySend` holds and it is open.
+    /// Sends a value. The channel must be open, and `maySend` must hold.
     ///
     /// - Returns: the receiver that gets the value and goes on.
     mutating func send(_ value: Int) -> Waiting? {
@@ -30,7 +30,7 @@ struct NaiveChannel {
         return receiver
     }
 
-    /// Somebody receives, and there is something to receive.
+    /// Receives a value, which must be available.
     ///
     /// - Returns: the value, and the sender that goes on.
     mutating func receive() -> (value: Int, sender: Waiting?) {

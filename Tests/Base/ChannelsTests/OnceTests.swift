@@ -35,7 +35,7 @@ import Testing
         #expect(runs.withLock { $0 } == 1)
     }
 
-    /// The next in line computes from the start; the others notice nothing.
+    /// The next waiter restarts the computation, and the others are unaffected.
     @Test func whenTheFirstCallerIsCancelledTheNextTakesOver() async throws {
         let (runs, began, go) = (Locked(0), Signal<Void>(), Signal<Void>())
         let once = Once {
@@ -91,7 +91,7 @@ import Testing
         #expect(try await third.value == 9)
     }
 
-    /// Of tasks that are cancelled at random, those that are not all get the one value.
+    /// When tasks are cancelled at random, all remaining ones get the same value.
     @Test(arguments: [UInt64(1), 2, 3]) func survivorsGetOneValueUnderCancellation(seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
         for _ in 0..<100 {
@@ -116,7 +116,7 @@ import Testing
         }
     }
 
-    /// Against a list of those who wait, and who computes.
+    /// The model is a list of the waiters, and the task that computes.
     @Test func anyOrderOfCallsDoesWhatTheModelSays() {
         schedules(5_000) { random in
             var state = OnceState<Int, Int>()
@@ -146,7 +146,7 @@ import Testing
                     try checkEqual(next, waiting.first?.id, "who takes over")
                     if waiting.isEmpty { computes = false } else { left.append(waiting.removeFirst().ticket) }
                 case 5 where computes && random.isOne(in: 2):
-                    try checkEqual(state.settle(.success(step)), waiting.map(\.id), "told")
+                    try checkEqual(state.settle(.success(step)), waiting.map(\.id), "resumed")
                     (computes, value, left, waiting) = (false, step, left + waiting.map(\.ticket), [])
                 default:
                     guard value != nil else { continue }

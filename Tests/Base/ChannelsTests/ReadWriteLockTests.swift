@@ -55,7 +55,7 @@ import Testing
         try await reader.value
     }
 
-    /// A reader that is inside when this returns.
+    /// Starts a reader, which holds the lock when this returns.
     private func enter(_ lock: ReadWriteLock, until leave: Signal<Void>) async throws -> Task<Void, any Error> {
         let isIn = Signal<Void>()
         let reader = Task {
@@ -68,7 +68,7 @@ import Testing
         return reader
     }
 
-    /// Tasks that are cancelled at random never write beside anybody.
+    /// When tasks are cancelled at random, a writer still holds the lock alone.
     @Test(arguments: [UInt64(1), 2, 3]) func writersAreAloneUnderCancellation(seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
         let lock = ReadWriteLock()
@@ -100,7 +100,7 @@ import Testing
         try await lock.withWriteLock {}
     }
 
-    /// Against a list of all who hold or wait, gone through from the start after each step.
+    /// The model is a list of all holders and waiters, which is scanned from the start after each step.
     @Test func anyOrderOfCallsDoesWhatTheModelSays() {
         schedules(6_000) { random in
             var state = ReadWriteState<Int>()
@@ -144,7 +144,7 @@ import Testing
 private struct NaiveReadWriteLock {
     var all: [(id: Int, writes: Bool, holds: Bool)] = []
 
-    /// From the first that waits on, until one may not go in.
+    /// Grants the lock to the waiters in order, until one must keep waiting.
     mutating func grant() -> [Int] {
         var granted: [Int] = []
         for index in all.indices where !all[index].holds {

@@ -28,7 +28,7 @@ private struct Ending: Equatable {
     var value: Int?
 }
 
-/// One select of up to three cases, as a task would run it. Nobody waits in it: the schedule is the scheduler.
+/// One select of up to three cases, as a task would run it. It never suspends, because the test drives its steps.
 private final class Player {
     typealias Cases = SelectPair<SelectPair<PlayedCase, PlayedCase>, PlayedCase>
 
@@ -81,7 +81,7 @@ private struct SelectRun {
         return nil
     }
 
-    /// A task comes to a select.
+    /// Starts a select.
     mutating func begin() async throws -> String? {
         let wishes = (0..<Int.random(in: 1...3, using: &random)).map { _ in wish() }
         let player = Player(nextID, cases(wishes))
@@ -116,12 +116,12 @@ private struct SelectRun {
         return nil
     }
 
-    /// The case of `wish` has happened at once: so says the model, and who was woken goes on as it says.
+    /// Applies the immediately performed case of `wish` to the model, and checks that the same waiter was woken.
     mutating func happened(_ wish: Wish, _ player: Player, _ action: SelectAction) async throws -> String? {
         let other: NaiveChannel.Waiting?
         var got = Ending(index: -1)
         do { got = try await player.cases.runFully(action.index) } catch is ChannelClosed {
-            return model[wish.channel].isClosed ? nil : "refused by an open channel"
+            return model[wish.channel].isClosed ? nil : "rejected by an open channel"
         }
         if let value = wish.value {
             if model[wish.channel].isClosed { return "sent to a closed channel" }
@@ -136,7 +136,7 @@ private struct SelectRun {
         return try await wake(action.waiter, other)
     }
 
-    /// `waiter` was won: it must be the one that the model says, and must have what it says.
+    /// Checks that the claimed `waiter` and its value are those that the model expects.
     mutating func wake(_ waiter: ChannelWaiter?, _ expected: NaiveChannel.Waiting?) async throws -> String? {
         guard let expected else { return waiter == nil ? nil : "woke somebody" }
         guard case .select(_, let index)? = waiter, index == expected.index else { return "did not wake \(expected)" }
@@ -182,7 +182,7 @@ private struct SelectRun {
                 let ending = try await player.cases.runFully(number)
                 if sends || ending.value != nil { return "a closed channel gave \(ending)" }
             } catch is ChannelClosed {
-                if !sends { return "a receive was refused" }
+                if !sends { return "a receive was rejected" }
             }
             _ = leave(player.id)
         }

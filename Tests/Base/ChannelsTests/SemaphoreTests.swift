@@ -39,7 +39,7 @@ import Testing
         #expect(semaphore.available == 0)
     }
 
-    @Test func moreThanThereAreIsRefused() async {
+    @Test func moreThanTheTotalPermitsIsRejected() async {
         let semaphore = Semaphore(permits: 2)
         await #expect(throws: SemaphoreTooSmall(asked: 3, permits: 2)) { try await semaphore.acquire(3) }
         #expect(!semaphore.tryAcquire(3))
@@ -137,7 +137,7 @@ private struct NaiveSemaphore {
 
     var free: Int { permits - requests.reduce(0) { $0 + ($1.holds ? $1.weight : 0) } }
 
-    /// From the first that waits on, until one does not fit.
+    /// Grants permits to the waiters in order, until one does not fit.
     mutating func grant() -> [Int] {
         var granted: [Int] = []
         for index in requests.indices where !requests[index].holds {

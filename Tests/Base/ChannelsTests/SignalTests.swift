@@ -6,7 +6,7 @@ import Testing
 @Suite struct SignalTests {
     private struct Gone: Error {}
 
-    @Test func everyoneHearsTheFirstOutcomeNowAndLater() async throws {
+    @Test func currentAndLaterWaitersGetTheFirstOutcome() async throws {
         let signal = Signal<Int>()
         async let first = signal.value
         async let second = signal.value
@@ -17,7 +17,7 @@ import Testing
         #expect(heard == [7, 7, 7])
     }
 
-    @Test func aFailureIsHeardToo() async throws {
+    @Test func aFailureIsDeliveredToo() async throws {
         let signal = Signal<Void>()
         let waiting = Task { try await signal.value }
         signal.fail(Gone())
@@ -29,15 +29,15 @@ import Testing
     @Test func aCancelledOneWaitsNoLongerAndTheOthersDo() async throws {
         let signal = Signal<Int>()
         let cancelled = Task { try await signal.value }
-        let patient = Task { try await signal.value }
+        let remaining = Task { try await signal.value }
         cancelled.cancel()
         await #expect(throws: CancellationError.self) { try await cancelled.value }
         signal.send(1)
-        #expect(try await patient.value == 1)
+        #expect(try await remaining.value == 1)
     }
 
     /// Whatever comes first, each waiter is resumed exactly once; a second time would trap.
-    @Test func cancellationAndOutcomeMayMeet() async throws {
+    @Test func cancellationMayRaceWithTheOutcome() async throws {
         for _ in 0..<500 {
             let signal = Signal<Int>()
             let waiters = (0..<4).map { _ in Task { try await signal.value } }

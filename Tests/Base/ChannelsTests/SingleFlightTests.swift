@@ -17,7 +17,7 @@ import Testing
         }
     }
 
-    @Test func callsOfTheSameTimeAreOneAndAreCounted() async throws {
+    @Test func concurrentCallsAreCoalescedAndCounted() async throws {
         let go = Signal<Void>()
         let callers = (0..<10).map { _ in
             Task {
@@ -80,7 +80,7 @@ import Testing
         #expect(try await flights.run("a") { 1 } == 1)
     }
 
-    @Test func whoComesAfterForgetStartsAnew() async throws {
+    @Test func aCallAfterForgetStartsANewFlight() async throws {
         let go = Signal<Int>()
         let old = Task { try await flights.run("a") { try await go.value } }
         try await eventually { flights.waiting == 1 }
@@ -90,7 +90,7 @@ import Testing
         #expect(try await old.value == 1)
     }
 
-    /// Of tasks that are cancelled at random, those that are not get a value, and nothing stays behind.
+    /// When tasks are cancelled at random, the remaining ones get a value, and no state is left.
     @Test(arguments: [UInt64(1), 2, 3]) func survivorsGetAValueUnderCancellation(seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
         for _ in 0..<100 {

@@ -11,7 +11,7 @@ import Testing
         .zero + .seconds(seconds)
     }
 
-    @Test func ticksAtEqualDistances() async throws {
+    @Test func ticksAtEqualIntervals() async throws {
         let ticker = Ticker(every: .seconds(2), time: time.source)
         for tick in 1...3 {
             try await time.waitForSleepers()
@@ -59,7 +59,7 @@ import Testing
         ticker.stop()
     }
 
-    @Test func aTickerThatNobodyHasEnds() async throws {
+    @Test func anUnreferencedTickerEnds() async throws {
         var ticks: Channel<MonotonicTime>.Receiver? = Ticker(every: .seconds(1), time: time.source).ticks
         try await time.waitForSleepers()
         time.advance(by: .seconds(1))
@@ -71,7 +71,7 @@ import Testing
         try await eventually { time.sleeperCount == 0 }
     }
 
-    @Test func resetChangesTheDistance() async throws {
+    @Test func resetChangesTheInterval() async throws {
         let ticker = Ticker(every: .seconds(10), time: time.source)
         try await time.waitForSleepers()
         time.advance(by: .seconds(9))
@@ -103,13 +103,13 @@ import Testing
         #expect(try await after(.zero).receive() != nil)
     }
 
-    /// Against the list of all moments of one rhythm.
+    /// The model is the list of all scheduled tick times.
     @Test func anyOrderOfWakingAndResettingKeepsTheRhythm() {
         schedules(Search.count(1_000, of: 5_000)) { random in
             var now = MonotonicTime.zero
             var interval = 1 + random.below(5)
             var state = TickerState(every: .nanoseconds(interval), from: now)
-            // Every moment of the rhythm that nobody has been told of.
+            // The scheduled ticks that have not been delivered.
             var due = (1...200).map { now.nanoseconds + Int64($0 * interval) }
             var (missed, generation, isStopped) = (0, 0, false)
             for _ in 0..<20 {

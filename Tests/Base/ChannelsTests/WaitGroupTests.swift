@@ -19,7 +19,7 @@ import Testing
         try await waiter.value
     }
 
-    @Test func returnsAtOnceWhenThereIsNothingToDo() async throws {
+    @Test func returnsImmediatelyWhenThereIsNothingToDo() async throws {
         try await WaitGroup().wait()
     }
 
@@ -40,7 +40,7 @@ import Testing
         #expect(group.count == 0)
     }
 
-    @Test func aCancelledWaiterLeavesAndTheThingsGoOn() async throws {
+    @Test func aCancelledWaiterLeavesAndTheWorkContinues() async throws {
         let group = WaitGroup(1)
         let waiter = Task { try await group.wait() }
         waiter.cancel()
@@ -68,7 +68,7 @@ import Testing
                 case 0, 1:
                     let change = random.below(6) - 3
                     switch state.add(change) {
-                    case .belowZero: try check(count + change < 0, "refused \(change) at \(count)")
+                    case .belowZero: try check(count + change < 0, "rejected \(change) at \(count)")
                     case .counted(let woken):
                         count += change
                         try check(count >= 0, "counted below zero")

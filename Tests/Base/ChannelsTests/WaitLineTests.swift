@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct WaitLineTests {
     /// Against a plain array, with stale and repeated tickets.
-    @Test func servesInOrderWhoeverIsLeft() {
+    @Test func servesTheRemainingWaitersInOrder() {
         schedules(3_000) { random in
             var line = WaitLine<Int>()
             var model: [(ticket: Ticket, waiter: Int)] = []
@@ -33,8 +33,8 @@ import Testing
         }
     }
 
-    /// Ten thousand waiters that all give up keep no memory, and cost no more than a line of their number.
-    @Test func longLinesCloseUp() {
+    /// Ten thousand waiters that all leave keep no memory, and cost no more than queueing them.
+    @Test func longQueuesAreCompacted() {
         var line = WaitLine<Int>()
         let tickets = (0..<10_000).map { line.join($0) }
         for ticket in tickets.reversed().dropLast() { _ = line.leave(ticket) }

@@ -6,7 +6,7 @@ import Testing
 @Suite struct WaiterTests {
     private struct Broken: Error {}
 
-    @Test func onlyTheFirstAnswerCounts() async throws {
+    @Test func onlyTheFirstResultCounts() async throws {
         let value = try await Waiter<Int>.wait { waiter in
             waiter.answer(.success(1))
             waiter.answer(.success(2))
@@ -16,7 +16,7 @@ import Testing
         await #expect(throws: Broken.self) { try await Waiter<Int>.wait { $0.answer(.failure(Broken())) } }
     }
 
-    @Test func aCancelledCallerLeavesAtOnceAndItsWorkIsNotBegun() async throws {
+    @Test func aCancelledCallerLeavesImmediatelyAndItsWorkIsNotBegun() async throws {
         let queue = Locked<[Waiter<Int>]>([])
         let caller = Task { try await Waiter<Int>.wait { waiter in queue.withLock { $0.append(waiter) } } }
         try await eventually { queue.withLock { !$0.isEmpty } }
@@ -38,7 +38,7 @@ import Testing
         #expect(try await caller.value == 1)
     }
 
-    @Test func whoIsCancelledAlreadyIsNotEnqueued() async throws {
+    @Test func aCancelledCallerIsNotEnqueued() async throws {
         let caller = Task {
             withUnsafeCurrentTask { $0?.cancel() }
             return try await Waiter<Int>.wait { _ in Issue.record("it was enqueued") }

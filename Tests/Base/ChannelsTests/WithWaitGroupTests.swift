@@ -41,7 +41,7 @@ import Testing
             try await withWaitGroup(atMost: 2) { group in
                 try await group.go { try await never.wait() }
                 try await group.go { throw Failed() }
-                // Refused once the task before has failed: that must not hide its error.
+                // This throws once the previous task has failed, which must not hide that task's error.
                 while true { try await group.go {} }
             }
         }

@@ -2,7 +2,7 @@ import ApusJSON
 import Foundation
 import Testing
 
-/// Bodies as programs really send them, and what is said of those that cannot be read.
+/// Tests realistic request bodies, and the errors for those that cannot be read.
 @Suite struct JSONCodingTests {
     struct Line: Decodable, Equatable {
         var quantity: Int64

@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    @Test func `members that nobody asks for are refused`() {
+    @Test func `unknown members are rejected`() {
         for text in [#"{"part_name":"a","size":1}"#, #"{"size":1,"part_name":"a"}"#] {
             #expect(JSONReader.decode(Everything.Part.self, from: Array(text.utf8)) == nil)
         }

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 @Suite struct HealthTests {
-    @Test func withoutChecksAServiceIsWell() async {
+    @Test func withoutChecksAServiceIsHealthy() async {
         let health = HealthRegistry()
         #expect(await health.report(.liveness).isUp)
         #expect(await health.report(.readiness).json == #"{"status":"up","checks":[]}"#)

@@ -49,7 +49,7 @@ import Testing
         #expect(abs(try style.parse(text).timeIntervalSinceNow) < 60)
     }
 
-    @Test func aServiceOfTheLoggersOwnIsOnTheOuterLevel() throws {
+    @Test func theLoggersServiceBecomesATopLevelMember() throws {
         var logger = logger()
         logger[metadataKey: "service"] = "order"
         logger[metadataKey: "instance"] = "order-2"

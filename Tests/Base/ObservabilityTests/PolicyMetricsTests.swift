@@ -34,7 +34,7 @@ import Testing
             #"apus_policy_call_duration_seconds_count{outcome="succeeded",policy="payment"} 1"#)
     }
 
-    @Test func theShareOfDegradedAnswersCanBeComputed() async throws {
+    @Test func theShareOfDegradedResponsesCanBeComputed() async throws {
         let policy = policy(.off)
         for attempt in 0..<4 {
             _ = try await policy.run(fallback: { _ in 0 }) { _ in

@@ -33,7 +33,7 @@ import Testing
         "cc-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01more",  // a later version goes on after a dash
         "00-0af7651916cd43dd8448eb211c80319é-b7ad6b7169203331-01",
     ])
-    func refuses(_ text: String) {
+    func rejects(_ text: String) {
         #expect(TraceContext(traceparent: text) == nil)
     }
 

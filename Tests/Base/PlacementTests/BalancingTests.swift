@@ -35,13 +35,13 @@ import Testing
         for id in ["two", "slow", "far"] { #expect(abs(simulation.count(id) - 332) < 8) }
     }
 
-    @Test func `least request spares who is busy`() {
+    @Test func `least request avoids busy endpoints`() {
         let simulation = simulate(.leastRequest)
         let least = ["one", "two", "far"].map(simulation.count).min() ?? 0
         #expect(simulation.count("slow") * 3 < least)
     }
 
-    @Test func `lowest latency prefers who answers soon`() {
+    @Test func `lowest latency prefers fast endpoints`() {
         let simulation = simulate(.lowestLatency)
         #expect(simulation.count("slow") < 20, "tried, and then left")
         #expect(simulation.count("far") * 2 < min(simulation.count("one"), simulation.count("two")))
@@ -65,22 +65,22 @@ import Testing
         for (old, new) in zip(before, after) where old != ["dead"] { #expect(old == new, "only its own keys move") }
     }
 
-    @Test(arguments: Balancing.allCases) func `near ones come first`(balancing: Balancing) {
+    @Test(arguments: Balancing.allCases) func `endpoints of the local zone come first`(balancing: Balancing) {
         let simulation = simulate(balancing, zone: .init("here"))
         #expect(simulation.count("far") == 0)
         #expect(simulation.count("one") > 400 && simulation.count("two") > 400)
     }
 
-    @Test func `when the near ones are full, others help`() {
+    @Test func `calls spill over when the local zone is full`() {
         let near = Self.instances.map {
             EndpointSimulation.Instance(id: $0.id, latency: .milliseconds(100), zone: $0.zone, isDead: $0.isDead)
         }
-        // Three that take five at a time answer 150 of the 200 a second.
+        // Three endpoints that take five calls at a time serve 150 of the 200 calls a second.
         let simulation = simulate(.roundRobin, zone: .init("here", maxInFlight: 5), near)
         #expect(abs(simulation.count("far") - 500) < 50)
     }
 
-    @Test func `when the near ones are few, others help in proportion`() {
+    @Test func `calls spill over in proportion when few local endpoints are healthy`() {
         let instances = (0..<10).map {
             EndpointSimulation.Instance(id: "\($0)", zone: $0 < 5 ? "here" : "there", isDead: (2..<5).contains($0))
         }
@@ -89,7 +89,7 @@ import Testing
         simulation.run(500)
         simulation.forgetCounts()
         simulation.run(2_000)
-        // Two of the four that would be enough.
+        // Two healthy endpoints, where four would be enough.
         let far = (5..<10).reduce(0) { $0 + simulation.count("\($1)") }
         #expect(abs(far - 1_000) < 120)
     }

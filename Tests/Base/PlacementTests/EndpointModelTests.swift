@@ -13,7 +13,7 @@ import Testing
     }
 
     @Test(arguments: Search.seeds(40, of: 1...2_000))
-    func `only what the naive one allows is chosen`(seed: UInt64) throws {
+    func `only endpoints that the model allows are chosen`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let configuration = EndpointTable.Configuration(
             balancing: Balancing.allCases.randomElement(using: &random)!,

@@ -1,7 +1,7 @@
 import ApusPlacement
 import ApusPrimitives
 
-/// Instances that take their time, or are dead, and a caller that asks an `EndpointTable` for each call; in simulated time.
+/// Simulates slow or dead instances, and a caller that asks an `EndpointTable` for each call.
 struct EndpointSimulation {
     struct Instance {
         var id: String

@@ -102,17 +102,17 @@ import Testing
         #expect(try share(at: back + .seconds(10)) == 500)
     }
 
-    @Test func `open breakers say which refused, and when to try again`() throws {
+    @Test func `a rejection names the open breaker, and when to retry`() throws {
         var table = table(1, .init(breaker: .init(minimumCalls: 2, openFor: .seconds(5), halfOpenProbes: 1)))
         #expect(try call(&table, .failure, times: 2, at: start).breaker?.to == .open(until: start + .seconds(5)))
-        let refusal = try #require(throws: ResilienceError.self) { try table.choose(at: start + .seconds(1)) }
-        #expect(refusal.code == .circuitOpen && refusal.policy == "breaker of 0" && refusal.retryAfter == .seconds(4))
+        let rejection = try #require(throws: ResilienceError.self) { try table.choose(at: start + .seconds(1)) }
+        #expect(rejection.code == .circuitOpen && rejection.policy == "breaker of 0" && rejection.retryAfter == .seconds(4))
         let probe = try #require(try table.choose(at: start + .seconds(5)))
         #expect(throws: ResilienceError.self) { try table.choose(at: start + .seconds(5)) }
         #expect(table.finish(probe, .success, at: start + .seconds(5)).breaker?.to == .closed)
     }
 
-    @Test func `an answer that has begun counts, and the call stays under way`() throws {
+    @Test func `a response that has begun counts, and the call stays in flight`() throws {
         var table = table(2)
         let lease = try #require(try table.choose(at: start))
         table.record(lease, .success, at: start)

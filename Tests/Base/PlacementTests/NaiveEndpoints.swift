@@ -2,7 +2,7 @@ import ApusPlacement
 import ApusPrimitives
 import ApusResilience
 
-/// What an `EndpointTable` may choose, by its description: looks at every endpoint for every question.
+/// A model of what an `EndpointTable` may choose. It scans every endpoint for each query.
 struct NaiveEndpoints {
     struct Known {
         var endpoint: EndpointTable.Endpoint
@@ -38,7 +38,7 @@ struct NaiveEndpoints {
         }
     }
 
-    /// The shortest wait, when breakers alone are in the way.
+    /// Returns the shortest wait, if only breakers block the call.
     func refusal(besides tried: Set<String>, at now: MonotonicTime) -> Duration? {
         let waits = open(besides: tried).map { id -> Duration? in
             var breaker = known[id]!.breaker
@@ -56,7 +56,7 @@ struct NaiveEndpoints {
         if let key, configuration.balancing == .consistentHash {
             let ring = NaiveRing(weights: known.mapValues { max($0.endpoint.weight, 0) }, pointsPerWeight: 1) { $0 }
             let order = ring.order(for: key).filter(left.contains)
-            // Those that come back slowly may be passed over; behind the first that is whole nobody is asked.
+            // Endpoints in slow start may be skipped, but none after the first with its full weight may be chosen.
             let whole = order.firstIndex { share($0) == 1 } ?? order.count - 1
             return Set(order.prefix(whole + 1))
         }

@@ -13,7 +13,7 @@ import Testing
         return (0..<count).map { _ in balancer.pick(from: candidates(weights), using: &random) }
     }
 
-    @Test func eachIsPickedInTurn() throws {
+    @Test func endpointsArePickedInRotation() throws {
         let picks = picks(12, [1, 1, 1, 1]).compactMap { $0 }
         #expect(picks.count == 12)
         #expect(zip(picks, picks.dropFirst()).allSatisfy { $1 == ($0 + 1) % 4 })
@@ -24,7 +24,7 @@ import Testing
         #expect((0..<3).allSatisfy { id in picks.count { $0 == id } == 100 })
     }
 
-    @Test func aWeightOfZeroIsSkippedAndItsTurnIsNotGivenToOneNeighbour() {
+    @Test func aWeightOfZeroIsSkippedWithoutFavouringItsNeighbour() {
         let picks = picks(300, [1, 0, 1, -3, 1])
         #expect([0, 2, 4].allSatisfy { id in picks.count { $0 == id } == 100 })
     }
@@ -34,7 +34,7 @@ import Testing
         #expect(picks(1, [0, 0]) == [nil])
     }
 
-    @Test func clientsBeginAtDifferentPlaces() {
+    @Test func clientsBeginAtDifferentEndpoints() {
         #expect(Set((0..<50).map { picks(1, [1, 1, 1, 1], seed: $0) }).count == 4)
     }
 

@@ -4,7 +4,8 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Sites sell from their shares over a network that loses, doubles and reorders, and restart from what they have stored.
+/// Sites sell from their shares over a network that loses, duplicates and reorders, and restart from their stored
+/// state.
 struct StockShareTests {
     @available(*, deprecated)
     private struct World {
@@ -56,7 +57,7 @@ struct StockShareTests {
     }
 
     @available(*, deprecated)
-    @Test func `no piece is sold twice under faults, and every piece once the network is well`() throws {
+    @Test func `no unit is sold twice under faults, and every unit once the network has recovered`() throws {
         for seed in Search.seeds(100, of: 1...20_000) {
             var random = SeededRandom(seed: seed)
             let parts = (0..<Int.random(in: 2...5, using: &random)).map { _ in UInt64.random(in: 0...40, using: &random)
@@ -80,7 +81,7 @@ struct StockShareTests {
     }
 
     @available(*, deprecated)
-    @Test func `a repeated request moves nothing more until the first pieces have arrived`() {
+    @Test func `a repeated request moves nothing more until the first units have arrived`() {
         var (rich, poor) = (StockShare(of: "a", pieces: 100), StockShare(of: "b", pieces: 0))
         let first = rich.give(to: "b", wanted: 1, received: 0)
         #expect(rich.give(to: "b", wanted: 1, received: 0) == first && rich.available == 50)

@@ -16,11 +16,11 @@ import Testing
         "SHOP_DATA": "/data", "APUS_PORT": "8080", "PATH": "/bin", "SHOP_PORTS": "1-2", "APUS_SERVICE_PORT": "1",
     ]
 
-    @Test func linksGoAndSettingsStay() {
+    @Test func linksAreRemovedAndSettingsStay() {
         #expect(ServiceLinks.removed(from: Self.links.merging(Self.settings) { $1 }) == Self.settings)
     }
 
-    @Test func whatDockerSetsForALinkGoes() {
+    @Test func dockersLinkVariablesAreRemoved() {
         let link = [
             "ETCD_PORT": "tcp://172.17.0.5:2379", "ETCD_PORT_2379_TCP": "tcp://172.17.0.5:2379",
             "ETCD_NAME": "/web/etcd", "ETCD_ENV_ETCD_VERSION": "3.5.1",

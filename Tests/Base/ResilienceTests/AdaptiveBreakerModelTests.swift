@@ -3,9 +3,9 @@ import ApusResilience
 import TestSupport
 import Testing
 
-/// The adaptive breaker against its manual, written down plainly, and against faults.
+/// Compares the adaptive breaker with a model of its documentation, and tests it under faults.
 @Suite struct AdaptiveBreakerModelTests {
-    /// Everything that ever happened, looked at again for each question.
+    /// The model, which keeps every event and scans all of them for each query.
     private struct Model {
         struct Event {
             var bucket: Int64
@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test func agreesWithTheModel() {
-        var refused = 0
+        var rejected = 0
         for seed in 0..<Search.count(40, of: 150) {
             var random = SeededRandom(seed: UInt64(seed))
             let settings = AdaptiveBreaker.Configuration(
@@ -73,7 +73,7 @@ import Testing
                     let expected = model.acquire(at: now, using: &sameDice)
                     let permit = try? breaker.acquire(at: now, using: &dice)
                     #expect((permit != nil) == expected, "seed \(seed), step \(step)")
-                    if let permit { pending.append((permit, now)) } else { refused += 1 }
+                    if let permit { pending.append((permit, now)) } else { rejected += 1 }
                 } else if let index = pending.indices.randomElement(using: &random) {
                     let (permit, started) = pending.remove(at: index)
                     let failed = Double.random(in: 0..<1, using: &random) < failureShare
@@ -83,35 +83,35 @@ import Testing
                 #expect(breaker.numbers(at: now).requests == model.events.count { model.bucket(now) - $0.bucket < 20 })
             }
         }
-        #expect(refused > 1_000)
+        #expect(rejected > 1_000)
     }
 
-    /// 100 calls a second; the moment of the last refusal, and how many calls passed while the callee was down.
+    /// Sends 100 calls a second. Returns the time of the last rejection, and how many passed while the callee was down.
     private func outage(_ breaker: inout AdaptiveBreaker, seconds: Int) -> (recovered: Duration, passed: Int) {
         var random = SeededRandom(seed: 4)
-        var lastRefusal = Duration.zero
+        var lastRejection = Duration.zero
         var passed = 0
         for tick in 0..<(seconds + 60) * 100 {
             let elapsed = Duration.milliseconds(10 * tick)
             let now = MonotonicTime.zero + elapsed
             let isDown = elapsed >= .seconds(30) && elapsed < .seconds(30 + seconds)
             guard let permit = try? breaker.acquire(at: now, using: &random) else {
-                lastRefusal = elapsed
+                lastRejection = elapsed
                 continue
             }
             if isDown { passed += 1 }
             breaker.record(permit, isDown ? .failure : .success, at: now)
         }
-        return (lastRefusal - .seconds(30 + seconds), passed)
+        return (lastRejection - .seconds(30 + seconds), passed)
     }
 
-    @Test(arguments: [20, 60, 300]) func trafficFlowsWithinAnIntervalAndARecoveryHoweverLongItWas(seconds: Int) {
+    @Test(arguments: [20, 60, 300]) func trafficResumesWithinAProbeIntervalAndARecoveryAfterAnyOutage(seconds: Int) {
         var breaker = AdaptiveBreaker()
         let (recovered, passed) = outage(&breaker, seconds: seconds)
-        #expect(recovered > .seconds(-1), "it did refuse")
+        #expect(recovered > .seconds(-1), "it did reject")
         let bound = breaker.configuration.probeInterval + breaker.configuration.recovery
         #expect(recovered <= bound, "\(recovered)")
-        // Before it refuses, no more calls than a window holds; then one or two a second.
+        // At most one window of calls passes before it rejects, and then one or two a second.
         #expect(passed < 1_000 + 2 * seconds, "\(passed)")
     }
 

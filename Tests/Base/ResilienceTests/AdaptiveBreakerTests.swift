@@ -10,7 +10,7 @@ import Testing
         _ settings: AdaptiveBreaker.Configuration = AdaptiveBreaker.Configuration(), accepts: Int = 0, failures: Int = 0
     ) throws -> AdaptiveBreaker {
         var breaker = AdaptiveBreaker("payment", configuration: settings)
-        // Permits of before are good for any outcome: so the window is filled in any order.
+        // Permits acquired up front can take any outcome, so the window can be filled in any order.
         var random = SeededRandom(seed: 1)
         let permit = try breaker.acquire(at: now, using: &random)
         for _ in 0..<accepts { breaker.record(permit, .success, at: now) }
@@ -20,12 +20,12 @@ import Testing
 
     private func probability(_ breaker: AdaptiveBreaker) -> Double { breaker.numbers(at: now).rejectionProbability }
 
-    @Test func nothingIsRefusedWhileTheRequestsAreUnderTheMultipleOfTheAccepts() throws {
+    @Test func nothingIsRejectedWhileTheRequestsAreUnderTheMultipleOfTheAccepts() throws {
         #expect(try probability(breaker(accepts: 50, failures: 50)) == 0)
         #expect(try probability(breaker(accepts: 1, failures: 0)) == 0)
     }
 
-    @Test func theProbabilityIsThatOfTheBook() throws {
+    @Test func theProbabilityFollowsTheSREFormula() throws {
         #expect(try probability(breaker(accepts: 50, failures: 51)) == 1.0 / 102)
         #expect(try probability(breaker(accepts: 10, failures: 90)) == 80.0 / 101)
         #expect(try probability(breaker(failures: 100)) == 100.0 / 101)
@@ -33,7 +33,7 @@ import Testing
         #expect(try probability(breaker(tight, accepts: 50, failures: 50)) == 25.0 / 101)
     }
 
-    @Test func nothingIsRefusedBelowTheMinimumOfCalls() throws {
+    @Test func nothingIsRejectedBelowTheMinimumOfCalls() throws {
         #expect(try probability(breaker(failures: 9)) == 0)
         #expect(try probability(breaker(failures: 10)) == 10.0 / 11)
     }
@@ -44,7 +44,7 @@ import Testing
         #expect(breaker.numbers(at: now + .seconds(10)).requests == 0)
     }
 
-    @Test func whatSaysNothingIsNotCounted() throws {
+    @Test func ignoredOutcomesAreNotCounted() throws {
         var breaker = try breaker()
         var random = SeededRandom(seed: 1)
         let permit = try breaker.acquire(at: now, using: &random)
@@ -52,16 +52,16 @@ import Testing
         #expect(breaker.numbers(at: now).requests == 0)
     }
 
-    @Test func whatIsRefusedIsARequestWithoutAccept() throws {
+    @Test func aRejectedCallCountsAsARequestButNotAsAnAccept() throws {
         var breaker = try breaker(failures: 100)
         var random = SeededRandom(seed: 1)
-        var refused = 0
-        for _ in 0..<50 where (try? breaker.acquire(at: now, using: &random)) == nil { refused += 1 }
-        #expect(refused > 45)
-        #expect(breaker.numbers(at: now).requests == 100 + refused)
+        var rejected = 0
+        for _ in 0..<50 where (try? breaker.acquire(at: now, using: &random)) == nil { rejected += 1 }
+        #expect(rejected > 45)
+        #expect(breaker.numbers(at: now).requests == 100 + rejected)
     }
 
-    @Test func aRefusalSaysItsNumbersAndWhenACallPassesInAnyCase() throws {
+    @Test func aRejectionReportsTheCountsAndTheNextProbe() throws {
         var breaker = try breaker(accepts: 10, failures: 990)
         var random = Always(.zero)
         let error = try #require(throws: ResilienceError.self) {
@@ -115,7 +115,7 @@ import Testing
         #expect(breaker.numbers(at: now + .seconds(2)).rejectionProbability > 0.99, "it begins anew")
     }
 
-    @Test func aChangeInUseKeepsWhatWasCounted() throws {
+    @Test func reconfiguringKeepsTheCounts() throws {
         var breaker = try breaker(accepts: 10, failures: 90)
         breaker.reconfigure(AdaptiveBreaker.Configuration(window: .seconds(60), k: 5), at: now + .seconds(9))
         #expect(breaker.numbers(at: now + .seconds(50)).requests == 100)
@@ -151,7 +151,7 @@ import Testing
         #expect(settings.probeInterval == .seconds(1) && settings.recovery == .seconds(1))
     }
 
-    @Test func theShellAsksCallsAndRecords() async throws {
+    @Test func runAcquiresCallsAndRecords() async throws {
         struct Failed: Error {}
         let time = ManualTime()
         let breaker = Locked(AdaptiveBreaker(configuration: AdaptiveBreaker.Configuration(minimumCalls: 3)))
@@ -174,7 +174,8 @@ import Testing
     }
 }
 
-/// Always the same number: the lowest is refused whenever anything can be, the highest never is.
+/// Always returns the same number. The lowest causes a rejection at any positive probability, and the highest never
+/// does.
 private struct Always: RandomNumberGenerator {
     enum End { case zero, max }
 

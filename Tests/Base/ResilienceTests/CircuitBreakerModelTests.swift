@@ -2,8 +2,8 @@ import ApusPrimitives
 import ApusResilience
 import Testing
 
-/// The breaker against `NaiveBreaker`, with events in random order: outcomes come late, doubled, or never, settings change
-/// in use, and a hand reaches in.
+/// Compares the breaker with `NaiveBreaker` under random events: late, duplicated and missing outcomes, changes of the
+/// settings, and manual overrides.
 @Suite struct CircuitBreakerModelTests {
     private struct Pending {
         let permit: CircuitBreaker.Permit
@@ -11,7 +11,7 @@ import Testing
         let isProbe: Bool
     }
 
-    /// How often what was tested came.
+    /// Counts how often each tested situation occurred.
     private struct Seen {
         var transitions: [String: Int] = [:]
         var changes: [String: Int] = [:]
@@ -93,7 +93,7 @@ import Testing
                     if transition.to != .closed, isSlowness(&breaker, at: now) { seen.openedBySlowness += 1 }
                 }
                 model.record(pending[index].call, outcome, at: now)
-                // A probe's permit may come back doubled, at any time; others are recorded once.
+                // A probe's outcome may be recorded twice, at any time; others are recorded once.
                 if !pending[index].isProbe || Bool.random(using: &random) { pending.swapRemove(at: index) }
             }
             #expect(breaker.state(at: now) == model.state(at: now), "seed \(seed), step \(step)")

@@ -8,19 +8,19 @@ import Testing
 
     /// Sends a call every 10 ms to a callee that fails until `faultEnds`; the moment from which on all calls pass.
     private func recovers(_ breaker: inout CircuitBreaker, faultEnds: Duration, forgetful: Bool = false) -> Duration {
-        var lastRefusal = Duration.zero
+        var lastRejection = Duration.zero
         for tick in 0..<60_000 {
             let elapsed = call * tick
             let now = MonotonicTime.zero + elapsed
             guard let permit = try? breaker.acquire(at: now) else {
-                lastRefusal = elapsed
+                lastRejection = elapsed
                 continue
             }
             let failed = elapsed < faultEnds
             if failed && forgetful { continue }
             breaker.record(permit, failed ? .failure : .success, at: now)
         }
-        return lastRefusal
+        return lastRejection
     }
 
     @Test(arguments: [1, 30, 300]) func trafficFlowsOneOpenTimeAfterTheFaultHoweverLongItWas(seconds: Int) {
@@ -40,7 +40,7 @@ import Testing
                 window: .time(.seconds(60)), slowCallDuration: .milliseconds(100)))
         let fault = Duration.seconds(seconds)
         var waiting: [(ends: Duration, permit: CircuitBreaker.Permit)] = []
-        var lastRefusal = Duration.zero
+        var lastRejection = Duration.zero
         for tick in 0..<40_000 {
             let elapsed = call * tick
             let now = MonotonicTime.zero + elapsed
@@ -48,7 +48,7 @@ import Testing
                 breaker.record(waiting.removeFirst().permit, .success, at: now)
             }
             guard let permit = try? breaker.acquire(at: now) else {
-                lastRefusal = elapsed
+                lastRejection = elapsed
                 continue
             }
             if elapsed >= fault {
@@ -59,9 +59,9 @@ import Testing
                 breaker.record(permit, .failure, at: now)
             }
         }
-        #expect(lastRefusal > .milliseconds(50), "it did open")
+        #expect(lastRejection > .milliseconds(50), "it did open")
         // A slow probe that was sent before the end may open it once more, when it ends.
-        #expect(lastRefusal <= fault + breaker.configuration.openFor + .milliseconds(isSlow ? 200 : 0))
+        #expect(lastRejection <= fault + breaker.configuration.openFor + .milliseconds(isSlow ? 200 : 0))
     }
 
     @Test func outcomesThatWereNeverRecordedDoNotKeepItOpen() {
@@ -76,7 +76,7 @@ import Testing
     }
 
     @Test func aCalleeThatFailsATenthOfItsCallsIsLetBackIn() {
-        // Rigorous probing (all three must succeed) would refuse it in 27 % of the rounds; half-open asks for two of three.
+        // Requiring all three probes to succeed would reject it in 27 % of the rounds; half-open requires two of three.
         var random = SeededRandom(seed: 77)
         var closed = 0
         for _ in 0..<1_000 {

@@ -34,12 +34,12 @@ import Testing
         #expect(counted == [1, 1])
     }
 
-    @Test func anAnswerThatSpeaksAgainstTheRequestCountsAsSuccess() async {
+    @Test func aClientErrorCountsAsSuccess() async {
         await fail(Status(code: 404), outcome: { ($0 as? Status)?.code ?? 500 >= 500 ? .failure : .success })
         #expect(counted == [1, 0])
     }
 
-    @Test func anErrorThatSaysNothingIsNotCounted() async {
+    @Test func anIgnoredErrorIsNotCounted() async {
         await fail(Status(code: 503), outcome: { _ in .ignored })
         #expect(counted == [0, 0])
     }
@@ -63,7 +63,7 @@ import Testing
         #expect(counted == [1, 1])
     }
 
-    @Test func anOpenBreakerRefusesWithoutCallingAndLetsProbesThroughLater() async throws {
+    @Test func anOpenBreakerRejectsWithoutCallingAndLetsProbesThroughLater() async throws {
         await fail(Status(code: 500))
         await fail(Status(code: 500))
         var called = false

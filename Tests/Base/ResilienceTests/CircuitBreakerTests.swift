@@ -14,7 +14,7 @@ import Testing
         return breaker
     }
 
-    /// Opened at `now`, with its permits of before.
+    /// Returns a breaker that opened at `now`, with permits from before that.
     private func opened() throws -> CircuitBreaker {
         try breaker([.failure, .failure, .failure, .failure])
     }
@@ -56,7 +56,7 @@ import Testing
         #expect(try breaker(Array(repeating: .ignored, count: 20)).counts(at: now) == .zero)
     }
 
-    @Test func aRefusalSaysWhichPolicyOnWhatNumbersAndWhenToTryAgain() throws {
+    @Test func aRejectionReportsThePolicyItsCountsAndWhenToRetry() throws {
         var breaker = try opened()
         let error = try #require(throws: ResilienceError.self) { try breaker.acquire(at: now + .seconds(2)) }
         #expect(error.code == .circuitOpen)
@@ -119,14 +119,14 @@ import Testing
         #expect(breaker.state(at: probing) == .closed)
     }
 
-    @Test func aProbeThatSaysNothingGivesItsPlaceToAnother() throws {
+    @Test func anIgnoredProbeFreesItsSlot() throws {
         var breaker = try opened()
         for _ in 0..<20 { breaker.record(try breaker.acquire(at: probing), .ignored, at: probing) }
         #expect(breaker.state(at: probing) == .halfOpen)
         #expect(breaker.admits(at: probing))
     }
 
-    @Test func aProbeWithoutOutcomeLosesItsPlaceAfterTheOpenTime() throws {
+    @Test func aProbeWithoutOutcomeLosesItsSlotAfterTheOpenTime() throws {
         var breaker = try opened()
         let lost = try (0..<3).map { _ in try breaker.acquire(at: probing) }
         let later = probing + .seconds(5)
@@ -141,9 +141,9 @@ import Testing
         #expect(breaker.state(at: later) == .closed)
     }
 
-    /// Every probe loses its place before it answers.
+    /// Every probe loses its slot before it responds.
     @Test(arguments: [CircuitBreaker.Outcome.success, .failure])
-    func aCalleeThatNeedsLongerThanTheOpenTimeIsJudgedAllTheSame(_ outcome: CircuitBreaker.Outcome) throws {
+    func aProbeSlowerThanTheOpenTimeStillCounts(_ outcome: CircuitBreaker.Outcome) throws {
         let settings = CircuitBreaker.Configuration(minimumCalls: 1, openFor: .milliseconds(100), halfOpenProbes: 1)
         var breaker = CircuitBreaker(configuration: settings)
         breaker.record(try breaker.acquire(at: now), .failure, at: now)
@@ -172,7 +172,7 @@ import Testing
         #expect(breaker.state(at: probing) == .halfOpen, "a late success is no probe's")
     }
 
-    @Test func aDoubledOutcomeOfAProbeIsIgnored() throws {
+    @Test func aDuplicatedOutcomeOfAProbeIsIgnored() throws {
         var breaker = try opened()
         let probe = try breaker.acquire(at: probing)
         breaker.record(probe, .success, at: probing)

@@ -82,7 +82,7 @@ import Testing
 
     // MARK: By hand
 
-    @Test func heldOpenItRefusesUntilSomebodyClosesIt() throws {
+    @Test func forcedOpenItRejectsUntilItIsClosed() throws {
         var breaker = breaker()
         #expect(breaker.forceOpen() == CircuitBreaker.Transition(from: .closed, to: .forcedOpen))
         #expect(breaker.forceOpen() == nil)
@@ -94,7 +94,7 @@ import Testing
         #expect(breaker.admits(at: now))
     }
 
-    @Test func heldClosedItCountsAndNeverOpens() throws {
+    @Test func forcedClosedItCountsAndNeverOpens() throws {
         var breaker = breaker()
         for _ in 0..<4 { try call(&breaker, .failure, at: now) }
         let open = CircuitBreaker.State.open(until: now + .seconds(5))
@@ -148,7 +148,7 @@ import Testing
         #expect(breaker.admits(at: now + .seconds(2)))
     }
 
-    @Test func fewerProbesDecideAtOnce() throws {
+    @Test func fewerProbesDecideImmediately() throws {
         var breaker = breaker()
         for _ in 0..<4 { try call(&breaker, .failure, at: now) }
         breaker.reconfigure(CircuitBreaker.Configuration(halfOpenProbes: 9), at: now)

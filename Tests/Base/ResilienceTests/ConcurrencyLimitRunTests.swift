@@ -37,13 +37,13 @@ import Testing
         #expect(!called)
     }
 
-    @Test func successesTellTheLatency() async throws {
+    @Test func successesRecordTheLatency() async throws {
         await run {}
         let latency = try #require(limit.withLock { $0.latency })
         #expect(abs(latency.seconds - 0.01) < 0.001)
     }
 
-    @Test func errorsGiveTheirPlaceBackAndTellNothing() async {
+    @Test func errorsReleaseTheirPermitWithoutASample() async {
         await run { throw Failed() }
         #expect(limit.withLock { $0.latency } == nil)
         #expect(limit.withLock { [$0.inFlight, $0.limit] } == [0, 10])

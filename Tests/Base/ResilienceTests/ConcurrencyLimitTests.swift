@@ -17,7 +17,7 @@ import Testing
         return limit
     }
 
-    /// As many requests at once, all of which end after the same time.
+    /// Runs this many concurrent requests, which all have the same latency.
     private mutating func pass(
         _ limit: inout ConcurrencyLimit, requests: Int, taking latency: Duration,
         _ outcome: ConcurrencyLimit.Outcome = .completed
@@ -34,7 +34,7 @@ import Testing
         #expect(throws: ResilienceError.self) { try limit.acquire(.critical, at: now) }
     }
 
-    @Test func whatMattersLeastGoesFirst() throws {
+    @Test func theLowestPriorityIsShedFirst() throws {
         var limit = ConcurrencyLimit(configuration: Self.settings)
         #expect(RequestPriority.allCases.map { limit.limit(for: $0) } == [50, 70, 90, 100])
         for priority in RequestPriority.allCases {
@@ -51,7 +51,7 @@ import Testing
         #expect(limit.inFlight == 50)
     }
 
-    @Test func everyPriorityHasAPlaceWhenNothingIsInFlight() throws {
+    @Test func everyPriorityHasAPermitWhenNothingIsInFlight() throws {
         let smallest = ConcurrencyLimit.Configuration(initialLimit: 1, minimumLimit: 1, maximumLimit: 1)
         for priority in RequestPriority.allCases {
             var limit = ConcurrencyLimit(configuration: smallest)
@@ -59,7 +59,7 @@ import Testing
         }
     }
 
-    @Test mutating func aRefusalSaysWhichPolicyOnWhatNumbersAndWhenToTryAgain() throws {
+    @Test mutating func aRejectionReportsThePolicyItsCountsAndWhenToRetry() throws {
         var limit = try limit()
         for _ in 0..<90 { _ = try limit.acquire(.normal, at: now) }
         let error = try #require(throws: ResilienceError.self) { try limit.acquire(.normal, at: now) }
@@ -75,7 +75,7 @@ import Testing
         #expect(error.retryAfter == latency)
     }
 
-    @Test mutating func theMoreAreRefusedTheLaterTheyShouldComeBack() throws {
+    @Test mutating func retryAfterGrowsWithTheNumberOfRejections() throws {
         var limit = try limit()
         for _ in 0..<100 { _ = try limit.acquire(.critical, at: now) }
         var last: ResilienceError?
@@ -85,7 +85,7 @@ import Testing
         #expect(last?.retryAfter == (try #require(limit.latency)) * 3)
     }
 
-    @Test mutating func nobodyIsSentAwayForMoreThanHalfAMinute() throws {
+    @Test mutating func retryAfterIsAtMostHalfAMinute() throws {
         var limit = ConcurrencyLimit(configuration: Self.settings)
         try pass(&limit, requests: 5, taking: .seconds(20))
         for _ in 0..<100 { _ = try limit.acquire(.critical, at: now) }
@@ -96,7 +96,7 @@ import Testing
         #expect(last?.retryAfter == .seconds(30))
     }
 
-    @Test func beforeAnythingIsKnownTheCallerComesBackAfterATenthOfASecond() throws {
+    @Test func withoutSamplesRetryAfterIsATenthOfASecond() throws {
         var limit = ConcurrencyLimit(configuration: .init(initialLimit: 1, minimumLimit: 1))
         _ = try limit.acquire(.critical, at: now)
         let error = try #require(throws: ResilienceError.self) { try limit.acquire(.critical, at: now) }
@@ -212,7 +212,7 @@ import Testing
         #expect(abs((try #require(limit.baseline)).seconds - 0.01) < 0.001, "a timeout is no latency")
     }
 
-    @Test mutating func aCalleeThatNeverAnsweredGetsTheLeast() throws {
+    @Test mutating func aCalleeThatNeverRespondedGetsTheMinimumLimit() throws {
         var limit = ConcurrencyLimit(configuration: Self.settings)
         var rounds = 0
         while limit.limit > 5, rounds < 100 {
@@ -222,7 +222,7 @@ import Testing
         #expect(limit.limit == 5 && rounds < 20, "\(rounds)")
     }
 
-    @Test mutating func ignoredOutcomesOnlyGiveTheirPlaceBack() throws {
+    @Test mutating func ignoredOutcomesOnlyGiveTheirPermitBack() throws {
         var limit = try limit()
         for _ in 0..<50 { try pass(&limit, requests: 60, taking: .microseconds(1), .ignored) }
         #expect(limit.limit == 100)
@@ -268,7 +268,7 @@ import Testing
         #expect(abs((try #require(limit.baseline)).seconds - 0.02) < 0.002)
     }
 
-    @Test mutating func aMeasurementThatNothingAnswersEndsWithoutOne() throws {
+    @Test mutating func aProbeWithoutResponsesEndsWithoutABaseline() throws {
         var limit = try limit()
         now = now + .seconds(11)
         try pass(&limit, requests: 60, taking: .milliseconds(10))

@@ -5,7 +5,7 @@ import Testing
 @Suite struct DeadlineHeaderTests {
     private let now = MonotonicTime(nanoseconds: 5_000_000_000)
 
-    @Test func itTellsTheMillisecondsLeft() {
+    @Test func itHasTheRemainingMilliseconds() {
         #expect(Deadline.headerName == "apus-timeout-ms")
         #expect(Deadline(after: .milliseconds(1500), from: now).headerValue(at: now) == "1500")
     }

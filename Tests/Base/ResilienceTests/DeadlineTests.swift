@@ -63,7 +63,7 @@ import Testing
         }
     }
 
-    @Test func theTreeIsCancelledWhenItPasses() async throws {
+    @Test func childTasksAreCancelledWhenItPasses() async throws {
         let cancelled = Locked(0)
         let deadline = after(.seconds(1))
         let task = Task { [time] in

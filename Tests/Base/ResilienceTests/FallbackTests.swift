@@ -11,7 +11,7 @@ import Testing
 
     private var counted: [Int] { fallback.withLock { [$0.full, $0.degraded, $0.failed] } }
 
-    @Test func anAnswerIsFull() async throws {
+    @Test func aSuccessIsNotDegraded() async throws {
         let answer = try await fallback.run {
             3
         } fallback: { _ in
@@ -23,7 +23,7 @@ import Testing
         #expect(counted == [1, 0, 0])
     }
 
-    @Test func aFailureIsAnsweredWithLessAndSaysWhy() async throws {
+    @Test func aFailureGivesADegradedResultWithItsReason() async throws {
         let answer = try await fallback.run {
             throw Failed(number: 1)
         } fallback: { error in
@@ -35,21 +35,21 @@ import Testing
         #expect(counted == [0, 1, 0])
     }
 
-    @Test func whatIsMadeOfADegradedAnswerIsDegraded() {
+    @Test func mappingKeepsAResultDegraded() {
         #expect(Degradable.full(3).map { $0 + 1 }.value == 4)
         let degraded = Degradable.degraded(3, because: Failed(number: 1)).map { "\($0)" }
         #expect(degraded.value == "3")
         #expect(degraded.isDegraded)
     }
 
-    @Test func theShareOfDegradedAnswersIsOfTheAnswers() {
+    @Test func theDegradedShareExcludesFailedCalls() {
         var fallback = Fallback()
         #expect(fallback.degradedShare == 0)
         for outcome in [Fallback.Outcome.full, .full, .full, .degraded, .failed] { fallback.record(outcome) }
         #expect(fallback.degradedShare == 0.25)
     }
 
-    @Test func anErrorThatTheFallbackMayNotAnswerPassesUnchanged() async {
+    @Test func anErrorThatTheFallbackDoesNotHandlePassesUnchanged() async {
         await #expect(throws: Failed(number: 2)) {
             try await fallback.run(answers: { ($0 as? Failed)?.number == 1 }) {
                 throw Failed(number: 2)
@@ -59,7 +59,7 @@ import Testing
         #expect(counted == [0, 0, 1])
     }
 
-    @Test func aCancellationIsNotAnswered() async {
+    @Test func aCancellationGetsNoFallback() async {
         await #expect(throws: CancellationError.self) {
             try await fallback.run {
                 throw CancellationError()
@@ -69,11 +69,11 @@ import Testing
         #expect(counted == [0, 0, 1])
     }
 
-    @Test func whenBothFailTheErrorTellsBoth() async throws {
-        let refused = ResilienceError(code: .circuitOpen, message: "open", policy: "x", retryAfter: .seconds(4))
+    @Test func whenBothFailTheErrorReportsBoth() async throws {
+        let rejection = ResilienceError(code: .circuitOpen, message: "open", policy: "x", retryAfter: .seconds(4))
         let error = try await #require(throws: ResilienceError.self) {
             try await fallback.run {
-                throw refused
+                throw rejection
             } fallback: { _ in
                 throw Failed(number: 2)
             }

@@ -14,7 +14,7 @@ import Testing
     private let begun = Locked<[Int]>([])
     private let cancelled = Locked<[Int]>([])
 
-    /// Answers call `n` after `durations[n - 1]`, or fails then where `failing` has it.
+    /// Responds to call `n` after `durations[n - 1]`, or fails then if `failing` contains it.
     private func start(
         _ durations: [Duration], failing: Set<Int> = [],
         isFailure: @escaping @Sendable (any Error) -> Bool = { _ in true }
@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    @Test func aFastAnswerNeedsNoExtraCall() async throws {
+    @Test func aFastResponseNeedsNoExtraCall() async throws {
         #expect(try await hedge.run(on: time.source) { $0 } == 1)
         #expect(hedge.withLock { $0.extraCalls } == 0)
         #expect(hedge.withLock { $0.calls } == 1)
@@ -94,7 +94,7 @@ import Testing
         #expect(begun.withLock { $0 } == [1])
     }
 
-    @Test func aFailureBeforeTheDelayIsThrownAtOnce() async {
+    @Test func aFailureBeforeTheDelayIsThrownImmediately() async {
         await #expect(throws: Failed(call: 1)) {
             try await hedge.run(on: time.source) { throw Failed(call: $0) }
         }
@@ -122,7 +122,7 @@ import Testing
         await #expect(throws: Failed(call: 1)) { try await call.value }
     }
 
-    @Test func anErrorThatIsAnAnswerEndsTheRace() async throws {
+    @Test func anErrorThatIsNoFailureEndsTheRace() async throws {
         fillBudget()
         let call = start([.milliseconds(1_500), .seconds(100)], failing: [1], isFailure: { !($0 is Failed) })
         try await pass([2, 2])
@@ -150,17 +150,17 @@ import Testing
         #expect(begun.withLock { $0 } == [1])
     }
 
-    @Test func extraCallsAreTold() async throws {
+    @Test func extraCallsAreReported() async throws {
         fillBudget()
-        let told = Locked<[Int]>([])
+        let reported = Locked<[Int]>([])
         let call = Task { [time, hedge] in
-            try await hedge.run(on: time.source, onExtraCall: { call in told.withLock { $0.append(call) } }) { call in
+            try await hedge.run(on: time.source, onExtraCall: { call in reported.withLock { $0.append(call) } }) { call in
                 try await time.source.sleep(for: .seconds(call == 1 ? 100 : 1))
                 return call
             }
         }
         try await pass([2, 2])
         #expect(try await call.value == 2)
-        #expect(told.withLock { $0 } == [2])
+        #expect(reported.withLock { $0 } == [2])
     }
 }

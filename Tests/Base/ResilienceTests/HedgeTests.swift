@@ -22,7 +22,7 @@ import Testing
         #expect(abs(delay.seconds - 0.095) < 0.006)
     }
 
-    @Test func itForgetsHowItWasBefore() throws {
+    @Test func oldLatenciesFade() throws {
         var hedge = hedge(.init(delay: .quantile(0.95)), samples: 10_000)
         for _ in 0..<5_000 { hedge.recordFirstCall(.milliseconds(5)) }
         let delay = try #require(hedge.delay)
@@ -96,7 +96,7 @@ import Testing
     /// Against the budget written as plainly as possible: a list of calls, counted from the beginning each time.
     @Test func agreesWithTheModelOfItsBudget() {
         var started = 0
-        var refused = 0
+        var rejected = 0
         for seed in 0..<300 {
             var random = SeededRandom(seed: UInt64(seed))
             let perMille = Int.random(in: 1...1_000, using: &random)
@@ -116,11 +116,11 @@ import Testing
                     #expect(hedge.startExtraCall(extra) == expected, "seed \(seed), step \(step)")
                     if expected { left.append(left.last! - 1_000) }
                     started += expected ? 1 : 0
-                    refused += expected ? 0 : 1
+                    rejected += expected ? 0 : 1
                 }
                 #expect(hedge.extraCalls * 1_000 <= hedge.calls * perMille, "seed \(seed), step \(step)")
             }
         }
-        #expect(started > 1_000 && refused > 1_000)
+        #expect(started > 1_000 && rejected > 1_000)
     }
 }

@@ -1,8 +1,7 @@
 import ApusPrimitives
 import ApusResilience
 
-/// The circuit breaker's manual, written down as slowly and as plainly as possible: every call is kept for ever, and
-/// every question is answered by looking at all of them.
+/// The simplest possible model of the documented circuit breaker. It keeps every call, and scans all for each query.
 struct NaiveBreaker {
     private struct Call {
         let period: Int
@@ -44,7 +43,7 @@ struct NaiveBreaker {
 
     func counts(at now: MonotonicTime) -> CircuitBreaker.Counts { Self.counts(remembered(at: now)) }
 
-    /// The number of the call; nil when refused.
+    /// Returns the number of the call, or nil if it is rejected.
     mutating func acquire(at now: MonotonicTime) -> Int? {
         switch periods.last! {
         case .forcedOpen: return nil

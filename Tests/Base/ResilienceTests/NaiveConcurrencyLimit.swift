@@ -1,8 +1,7 @@
 import ApusPrimitives
 import ApusResilience
 
-/// The concurrency limit's manual, written down as slowly and as plainly as possible: every request is kept for ever, and
-/// every question is answered by looking at all of them.
+/// The simplest possible model of the documented limit. It keeps every request, and scans all for each query.
 struct NaiveConcurrencyLimit {
     private struct Request {
         let started: MonotonicTime
@@ -44,7 +43,7 @@ struct NaiveConcurrencyLimit {
     var isProbing: Bool { !steps.isEmpty }
     var limit: Int { steps.last ?? Int(estimate) }
 
-    /// The number of the request; nil when refused.
+    /// Returns the number of the request, or nil if it is rejected.
     mutating func acquire(_ priority: RequestPriority, at now: MonotonicTime) -> Int? {
         guard Double(inFlight) < Double(limit) * settings.shares[priority] else {
             refused += 1

@@ -3,7 +3,7 @@ import ApusResilience
 import TestSupport
 import Testing
 
-/// The detector against its manual, written down plainly: each host is a list of everything that happened to it.
+/// Compares the detector with a model of its documentation, in which each host is a list of its events.
 @Suite struct OutlierDetectorModelTests {
     private struct Call {
         let host: Int
@@ -84,7 +84,7 @@ import Testing
             return result
         }
 
-        /// Failures since the last success or return; whoever was spared lacks one.
+        /// The failures since the last success or return; one less for a host that was spared.
         private func row(_ host: Int) -> Int {
             var count = 0
             for event in events[host].reversed() {

@@ -41,7 +41,7 @@ import Testing
         #expect(!detector.isQuiet)
     }
 
-    @Test func aSuccessBetweenBreaksTheRow() {
+    @Test func aSuccessResetsTheConsecutiveFailures() {
         var detector = detector()
         for _ in 0..<100 {
             call(&detector, 1, .failure, times: 4, at: now)
@@ -50,7 +50,7 @@ import Testing
         #expect(detector.isQuiet)
     }
 
-    @Test func whatSaysNothingNeitherAddsNorBreaks() {
+    @Test func anIgnoredOutcomeLeavesTheConsecutiveFailuresUnchanged() {
         var detector = detector()
         call(&detector, 1, .failure, times: 4, at: now)
         call(&detector, 1, .ignored, times: 10, at: now)
@@ -59,7 +59,7 @@ import Testing
 
     // MARK: At most a share
 
-    @Test func answersEjectAtMostTheShareAndOneInAnyCase() {
+    @Test func errorResponsesEjectAtMostTheShareButAtLeastOneHost() {
         for (count, expected) in [(1, 0), (2, 1), (3, 1), (4, 2), (5, 2), (10, 5)] {
             var detector = detector(count)
             for host in 0..<count { call(&detector, host, .failure, times: 20, at: now) }
@@ -81,7 +81,7 @@ import Testing
         }
     }
 
-    @Test func whoWasSparedIsOutWithTheNextFailureWhenThereIsRoom() {
+    @Test func aSparedHostIsEjectedByItsNextFailureWhenThereIsRoom() {
         var detector = detector(2)
         call(&detector, 0, .failure, times: 5, at: now)
         call(&detector, 1, .failure, times: 50, at: now)
@@ -93,7 +93,7 @@ import Testing
 
     // MARK: The way back
 
-    @Test func afterItsTimeAHostAnswersOneProbe() {
+    @Test func afterItsEjectionAHostGetsOneProbe() {
         var detector = detector()
         call(&detector, 1, .failure, times: 5, at: now)
         let back = now + .seconds(1)
@@ -108,7 +108,7 @@ import Testing
         #expect(detector.weight(of: 1, at: back) == 0.1)
     }
 
-    @Test func aProbeWithoutOutcomeLosesItsPlace() {
+    @Test func aProbeWithoutOutcomeLosesItsSlot() {
         var detector = detector()
         call(&detector, 1, .failure, times: 5, at: now)
         let back = now + .seconds(1)
@@ -133,13 +133,13 @@ import Testing
         #expect(lengths == [1, 2, 3, 3, 3].map { .seconds($0) })
     }
 
-    @Test func eachIntervalThatItIsInTakesOneStepBack() {
+    @Test func eachHealthyIntervalShortensTheNextEjection() {
         var detector = detector()
         var moment = now
         call(&detector, 1, .failure, times: 4, at: now)
         for _ in 0..<3 { moment = call(&detector, 1, .failure, at: moment)[0].until }
         call(&detector, 1, .success, at: moment)
-        // Three ejections; two intervals later there is one left to live down.
+        // Of three ejections, one still counts two intervals later.
         moment = moment + .seconds(20)
         call(&detector, 0, .success, at: moment)
         let out = call(&detector, 1, .failure, times: 5, at: moment)
@@ -159,7 +159,7 @@ import Testing
         #expect(detector.isQuiet)
     }
 
-    @Test func withoutSlowStartItHasItsWholeWeightAtOnce() {
+    @Test func withoutSlowStartItHasItsWholeWeightImmediately() {
         var detector = detector(4, OutlierConfiguration(slowStart: .zero))
         call(&detector, 1, .failure, times: 5, at: now)
         call(&detector, 1, .success, at: now + .seconds(1))
@@ -227,7 +227,7 @@ import Testing
 
     // MARK: The list
 
-    @Test func whoStaysKeepsItsStateAndWhoGoesIsForgotten() {
+    @Test func remainingHostsKeepTheirStateAndRemovedOnesAreForgotten() {
         var detector = detector(4)
         call(&detector, 1, .failure, times: 5, at: now)
         detector.update([1, 7, 7, 8])
@@ -239,13 +239,13 @@ import Testing
         #expect(ejected(detector, at: now) == [])
     }
 
-    @Test func aHostThatNobodyListedIsNotJudged() {
+    @Test func anUnlistedHostIsIgnored() {
         var detector = detector(2)
         #expect(call(&detector, 9, .failure, times: 50, at: now).isEmpty)
         #expect(detector.weight(of: 9, at: now) == 1)
     }
 
-    @Test func aChangeInUseKeepsWhoIsOut() {
+    @Test func reconfiguringKeepsEjections() {
         var detector = detector(4, OutlierConfiguration(baseEjection: .seconds(60), maxEjection: .seconds(600)))
         call(&detector, 1, .failure, times: 5, at: now)
         call(&detector, 2, .failure, times: 4, at: now)

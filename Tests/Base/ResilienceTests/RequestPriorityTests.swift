@@ -6,7 +6,7 @@ import Testing
         #expect(RequestPriority.allCases.sorted() == [.sheddable, .background, .normal, .critical])
     }
 
-    @Test func itIsNormalUntilSomebodySaysOtherwise() async {
+    @Test func itIsNormalByDefault() async {
         #expect(RequestPriority.current == .normal)
     }
 

@@ -9,7 +9,7 @@ import Testing
         let error = ResilienceError(
             code: .circuitOpen, message: "5 of 10 failed", policy: "payment", retryAfter: .seconds(3), cause: Refused())
         #expect(
-            "\(error)" == "payment: 5 of 10 failed (circuit-open), retry in 3 s, cause: Refused()")
+            "\(error)" == "payment: 5 of 10 failed (circuit-open), retry in 3 s, cause: Rejected()")
     }
 
     @Test func `a passed deadline has a rounded duration, and no cancellation as its cause`() {

@@ -3,16 +3,16 @@ import ApusResilience
 import TestSupport
 import Testing
 
-/// What the policy's own parts say to one call of a hedge, and what that means for the others.
+/// Tests how a policy's rejection or timeout of one hedged call affects the others.
 @Suite struct ResiliencePolicyHedgeTests {
     private let hedge = Hedge.Configuration(delay: .fixed(.milliseconds(100)), budget: 1)
-    /// The first call has the probe before the second begins, and ends after the second was refused.
+    /// The first call takes the probe slot before the second begins, and ends after the second was rejected.
     private let refusal: [PolicyBench.Step] = [
         .pass(.milliseconds(100), sleepers: 2), .told("rejected by breaker: circuit-open"),
         .pass(.seconds(20), sleepers: 1),
     ]
 
-    /// Half-open, with a place for one probe.
+    /// The breaker is half-open, with one probe slot.
     private func probing(_ more: ResiliencePolicy.Configuration = .init()) async throws -> PolicyBench {
         var configuration = more
         configuration.hedge = hedge
@@ -27,7 +27,7 @@ import Testing
         return bench
     }
 
-    @Test func aRefusedExtraCallLeavesTheFirstAlone() async throws {
+    @Test func aRejectedExtraCallLeavesTheFirstAlone() async throws {
         let bench = try await probing()
         let winner = try await bench.run(steps: refusal) { [policy = bench.policy, source = bench.time.source] in
             try await policy.run(.safe, outcome: { $0 is PolicyBench.Refused ? .failure : .success }) { attempt in
@@ -43,7 +43,7 @@ import Testing
             ])
     }
 
-    @Test func whatFailedIsToldAndNotWhatWasRefused() async throws {
+    @Test func aFailureIsThrownInsteadOfARejection() async throws {
         let bench = try await probing()
         await #expect(throws: PolicyBench.Refused.self) {
             try await bench.run(steps: refusal) { [policy = bench.policy, source = bench.time.source] in
@@ -73,7 +73,7 @@ import Testing
         #expect(bench.told() == ["admitted", "call 2", "attempt 1 timed out", "succeeded after 1"])
     }
 
-    @Test func aCallThatSaysNothingLeavesTheOtherAlone() async throws {
+    @Test func anIgnoredCallLeavesTheOtherAlone() async throws {
         let bench = PolicyBench(.init(hedge: hedge))
         let winner = try await bench.run { [policy = bench.policy, source = bench.time.source] in
             try await policy.run(.safe, outcome: { _ in .ignored }) { attempt in

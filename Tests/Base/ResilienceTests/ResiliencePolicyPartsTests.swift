@@ -14,7 +14,7 @@ import Testing
         try await #require(throws: ResilienceError.self) { try await body() }.code.rawValue
     }
 
-    /// Nothing fits any more in any part: the outermost that is on refuses.
+    /// Every part is at its limit, so the outermost enabled one rejects the call.
     @Test func theOrderIsTheDocumentedOne() async throws {
         var configuration = Configuration(
             rateLimit: .init(permits: 1, per: .seconds(3_600)),
@@ -54,7 +54,7 @@ import Testing
         #expect(counts.underWay == 0)
     }
 
-    @Test func aCallWaitsForItsTurnAndKeepsItsPlaceFromThenOn() async throws {
+    @Test func aCallWaitsForTheRateLimitAndThenHoldsItsPermit() async throws {
         let bench = PolicyBench(
             .init(rateLimit: .init(permits: 1, per: .seconds(1), maxWait: .seconds(1)), bulkhead: .init()))
         try await bench.policy.run { _ in }
@@ -66,7 +66,7 @@ import Testing
         #expect(bench.policy.snapshot().inside == 0)
     }
 
-    @Test func aCallThatGoesAwayWhileItWaitsGivesItsTurnBack() async throws {
+    @Test func aCallCancelledWhileItWaitsGivesItsReservationBack() async throws {
         let bench = PolicyBench(.init(rateLimit: .init(permits: 1, per: .seconds(1), maxWait: .seconds(1))))
         try await bench.policy.run { _ in }
         let waiting = Task { [policy = bench.policy] in try await policy.run { _ in } }
@@ -81,7 +81,7 @@ import Testing
         #expect(bench.policy.snapshot().counts.abandoned == 1)
     }
 
-    @Test func aFullBulkheadMakesCallsWaitAndThePlaceIsHandedOn() async throws {
+    @Test func aFullBulkheadMakesCallsWaitAndThePermitIsHandedOn() async throws {
         let bench = PolicyBench(.init(bulkhead: .init(maxConcurrent: 1, maxWaiting: 1, maxWait: .seconds(60))))
         let policy = bench.policy
         let first = Task { [source = bench.time.source] in
@@ -162,18 +162,18 @@ import Testing
 
     @Test func theAdaptiveBreakerThrottles() async throws {
         let bench = PolicyBench(.init(adaptiveBreaker: .init(minimumCalls: 1)))
-        var refusals = 0
+        var rejections = 0
         for _ in 0..<50 {
             do { try await bench.policy.run { _ in throw PolicyBench.Refused() } } catch let error as ResilienceError {
                 #expect(error.code.rawValue == "throttled" && error.retryAfter != nil)
-                refusals += 1
+                rejections += 1
             } catch {}
         }
-        #expect(refusals > 25)
+        #expect(rejections > 25)
         #expect(try #require(bench.policy.snapshot().throttled) > 0.9)
     }
 
-    @Test func aFallbackAnswersAndIsCounted() async throws {
+    @Test func aFallbackSuppliesTheResultAndIsCounted() async throws {
         let bench = PolicyBench(.init())
         let answer = try await bench.policy.run(fallback: { _ in "cached" }) { _ -> String in
             throw PolicyBench.Refused()

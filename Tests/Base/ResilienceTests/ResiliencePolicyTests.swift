@@ -3,7 +3,7 @@ import ApusResilience
 import TestSupport
 import Testing
 
-/// A policy on a clock moved by hand, and what it told.
+/// A policy on a manual clock, with the events that it has reported.
 struct PolicyBench {
     struct Refused: Error, Equatable {}
 
@@ -20,7 +20,7 @@ struct PolicyBench {
         }
     }
 
-    /// What was told since the last look.
+    /// Returns the events since the last call.
     func told() -> [String] {
         events.withLock { lines in
             defer { lines = [] }
@@ -28,7 +28,7 @@ struct PolicyBench {
         }
     }
 
-    /// Moves the clock over each wait of `body` as soon as somebody sleeps, until `body` ends.
+    /// Advances the clock whenever a task sleeps, until `body` ends.
     func run<Value: Sendable>(
         _ body: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {
@@ -48,7 +48,7 @@ struct PolicyBench {
     enum Step {
         /// Waits for so many sleepers, then moves the clock.
         case pass(Duration, sleepers: Int)
-        /// Waits until the policy has told this.
+        /// Waits until the policy has reported this event.
         case told(String)
     }
 
@@ -146,7 +146,7 @@ struct PolicyBench {
         #expect(bench.told() == ["admitted", "failed after 1"])
     }
 
-    @Test func theBreakerStandsInsideTheRetryAndItsRefusalIsNotRetried() async throws {
+    @Test func theBreakerIsInsideTheRetryAndItsRejectionIsNotRetried() async throws {
         let breaker = CircuitBreaker.Configuration(minimumCalls: 2)
         let bench = PolicyBench(.init(retry: patient, breaker: breaker))
         let error = try await #require(throws: ResilienceError.self) {
@@ -176,7 +176,7 @@ struct PolicyBench {
         #expect(bench.policy.snapshot().breaker == .closed)
     }
 
-    @Test func onlyAnAnswerClosesTheBreakerAgain() async throws {
+    @Test func onlyAResponseClosesTheBreakerAgain() async throws {
         let bench = PolicyBench(.init(breaker: CircuitBreaker.Configuration(minimumCalls: 1, halfOpenProbes: 1)))
         func fail(_ outcome: CircuitBreaker.Outcome) async {
             await #expect(throws: PolicyBench.Refused.self) {
@@ -191,7 +191,7 @@ struct PolicyBench {
         #expect(bench.policy.snapshot().breaker == .closed)
     }
 
-    @Test func theDeadlineIsOverEverything() async throws {
+    @Test func theDeadlineCoversAllParts() async throws {
         let bench = PolicyBench(.init(deadline: .seconds(1), retry: patient))
         let error = try await #require(throws: ResilienceError.self) {
             try await bench.run { [policy = bench.policy, source = bench.time.source] in
@@ -212,7 +212,7 @@ struct PolicyBench {
         #expect(error.code == .deadlineExceeded && error.policy == "payment retry")
     }
 
-    @Test func aDeadlineThatHasPassedIsRefusedBeforeAnythingElse() async throws {
+    @Test func aDeadlineThatHasPassedIsRejectedBeforeAnythingElse() async throws {
         let bench = PolicyBench(.standard)
         bench.time.advance(by: .seconds(2))
         let error = try await #require(throws: ResilienceError.self) {
@@ -318,7 +318,7 @@ struct PolicyBench {
     }
 
     @Test(arguments: [100, 499, 500], [nil, Hedge.Configuration()])
-    func aHurriedCallerSaysNothingAboutTheCallee(_ left: Int, _ hedge: Hedge.Configuration?) async throws {
+    func aShortCallerDeadlineDoesNotCountAgainstTheCallee(_ left: Int, _ hedge: Hedge.Configuration?) async throws {
         let bench = PolicyBench(
             .init(
                 deadline: .seconds(10), loadShedding: .init(sampleWindow: .milliseconds(1), minimumSamples: 5),

@@ -30,7 +30,7 @@ import Testing
         #expect(numbers.calls == 1 && numbers.retries == 1 && numbers.balance == 0)
     }
 
-    @Test func aRefusalSaysItsNumbersAndTheLastError() async throws {
+    @Test func aRejectionSaysItsNumbersAndTheLastError() async throws {
         let budget = budget(share: 1)
         let error = try await #require(throws: ResilienceError.self) {
             try await policy.run(on: time.source, budget: budget) { throw Failed(attempt: $0) }
@@ -56,7 +56,7 @@ import Testing
     }
 
     /// The load that an outage meets: three times the calls without a budget, a fifth more with the standard share.
-    @Test func anOutageMeetsOneFifthMoreCalls() async {
+    @Test func anOutageAddsOneFifthMoreCalls() async {
         let budget = budget(share: 0.2)
         let attempts = Locked(0)
         for _ in 0..<1_000 {

@@ -27,7 +27,7 @@ import Testing
         #expect(withdrawals(&budget, at: now) == 20)
     }
 
-    @Test func whoHasLittleTrafficHasTheFloor() {
+    @Test func aClientWithLittleTrafficGetsTheFloor() {
         var budget = budget(floor: 3)
         #expect(withdrawals(&budget, at: now) == 30)
         #expect(withdrawals(&budget, at: now + .seconds(9)) == 0)
@@ -51,7 +51,7 @@ import Testing
         #expect(withdrawals(&budget, at: now + .seconds(10)) == 0)
     }
 
-    @Test func aRefusalSaysItsNumbersAndWhenTheNextIsAllowed() {
+    @Test func aRejectionSaysItsNumbersAndWhenTheNextIsAllowed() {
         var budget = budget(share: 0.1, floor: 0.5, calls: 40)
         #expect(withdrawals(&budget, at: now) == 9)
         let error = budget.refusal(at: now + .seconds(4), cause: CancellationError())
@@ -69,11 +69,11 @@ import Testing
         #expect(then)
     }
 
-    @Test func whoNeverAllowsOneWithoutCallsKnowsNoTime() {
+    @Test func aBudgetWithoutAFloorHasNoRetryAfter() {
         #expect(budget().refusal(at: now).retryAfter == nil)
     }
 
-    @Test func aChangeInUseKeepsWhatWasCounted() {
+    @Test func reconfiguringKeepsTheCounts() {
         var budget = budget(calls: 100)
         #expect(withdrawals(&budget, at: now) == 20)
         budget.reconfigure(RetryBudget.Configuration(share: 0.3, floorPerSecond: 0), at: now)
@@ -107,7 +107,7 @@ import Testing
 
     /// Every call and every second attempt is kept for ever.
     @Test func agreesWithTheModel() {
-        var refused = 0
+        var rejected = 0
         for seed in 0..<Search.count(75, of: 300) {
             var random = SeededRandom(seed: UInt64(seed))
             let settings = RetryBudget.Configuration(
@@ -132,10 +132,10 @@ import Testing
                 let expected = Double(retries.count { bucket - $0 < 10 }) + 1 <= allowed
                 let given = budget.withdraw(at: now)
                 #expect(given == expected, "seed \(seed)")
-                if expected { retries.append(bucket) } else { refused += 1 }
+                if expected { retries.append(bucket) } else { rejected += 1 }
             }
         }
-        #expect(refused > 1_000)
+        #expect(rejected > 1_000)
     }
 }
 

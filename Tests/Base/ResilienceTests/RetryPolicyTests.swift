@@ -45,7 +45,7 @@ import Testing
         #expect(next(.classic, after: 2, .retryAfter(.milliseconds(5))) == .wait(.seconds(2)))
     }
 
-    @Test func whoAsksForMoreThanTheMaximumIsNotAskedAgain() {
+    @Test func aRetryAfterAboveTheMaximumEndsTheRetries() {
         #expect(next(.classic, after: 1, .retryAfter(.seconds(30))) == .wait(.seconds(30)))
         #expect(next(.classic, after: 1, .retryAfter(.seconds(31))) == .giveUp(.retryAfterTooLong(.seconds(31))))
     }

@@ -26,7 +26,7 @@ import Testing
         #expect(time.waits.isEmpty)
     }
 
-    @Test func theErrorTellsTheAttemptsAndTheLastCause() async throws {
+    @Test func theErrorReportsTheAttemptsAndTheLastCause() async throws {
         let error = try await #require(throws: ResilienceError.self) {
             try await RetryPolicy.classic.run(on: time.source) { throw Failed(attempt: $0) }
         }
@@ -61,7 +61,7 @@ import Testing
         #expect(time.waits == [.seconds(7)])
     }
 
-    @Test func aWaitThatIsTooLongIsToldToTheCaller() async throws {
+    @Test func aWaitThatIsTooLongIsReportedToTheCaller() async throws {
         let error = try await #require(throws: ResilienceError.self) {
             try await RetryPolicy.classic.run(on: time.source, classify: { _ in .retryAfter(.seconds(99)) }) {
                 throw Failed(attempt: $0)

@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func whatIsNotIsTriedAgainOnlyIfItHasNotBegun() {
+    @Test func anUnsafeCallIsRetriedOnlyIfItHasNotBegun() {
         #expect(RetrySafety.never.decision(on: Failed()) == .stop)
         #expect(RetrySafety.never.decision(on: Failed(), notBegun: true) == .retry)
         #expect(RetrySafety.never.decision(on: CancellationError(), notBegun: true) == .stop)

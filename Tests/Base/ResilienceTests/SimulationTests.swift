@@ -31,7 +31,7 @@ import Testing
         }
     }
 
-    /// One server that answers a hundred requests a second, and users who send seventy.
+    /// One server that serves a hundred requests a second, and users who send seventy.
     private func scenario(_ faults: [Scenario.Fault] = [], length: Duration = .seconds(45)) -> Scenario {
         Scenario(seed: 0, length: length, load: .open(perSecond: 70), faults: faults, policies: .off)
     }
@@ -91,7 +91,7 @@ import Testing
     }
 
     @Test func underOverloadTheImportantGoLast() {
-        // As fast as the server of the other tests, with more places, so that there are shares to see.
+        // As fast as the server of the other tests, but with more workers, so that the priorities' shares show.
         var scenario = scenario(length: .seconds(30))
         scenario.workers = 16
         scenario.serviceTime = .init(mean: .milliseconds(160))
@@ -116,14 +116,14 @@ import Testing
     @Test func theBreakerLetsTrafficFlowWithinOneOpenTimeAfterTheFault() {
         var breakerOnly = Policies.off
         breakerOnly.breaker = CircuitBreaker.Configuration()
-        // Without it, the fault is over only when the server has worked off what nobody waits for.
+        // Without it, the fault is over only when the server has drained its queue of abandoned requests.
         breakerOnly.passesDeadline = true
         // Of different lengths, so that it ends at any moment between two probes.
         let pairs = pairs(scenario(), on: breakerOnly) {
             let steps: UInt64 = ($0.seed &- 1) % 10 + 1
             $0.faults = [.init(kind: .outage, start: .seconds(5), length: .milliseconds(10_000 + 650 * steps))]
         }
-        func refused(_ pair: Pair) -> Double {
+        func rejecting(_ pair: Pair) -> Double {
             max((pair.on.lastRefusal - pair.scenario.faults[0].end).seconds, 0)
         }
         func recovered(_ record: SimulationRecord, _ pair: Pair) -> Double? {
@@ -131,12 +131,12 @@ import Testing
         }
         for pair in pairs {
             // The open time, which begins at the latest when a probe of before the end has timed out.
-            #expect(refused(pair) <= 6, "seed \(pair.seed)")
+            #expect(rejecting(pair) <= 6, "seed \(pair.seed)")
             #expect(recovered(pair.on, pair) ?? .infinity <= 7, "seed \(pair.seed)")
             #expect(recovered(pair.off, pair) ?? .infinity > 10, "seed \(pair.seed)")
         }
         let name = "outage of 11 to 17 s, breaker and deadlines alone"
-        row(name, "s until the breaker refuses nothing", pairs.map(refused), [])
+        row(name, "s until the breaker refuses nothing", pairs.map(rejecting), [])
         row("the same", "s until 90 % succeed", pairs.map { recovered($0.on, $0) }, pairs.map { recovered($0.off, $0) })
     }
 
@@ -157,7 +157,7 @@ import Testing
         row("the same", "worker time per request in ms", pairs) { $0.work.seconds * 1_000 / Double($0.calls) }
     }
 
-    @Test func aSlowServerAnswersWhatItCan() {
+    @Test func aSlowServerServesWhatItCan() {
         let pairs = pairs(scenario([.init(kind: .slow(5), start: .seconds(5), length: .seconds(20))]))
         func share(_ record: SimulationRecord) -> Double { record.goodput(from: .seconds(12), to: .seconds(25)) / 20 }
         expect(share, of: pairs, above: 0.6, floor: 0.25)
@@ -196,7 +196,7 @@ import Testing
         row("the same", "% answered meanwhile", pairs) { $0.successRate(from: .seconds(5), to: .seconds(25)) * 100 }
     }
 
-    @Test func usersWhoWaitForTheirAnswerKeepTheQueueShort() {
+    @Test func usersWhoWaitForTheirResponseKeepTheQueueShort() {
         var scenario = scenario(length: .seconds(20))
         scenario.load = .closed(users: 30, thinking: .milliseconds(100))
         for pair in pairs(scenario) {

@@ -25,7 +25,7 @@ import Testing
         #expect(window.total(at: at(600)) == 0)
     }
 
-    @Test func itTellsWhenEnoughIsForgotten() {
+    @Test func itReportsWhenEnoughHasExpired() {
         var window = TimeWindow<Int>(.milliseconds(100), buckets: 10)
         #expect(window.wait(from: at(0)) { $0 == 0 } == .zero)
         window.add(3, at: at(5))

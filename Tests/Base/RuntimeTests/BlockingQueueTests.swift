@@ -6,7 +6,7 @@ import Testing
 @testable import ApusRuntime
 
 @Suite struct BlockingQueueTests {
-    @Test func `refuses when the lines are full, and recovers`() async throws {
+    @Test func `rejects work when the queues are full, and recovers`() async throws {
         let lanes = BlockingQueue("test", count: 1, maxWaiting: 2)
         let gate = DispatchSemaphore(value: 0)
         async let first: Void = lanes.run { gate.wait() }

@@ -87,7 +87,7 @@ import Testing
     }
 
     @Test(arguments: [[0xFF, 0xFE, 0x41], [0xFF, 0xFE, 0x00, 0xD8], [0xFF, 0xFE, 0, 0, 0x41, 0]] as [[UInt8]])
-    func damagedTextIsRefused(bytes: [UInt8]) {
+    func damagedTextIsRejected(bytes: [UInt8]) {
         #expect(throws: TextFile.Unreadable.self) { try TextFile.decode(bytes) }
     }
 }

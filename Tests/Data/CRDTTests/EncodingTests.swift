@@ -35,7 +35,7 @@ struct EncodingTests {
         #expect(set.encoded() == sealed(writer.bytes))
     }
 
-    @Test func `every cut and every flipped bit is refused`() {
+    @Test func `every truncation and every flipped bit is rejected`() {
         for index in bytes.indices {
             #expect(refusal(of: Bytes(bytes.prefix(index)), as: Lists.self) == .damaged)
             var flipped = bytes
@@ -50,8 +50,8 @@ struct EncodingTests {
         #expect(refusal(of: PNCounter().encoded(), as: ORCounter.self) == .otherType)
     }
 
-    @Test func `nonsense under a right checksum is refused, or is a value that works`() throws {
-        var (random, refused) = (SeededRandom(seed: Search.seed(1)), 0)
+    @Test func `nonsense under a right checksum is rejected, or is a value that works`() throws {
+        var (random, rejected) = (SeededRandom(seed: Search.seed(1)), 0)
         for _ in 0..<Search.count(2_000, of: 1_000_000) {
             var content = Array(bytes.dropLast(4))
             let index = Int.random(in: 5..<content.count, using: &random)
@@ -60,12 +60,12 @@ struct EncodingTests {
             ]
             content.replaceSubrange(index...index, with: noise.randomElement(using: &random) ?? [])
             guard var lists = try? Lists(decoding: sealed(content)) else {
-                refused += 1
+                rejected += 1
                 continue
             }
             lists.update("list 1") { $0.insert(contentsOf: ["c"], before: $0.count / 2, at: ReplicaID(rawValue: 1)) }
             #expect(try Lists(decoding: lists.encoded()) == lists)
         }
-        #expect(refused > 500)
+        #expect(rejected > 500)
     }
 }

@@ -19,7 +19,7 @@ struct Ledger {
     }
 }
 
-/// What an operation under test tells the model, and what it may ask.
+/// The interface through which an operation under test updates and queries the model.
 struct Step {
     let replica: ReplicaID
     let alive: [(id: Int, operation: Ledger.Operation)]

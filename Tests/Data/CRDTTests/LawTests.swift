@@ -120,7 +120,7 @@ struct LawTests {
         }
     }
 
-    @Test func `a sequence has room for any number of insertions at one place`() {
+    @Test func `a sequence has room for any number of insertions at one position`() {
         var (sequence, array) = (ORSequence<Int64>(), [Int64]())
         for number in Int64(0)..<120 {
             let index = array.count / 2

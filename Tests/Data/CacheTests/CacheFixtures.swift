@@ -27,7 +27,7 @@ final class Origin: Sendable {
 
     var loads: Int { state.withLock { $0.loads } }
     var running: Int { state.withLock { $0.running } }
-    /// The most loads at once.
+    /// The highest number of concurrent loads.
     var peak: Int { state.withLock { $0.peak } }
     var keys: [String] { state.withLock { $0.rows.keys.map { Bytes($0).text } } }
 
@@ -90,7 +90,7 @@ final class Background: Sendable {
 }
 
 extension CacheSettings {
-    /// Without jitter, and patient for a machine that is busy.
+    /// Has no jitter, and timeouts that are long enough for a busy machine.
     init(test change: (inout CacheSettings) -> Void) {
         self.init(ttl: .seconds(1_000))
         (jitter, storeTimeout, loadTimeout) = (0, .seconds(30), .seconds(60))
@@ -101,7 +101,7 @@ extension CacheSettings {
 extension Cache {
     func settle() async throws { try await eventually { statistics.flights == 0 } }
 
-    /// Reads until the process has the value: Redis also tells an instance of its own fill.
+    /// Reads until the local tier has the value, because Redis also notifies an instance of its own fill.
     func warm(_ key: String = "k") async throws { try await eventually { try await read(key).source == .process } }
 }
 

@@ -131,7 +131,7 @@ struct LoadingTests {
         }
     }
 
-    @Test func `the filter answers for strangers, and learns of a new key by its invalidation`() async throws {
+    @Test func `the filter rules out absent keys, and learns of a new key by its invalidation`() async throws {
         try await Background.with { background in
             var listed = origin.versioned
             let (began, gate) = (Signal<Void>(), Signal<Void>())
@@ -158,7 +158,7 @@ struct LoadingTests {
         }
     }
 
-    @Test func `a version that the origin does not have is refused, and a reader without versions asks the origin`()
+    @Test func `a version that the origin does not have is rejected, and a reader without versions asks the origin`()
         async throws
     {
         await expectError(.tooOld) { try await cache().read("k", notOlderThan: 2) }

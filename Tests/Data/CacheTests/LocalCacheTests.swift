@@ -113,7 +113,7 @@ struct LocalCacheTests {
         #expect(hitRate(2_000..<2_400) > 0.95)
     }
 
-    @Test func `a Bloom filter knows every member, and few strangers`() {
+    @Test func `a Bloom filter has no false negatives, and few false positives`() {
         var filter = BloomFilter(capacity: 2_000, falsePositiveRate: 0.01)
         for key in 0..<2_000 { filter.insert("member \(key)") }
         #expect((0..<2_000).allSatisfy { filter.mayContain("member \($0)") })

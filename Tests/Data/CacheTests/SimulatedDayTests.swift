@@ -6,7 +6,7 @@ import Testing
 
 /// The real cache through a day, or its first hour, with each defence and without. It prints the rows of Benchmarks/Data/cache/RESULTS.md.
 ///
-/// The readers of a step come at one moment, and the origin answers after the last of them.
+/// The readers of a step arrive together, and the origin responds after the last of them.
 struct SimulatedDayTests {
     private struct Day {
         var reads = 0

@@ -76,7 +76,7 @@ import Testing
         await expectError(.closed) { try await cassandra.execute(get(1)) }
     }
 
-    @Test(.tags(.system)) func `answers that overtake each other reach their own callers`() async throws {
+    @Test(.tags(.system)) func `responses that overtake each other reach their own callers`() async throws {
         let cluster = try await TestCluster()
         let cassandra = try await cluster.client(at: 0)
         try await cluster.cause("jitter 0")
@@ -148,13 +148,13 @@ import Testing
         try await cluster.client().execute(put(1))
         let byName = "localhost:\(cluster.ports[0])/shop?\(trust)"
         #expect(try await patient("cassandras://ada:p%40ss@\(byName)&\(own)").execute(get(1)).rows.count == 1)
-        let refusals: [(String, CassandraError.Code)] = [
+        let failures: [(String, CassandraError.Code)] = [
             ("cassandras://ada:wrong@\(byName)&\(own)", .denied), ("cassandras://\(byName)&\(own)", .denied),
             ("cassandras://ada:p%40ss@\(byName)", .unreachable), (cluster.url("ssl_server_name=other"), .unreachable),
             (cluster.url().replacing("\(trust)&", with: ""), .unreachable),
             ("cassandra://127.0.0.1:\(cluster.ports[0])", .unreachable),
         ]
-        for (url, code) in refusals { await expectError(code) { try await patient(url).execute(get(1)) } }
+        for (url, code) in failures { await expectError(code) { try await patient(url).execute(get(1)) } }
     }
 
     @Test func `the page shows code that runs`() throws {

@@ -31,7 +31,7 @@ import Testing
         ]
     }()
 
-    @Test func `a reply is read however it is cut, with all that may stand before its body`() throws {
+    @Test func `a reply is read however it is split, with all that may precede its body`() throws {
         var (input, frames) = (ByteBuffer(), [CQLFrame]())
         for byte in Self.replies.joined() {
             input.writeInteger(byte)
@@ -49,8 +49,8 @@ import Testing
     }
 
     @Test(arguments: Search.randomSeeds(1, of: 200))
-    func `damaged replies are read or refused, and never trap`(seed: UInt64) {
-        var (random, read, refused) = (SeededRandom(seed: seed), 0, 0)
+    func `damaged replies are read or rejected, and never trap`(seed: UInt64) {
+        var (random, read, rejected) = (SeededRandom(seed: seed), 0, 0)
         for round in 0..<20_000 {
             var bytes = Self.replies[round % 2 == 0 ? 0 : round / 2 % Self.replies.count]
             for _ in 0...random.next() % 3 {
@@ -73,13 +73,13 @@ import Testing
                     read += 1
                 }
             } catch {
-                refused += 1
+                rejected += 1
             }
         }
-        #expect(read > 1_000 && refused > 1_000)
+        #expect(read > 1_000 && rejected > 1_000)
     }
 
-    @Test func `a reply that is too large or nests too deep is refused`() async {
+    @Test func `a reply that is too large or nests too deep is rejected`() async {
         var header = ByteBuffer(bytes: [0x84, 0, 0, 1, 8, 0, 0, 1, 0])
         await expectError(.unexpectedReply, mayHaveHappened: true, naming: "256 bytes") {
             try CQLFrame.take(from: &header, maxBytes: 255) as Any
@@ -88,7 +88,7 @@ import Testing
         await expectError(.unexpectedReply, mayHaveHappened: true, naming: "deep") { try CQLType(from: &lists) }
     }
 
-    @Test func `a value that does not fit its column is refused`() async {
+    @Test func `a value that does not fit its column is rejected`() async {
         let cases: [(CQLValue, CQLType)] = [
             (.integer(128), .tinyint), (.integer(1 << 31), .int), (.text("é"), .ascii), (.text("1"), .int),
             (.double(1e39), .float), (.uuid(UUID()), .timeuuid), (.inet([1, 2, 3]), .inet),
@@ -114,7 +114,7 @@ import Testing
         #expect(CQLVarint(UInt64.max).value == Int128(UInt64.max) && CQLVarint(UInt128.max).value == nil)
     }
 
-    @Test func `the kind of a statement is told from its words outside of quotes and comments`() {
+    @Test func `the kind of a statement follows from its words outside of quotes and comments`() {
         let kinds: [String: StatementKind] = [
             " /* insert */ SeLeCt 1": .read, "-- x\nUSE k": .choiceOfKeyspace, "": .other, "/* select": .other,
             "UPDATE t SET v = 'it''s if' WHERE \"if\" = $$ if $$ AND diff = 1 // if": .other,
@@ -124,7 +124,7 @@ import Testing
         #expect(!CQLStatement("INSERT INTO t (k) VALUES (1) IF NOT EXISTS").idempotent().isIdempotent)
     }
 
-    @Test func `a URL is read, and a bad one refused without its password`() async throws {
+    @Test func `a URL is read, and a bad one rejected without its password`() async throws {
         let address = try CassandraAddress("cassandras://ada:p%40:s@one,[::1]:7/shop?datacenter=b&ssl_server_name=db\n")
         #expect("\(address.seeds)" == "[one:9042, [::1]:7]" && address.login?.password == "p@:s")
         #expect(address.keyspace == "shop" && address.dataCenter == "b" && address.isSecure && address.discovers)
@@ -152,7 +152,7 @@ import Testing
         #expect(clock.next(at: .zero + .seconds(1)) == noon + 1_000_001)
     }
 
-    @Test func `a slow node is told from a silent one by a heartbeat, and streams are not held for ever`() async throws
+    @Test func `a heartbeat distinguishes a slow node from a dead one, and streams are not held for ever`() async throws
     {
         var settings = CassandraSettings()
         settings.maxStreams = 2

@@ -8,7 +8,7 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.system)) struct StoreTests {
-    /// At the node that will be cut off, and at one of the others.
+    /// The stores at the node that will be partitioned, and at one of the others.
     private func stores() async throws -> (cluster: TestCluster, few: CassandraStore, many: CassandraStore) {
         let cluster = try await TestCluster()
         let few = try CassandraStore(await cluster.client(at: 0))
@@ -49,7 +49,7 @@ import Testing
         }
         for level in [Consistency.serializable, .eventual] { #expect(try await few.read("k", level).value == "old") }
         for level in [Consistency.linearizable, .serializable] {
-            #expect(await expectRefusal { try await few.write("k", "refused", level) }?.mayHaveHappened == false)
+            #expect(await expectRefusal { try await few.write("k", "rejected", level) }?.mayHaveHappened == false)
         }
         try await many.write("other", "taken", session)
         let unsure = await expectRefusal { try await few.write("other", "unsure", session) }

@@ -60,7 +60,7 @@ final class TestCluster: Sendable {
         return client
     }
 
-    /// Commands of `Faults`, in turn.
+    /// Runs commands of `Faults` in order.
     func cause(_ faults: String...) async throws {
         for fault in faults { try await control.execute(fault) }
     }
@@ -89,7 +89,7 @@ final class TestCluster: Sendable {
     }
 }
 
-/// For a machine that is busy, and without extra tries, so that statements can be counted.
+/// Returns a client with timeouts for a busy machine, and without hedging, so that statements can be counted.
 func patient(_ url: String, _ change: (inout CassandraSettings) -> Void = { _ in }) throws -> CassandraClient {
     var settings = CassandraSettings()
     (settings.timeout, settings.maxSilence, settings.speculation) = (.seconds(60), .seconds(60), nil)

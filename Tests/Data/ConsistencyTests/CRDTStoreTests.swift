@@ -9,7 +9,7 @@ import Testing
 struct CRDTStoreTests {
     private typealias Sets = Places<ORSet<Int64>>
 
-    @Test func `no write is lost among cuts, broken rounds, restarts, restores and clocks an hour apart`() async throws
+    @Test func `no write is lost among partitions, broken rounds, restarts, restores and clocks an hour apart`() async throws
     {
         for seed in Search.seeds(6, of: 1...2_000) {
             let places = try await Sets(3) { $0.pageKeys = 2 }
@@ -48,7 +48,7 @@ struct CRDTStoreTests {
     }
 
     @Test(arguments: [true, false])
-    func `a place that is restored from yesterday's copy reuses no dot, and gets its own writes back`(restarts: Bool)
+    func `a site that is restored from yesterday's copy reuses no dot, and gets its own writes back`(restarts: Bool)
         async throws
     {
         let places = try await Sets(2)
@@ -81,7 +81,7 @@ struct CRDTStoreTests {
         #expect(places.state.withLock { $0.bytes.count == 2 && $0.bytes.allSatisfy { $0 < 150 } })
     }
 
-    @Test func `places that agree write nothing, and one that is away costs nothing`() async throws {
+    @Test func `sites that agree write nothing, and an unavailable one costs nothing`() async throws {
         let places = try await Sets(2)
         for number in Int64(0)..<200 {
             try await places[0].update("k", .eventual) { set, change in
@@ -96,7 +96,7 @@ struct CRDTStoreTests {
         #expect(places.databases.map { $0.transactions.withLock { $0 } } == before)
     }
 
-    @Test func `dead keys and retired replicas are collected, but only when every place has seen them die`()
+    @Test func `dead keys and retired replicas are collected, but only when every site has seen them die`()
         async throws
     {
         let places = try await Sets(2)

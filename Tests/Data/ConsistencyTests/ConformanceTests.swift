@@ -69,7 +69,7 @@ struct ConformanceTests {
         #expect(try await !stores[0].collect())
     }
 
-    @Test func `text that is no token is refused`() {
+    @Test func `text that is no token is rejected`() {
         let many = (0...SessionToken.maxSources).map { "s\($0).1" }
         for text in [
             "a", "a.", ".1", "a.-1", "a.1_", "a.1_a.2", "ä.1", "a.1.2", "a.99999999999999999999",

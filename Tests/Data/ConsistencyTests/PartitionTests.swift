@@ -45,7 +45,7 @@ struct PartitionTests {
     private let away = [String](repeating: "unavailable", count: 5)
 
     @Test(.tags(.system))
-    func `a minority of the control plane refuses everything, and a cache in front of it serves what it can vouch for`()
+    func `a minority of the control plane rejects everything, and a cache in front of it serves what it can vouch for`()
         async throws
     {
         let (cluster, redis, time) = (try await EtcdServer(.etcd(), count: 3), try await RedisServer(), ManualTime())
@@ -56,17 +56,17 @@ struct PartitionTests {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await redisClient.run() }
             defer { group.cancelAll() }
-            let patient = ControlPlaneKeys(store, prefix: "keys/", timeout: .seconds(60))
+            let unhurried = ControlPlaneKeys(store, prefix: "keys/", timeout: .seconds(60))
             let hasty = ControlPlaneKeys(store, prefix: "keys/", timeout: .milliseconds(250))
             let cached = CachedKeys(
                 hasty, cache: RedisStore(redisClient, prefix: ""), prefix: "", ttl: .seconds(3_600), time: time.source)
-            let old = try await patient.write("k", "old", .linearizable).token
+            let old = try await unhurried.write("k", "old", .linearizable).token
             try await eventually {
                 guard (try? await cached.read("k", .linearizable)) != nil else { return false }
                 return try await redis.cli("DBSIZE").hasPrefix("1")
             }
-            let new = try await patient.write("k", "new", .linearizable).token
-            #expect(try await reads(patient, new) == [String](repeating: "new", count: 5))
+            let new = try await unhurried.write("k", "new", .linearizable).token
+            #expect(try await reads(unhurried, new) == [String](repeating: "new", count: 5))
 
             for member in cluster.members[1...] { try await member.kill() }
             #expect(try await reads(hasty, old) == away)
@@ -85,7 +85,7 @@ struct PartitionTests {
         }
     }
 
-    @Test(.tags(.system)) func `a PostgreSQL replica that is cut off serves what it can vouch for`() async throws {
+    @Test(.tags(.system)) func `a partitioned PostgreSQL replica serves the levels that it can guarantee`() async throws {
         let (pair, time) = (try await PostgresPair(), ManualTime())
         defer { pair.close() }
         let keys = pair.keys(time: time.source)
@@ -116,7 +116,7 @@ struct PartitionTests {
         #expect(try await refusal { try await keys.read("k", .readYourWrites(lost)) } == .tooStale)
     }
 
-    @Test func `a place with CRDTs that is cut off takes reads and writes, although its clock is an hour behind`()
+    @Test func `a partitioned site with CRDTs takes reads and writes, although its clock is an hour behind`()
         async throws
     {
         let places = try await Places<LWWRegister<Bytes>>(2)

@@ -42,12 +42,12 @@ final class ExchangeableDatabase: SQLDatabase {
     }
 }
 
-/// Places with a database each, whose links a test cuts, and whose clocks it moves.
+/// Sites with a database each, whose links a test can break, and whose clocks it can move.
 final class Places<Value: CRDT>: Sendable {
     struct State {
         var stores: [Int: CRDTStore<Value>] = [:]
         var isolated: Set<Int> = []
-        /// Of each answer.
+        /// The size of each response.
         var bytes: [Int] = []
         /// After so many further calls, all fail.
         var callsLeft = Int.max
@@ -69,7 +69,7 @@ final class Places<Value: CRDT>: Sendable {
 
     subscript(index: Int) -> CRDTStore<Value> { state.withLock { $0.stores[index]! } }
 
-    /// The clock of each place is an hour behind that of the one before.
+    /// The clock of each site is an hour behind that of the one before.
     func restart(_ index: Int) {
         let store = CRDTStore<Value>(
             "test", database: databases[index], peers: databases.indices.filter { $0 != index }.map { link(index, $0) },
@@ -83,7 +83,7 @@ final class Places<Value: CRDT>: Sendable {
 
     func fetch(_ index: Int, from other: Int) async throws { try await self[index].catchUp(with: link(index, other)) }
 
-    /// Rounds enough for every change, and the news of its arrival, to reach all.
+    /// Runs enough rounds for every change, and its acknowledgement, to reach all sites.
     func settle() async throws {
         for _ in 0..<2 {
             for index in databases.indices {

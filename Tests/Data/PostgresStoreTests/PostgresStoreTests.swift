@@ -101,7 +101,7 @@ import Testing
         #expect(try await write == Revision(2))
     }
 
-    @Test func `a write whose commit is cut off takes effect once`() async throws {
+    @Test func `a write whose commit is interrupted takes effect once`() async throws {
         let server = try await PostgresServer.shared
         let schema = StoreSchema(at: server.url())
         defer { schema.close() }
@@ -115,7 +115,7 @@ import Testing
         }
     }
 
-    @Test func `history and log are bounded, and a process that was away loads the snapshot`() async throws {
+    @Test func `history and log are bounded, and a process that fell behind loads the snapshot`() async throws {
         let schema = StoreSchema(at: try await PostgresServer.shared.url())
         defer { schema.close() }
         var limits = PostgresStore.Limits()

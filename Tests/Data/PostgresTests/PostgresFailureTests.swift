@@ -8,7 +8,7 @@ import Testing
 
 @Suite(.tags(.system), .serialized) struct PostgresFailureTests {
     @Test(arguments: [("before", 2), ("after", 1), ("silently", 2)], [false, true])
-    func `a commit that is cut off takes effect once`(cut: (when: String, runs: Int), isAlone: Bool) async throws {
+    func `a commit that is interrupted takes effect once`(cut: (when: String, runs: Int), isAlone: Bool) async throws {
         let server = try await PostgresServer.shared
         let script = ForeignProgram.tests.appending(path: "Data/PostgresTests/cut_commit.py").path
         try await ForeignProgram(["python3", script, "\(server.port)", cut.when]).serving { ports in
@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test(arguments: [true, false].prefix(Search.count(1, of: 2)))
-    func `kills, restarts and cut connections lose and double nothing`(writesTakeTurns: Bool) async throws {
+    func `kills, restarts and broken connections lose and duplicate nothing`(writesTakeTurns: Bool) async throws {
         // The engine must not go along with it.
         let server = try await PostgresServer(["synchronous_commit = off"])
         let database = try await server.open { $0.writesTakeTurns = writesTakeTurns }

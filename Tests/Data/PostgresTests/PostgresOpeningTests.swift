@@ -7,7 +7,7 @@ import Testing
 @testable import ApusPostgres
 
 @Suite(.tags(.system)) struct PostgresOpeningTests {
-    @Test func `a refusal names what to check, in one line without the password`() async throws {
+    @Test func `a rejection names what to check, in one line without the password`() async throws {
         let server = try await PostgresServer.shared
         try await server.sql(
             """
@@ -78,7 +78,7 @@ import Testing
         let server = try await PostgresServer.shared
         let url = try await server.newDatabase()
         let name = try #require(url.split(separator: "/").last)
-        // The function takes the place of the built-in one, and answers as a server on Windows does.
+        // The function replaces the built-in one, and responds as a server on Windows does.
         try await server.sql(
             """
             CREATE FUNCTION set_config(name text, value text, is_local boolean) RETURNS text LANGUAGE plpgsql AS $$ BEGIN

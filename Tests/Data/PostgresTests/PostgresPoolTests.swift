@@ -78,7 +78,7 @@ import Testing
         #expect(try await database.number("SELECT COUNT(*) FROM items") == 0)
     }
 
-    @Test func `those that wait share a commit, and one too many is refused`() async throws {
+    @Test func `those that wait share a commit, and one too many is rejected`() async throws {
         let database = try await PostgresServer.shared.open { ($0.maxConnections, $0.maxWaiting) = (1, 130) }
         let (gate, isInside) = (DispatchSemaphore(value: 0), Locked(false))
         async let holder: Void = database.read { _ in

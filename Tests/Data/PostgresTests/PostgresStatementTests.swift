@@ -54,7 +54,7 @@ import Testing
         #expect(try await failure { try await database.query("SELECT 1 IN (\(list: 0...65_535))") }?.code == .tooBig)
     }
 
-    @Test func `a listener gets what was committed, and is told of a gap`() async throws {
+    @Test func `a listener gets what was committed, and is notified of a gap`() async throws {
         let server = try await PostgresServer.shared
         let database = try await server.open()
         let (events, channel) = (Locked<[PostgresDatabase.Event]>([]), #"New "Orders""#)

@@ -3,7 +3,7 @@ import ApusSQL
 import TestSupport
 import Testing
 
-/// Inserts numbers into a table without a key, where one that is written twice shows, and keeps what each call was told.
+/// Inserts numbers into a table without a key, so that duplicates show, and records the outcome of each call.
 final class Writers: Sendable {
     private struct State {
         var acknowledged: Set<Int> = []
@@ -14,7 +14,7 @@ final class Writers: Sendable {
 
     private let state = Locked(State())
 
-    /// Writes while `body` runs; then all that was acknowledged is there once, and nothing that was refused.
+    /// Writes while `body` runs. Then each acknowledged write must be stored once, and no rejected one.
     static func run(on database: any SQLDatabase, _ body: (Writers) async throws -> Void) async throws {
         let writers = Writers()
         try await withThrowingDiscardingTaskGroup { group in
@@ -25,9 +25,9 @@ final class Writers: Sendable {
             writers.state.withLock { $0.isOver = true }
         }
         let stored = try await database.query("SELECT id FROM items").map { try $0.decode(at: 0, as: Int.self) }
-        let told = writers.state.withLock { $0 }
+        let outcomes = writers.state.withLock { $0 }
         #expect(stored.count == Set(stored).count, "written twice")
-        #expect(Set(stored).subtracting(told.unknown).symmetricDifference(told.acknowledged) == [])
+        #expect(Set(stored).subtracting(outcomes.unknown).symmetricDifference(outcomes.acknowledged) == [])
     }
 
     func waitForProgress() async throws {

@@ -111,8 +111,8 @@ import Testing
                 if round == 2 { _ = try await redis.sendToPrimaries(RedisCommand("SCRIPT", "FLUSH")) }
             }
             await expectError("ERR") { try await redis.evaluate(RedisScript("return (")) }
-            let refusing = RedisScript("redis.call('INCR', KEYS[1]); return redis.error_reply('BUSY seat is taken')")
-            await expectError("BUSY") { try await redis.evaluate(refusing, keys: [k]) }
+            let rejecting = RedisScript("redis.call('INCR', KEYS[1]); return redis.error_reply('BUSY seat is taken')")
+            await expectError("BUSY") { try await redis.evaluate(rejecting, keys: [k]) }
             #expect(try await redis.get(k) == "1")
         }
     }
@@ -147,7 +147,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Wire.all) func `subscribers and trackers hear all, and are told of a gap`(wire: Wire) async throws
+    @Test(arguments: Wire.all) func `subscribers and trackers receive everything, and are notified of a gap`(wire: Wire) async throws
     {
         try await wire.run { redis, k in
             let subscriber = try await Ear.listening {

@@ -85,7 +85,7 @@ import Testing
         #expect(stats.contains("total_connections_received:1\r\n"))
     }
 
-    @Test func `a command waits for a restart and a load, and a write with a lost answer is not repeated`() async throws
+    @Test func `a command waits for a restart and a load, and a write with a lost reply is not repeated`() async throws
     {
         let server = try await RedisServer()
         let redis = try client(server.url)
@@ -132,10 +132,10 @@ import Testing
         #expect(try await held.value == 1)
 
         try await server.cli("REPLICAOF", "127.0.0.1", "\(try await freePorts(1)[0])")
-        async let refused = redis.pipeline([RedisCommand("GET", "n"), RedisCommand("INCR", "n")])
+        async let rejected = redis.pipeline([RedisCommand("GET", "n"), RedisCommand("INCR", "n")])
         try await eventually { try await server.cli("INFO", "errorstats").contains("READONLY") }
         try await server.cli("REPLICAOF", "NO", "ONE")
-        #expect(try await refused == [.bytes("1"), .integer(2)])
+        #expect(try await rejected == [.bytes("1"), .integer(2)])
         // The name of a server that has become a replica is resolved again.
         #expect(try await redis.send("CLIENT", "ID") != first)
 
@@ -195,7 +195,7 @@ import Testing
         await expectError("CROSSSLOT") { try await redis.send("MGET", "a", "b") }
     }
 
-    @Test func `sentinels that are away are passed over, and a wrong name is told`() async throws {
+    @Test func `unavailable sentinels are skipped, and a wrong name is reported`() async throws {
         let url = try await RedisDeployment.shared(.sentinel).url
         let silent = try await RedisServer()
         silent.setPaused(true)

@@ -30,7 +30,7 @@ struct RESPTests {
         return values
     }
 
-    @Test func `every type is read, wherever the bytes are cut`() throws {
+    @Test func `every type is read, wherever the bytes are split`() throws {
         let bytes = Self.samples.flatMap(\.0.utf8)
         for cut in 0...bytes.count {
             #expect(try decode([Array(bytes[..<cut]), Array(bytes[cut...])]) == Self.samples.map(\.1))
@@ -46,7 +46,7 @@ struct RESPTests {
     ]
 
     @Test(arguments: refused.indices)
-    func `what is not RESP, or too large, is refused`(index: Int) {
+    func `what is not RESP, or too large, is rejected`(index: Int) {
         #expect(throws: RedisError.self) { try decode([Array(Self.refused[index].utf8)]) }
     }
 

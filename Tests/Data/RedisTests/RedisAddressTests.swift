@@ -57,9 +57,9 @@ struct RedisAddressTests {
         ("redis://h?ssl_ca_certs=a", "with rediss"), ("redis+sentinel://h", "name the primary"), ("unix://h", "a path"),
         ("rediss://h?ssl_ca_certs=/no/such/file", "/no/such/file"),
     ])
-    func `a wrong URL is refused with its flaw, and without its password`(url: String, flaw: String) {
+    func `an invalid URL is rejected with the reason, and without its password`(url: String, reason: String) {
         let error = #expect(throws: RedisError.self) { try RedisClient(url: url) }
-        #expect(error?.code == .invalid && error?.message.contains(flaw) == true, "\(String(describing: error))")
+        #expect(error?.code == .invalid && error?.message.contains(reason) == true, "\(String(describing: error))")
         #expect(error?.message.contains("ter2") == false)
     }
 }

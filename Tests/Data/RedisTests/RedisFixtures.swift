@@ -26,7 +26,7 @@ struct Wire: Sendable, CustomStringConvertible {
     }
 }
 
-/// Patient, for a machine that is busy.
+/// Has timeouts that are long enough for a busy machine.
 func client(_ url: String, _ change: (inout RedisSettings) -> Void = { _ in }) throws -> RedisClient {
     var settings = RedisSettings()
     settings.timeout = .seconds(30)
@@ -43,7 +43,7 @@ func expectError(
     return error
 }
 
-/// Collects what a subscriber or tracker hears, while it exists.
+/// Collects the events of a subscriber or tracker, while it exists.
 final class Ear: Sendable {
     private let heard: Locked<[RedisEvent]>
     private let task: Task<Void, any Error>

@@ -37,7 +37,7 @@ import Testing
         #expect(found == [.text("wal"), .integer(2), .integer(1)])
     }
 
-    @Test func aCancelledWaiterLeavesAtOnceAndChangesNothing() async throws {
+    @Test func aCancelledWaiterLeavesImmediatelyAndChangesNothing() async throws {
         let database = try await makeDatabase()
         let held = DispatchSemaphore(value: 0)
         let release = DispatchSemaphore(value: 0)
@@ -151,17 +151,17 @@ import Testing
                     }
                 }
             }
-            var refused: [SQLError.Code?] = []
-            for _ in 0..<2 { if let outcome = try await group.next() { refused.append(outcome) } }
+            var rejected: [SQLError.Code?] = []
+            for _ in 0..<2 { if let outcome = try await group.next() { rejected.append(outcome) } }
             release.signal()
-            return try await group.reduce(into: refused) { $0.append($1) }
+            return try await group.reduce(into: rejected) { $0.append($1) }
         }
         try await holder
         #expect(outcomes == [.overloaded, .overloaded, nil, nil, nil])
         #expect(try await count(database) == 3)
     }
 
-    @Test func readsThatWereCancelledCountUntilTheirTurn() async throws {
+    @Test func cancelledReadsCountUntilTheyReachTheFront() async throws {
         let database = try await makeDatabase {
             $0.maxReaders = 1
             $0.maxWaiting = 4
@@ -190,7 +190,7 @@ import Testing
         try await eventually { (try? await database.read { _ in true }) == true }
     }
 
-    @Test func closingRefusesWhatWaitsAndWhatComes() async throws {
+    @Test func closingRejectsWaitingAndLaterCalls() async throws {
         let database = try await makeDatabase()
         database.close()
         database.close()
@@ -201,7 +201,7 @@ import Testing
     }
 
     @Test func aConnectionIsUselessAfterItsBody() async throws {
-        // Safe: the test shows that the connection refuses to be used.
+        // Safe: the test shows that the connection rejects any further use.
         struct Leak: @unchecked Sendable { let connection: any SQLConnection }
         let database = try await makeDatabase()
         let leak = try await database.transaction { Leak(connection: $0) }

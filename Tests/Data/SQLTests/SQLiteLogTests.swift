@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusSQL
 
-/// The log is written back while nobody writes, or not at all.
+/// The WAL is checkpointed only while there is no writer.
 @Suite struct SQLiteLogTests {
     let directory: TemporaryDirectory
     let path: String
@@ -20,7 +20,7 @@ import Testing
         try FileManager.default.attributesOfItem(atPath: path + suffix)[.size] as? Int ?? 0
     }
 
-    @Test func nothingIsWrittenBackWhileSomebodyWrites() throws {
+    @Test func noCheckpointRunsDuringAWrite() throws {
         // Two connections and the log between them, as a database has them, but with every step in the test's hand.
         let turn = SQLiteTurn(path, patience: .milliseconds(10))
         let writer = try DatabaseQueue(path: path)
@@ -46,7 +46,7 @@ import Testing
         }
     }
 
-    @Test func noConnectionOfADatabaseWritesBackByItself() async throws {
+    @Test func noConnectionCheckpointsAutomatically() async throws {
         let database = try SQLiteDatabase(path: path)
         defer { database.close() }
         let asked: @Sendable (any SQLConnection) throws -> Int? = { try $0.queryValue("PRAGMA wal_autocheckpoint") }
@@ -54,7 +54,7 @@ import Testing
         #expect(try await database.read(asked) == 0)
     }
 
-    @Test func aBodyCanNotBringBackWhatSQLiteDoesByItself() async throws {
+    @Test func aBodyCannotRestoreAutomaticCheckpoints() async throws {
         let database = try SQLiteDatabase(path: path)
         defer { database.close() }
         for statement in ["CREATE TABLE t (v BLOB)", "INSERT INTO t VALUES (zeroblob(400000))"] {
@@ -64,7 +64,7 @@ import Testing
             }
         }
         #expect(try size("") < 100_000)
-        // Nor can it write back itself, which would hold nobody off.
+        // Nor can the body run a checkpoint itself, which would not exclude other writers.
         await #expect(throws: SQLError.self) {
             try await database.transaction { try $0.query("PRAGMA wal_checkpoint").count }
         }
@@ -72,7 +72,7 @@ import Testing
         #expect(try size("") < 100_000)
     }
 
-    @Test func aLogThatALongReadMadeLongIsCutAfterwards() async throws {
+    @Test func aLogThatALongReadMadeLongIsTruncatedAfterwards() async throws {
         let database = try SQLiteDatabase(path: path)
         defer { database.close() }
         _ = try await database.transaction { try $0.execute("CREATE TABLE t (v BLOB)") }

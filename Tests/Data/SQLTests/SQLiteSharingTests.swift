@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func whoeverWritesAllTheTimeLetsTheOthersIn() async throws {
+    @Test func aBusyWriterDoesNotStarveOthers() async throws {
         let directory = try TemporaryDirectory()
         let path = directory.file("busy.db")
         let database = try SQLiteDatabase(path: path)
@@ -93,13 +93,13 @@ import Testing
                 }
             }
             defer { _ = FileManager.default.createFile(atPath: path + ".stop", contents: nil) }
-            // They go on until this one has had its turns; none may end with `busy`.
+            // They continue until this process has finished its writes; none may end with `busy`.
             try await eventually { try await Self.value(database) ?? 0 > 100 }
             for _ in 0..<100 { try await Self.increment(database) }
         }
     }
 
-    @Test func whoGivesUpWhileOthersWriteLeavesAtOnceAndChangesNothing() async throws {
+    @Test func aCallCancelledWhileOthersWriteEndsImmediatelyAndChangesNothing() async throws {
         let directory = try TemporaryDirectory()
         let first = try SQLiteDatabase(path: directory.file("left.db"))
         defer { first.close() }
@@ -199,7 +199,7 @@ import Testing
     }
 }
 
-/// Whether somebody has locked the file at `path`.
+/// Returns whether the file at `path` is locked.
 private func isTaken(_ path: String) -> Bool {
     let descriptor = open(path, O_RDONLY)
     defer { close(descriptor) }

@@ -13,7 +13,7 @@ enum Engine {
     static var inTier: [Engine] { Tier.cases([.sqlite], system: [.postgres]) }
 }
 
-/// Accounts with their entries, on real shards that a test can take away, hold up and put back in time.
+/// Accounts with their entries, on real shards that a test can make unavailable, delay, and restore to an older state.
 final class Bank: Sendable {
     static let tables: [ShardLayout.Table] = [.init("accounts", key: "id"), .init("entries", key: "account")]
     static let schema = SQLMigration(

@@ -63,7 +63,7 @@ struct IDGeneratorTests {
         }
     }
 
-    @Test func `without the store it uses up what it has reserved, and then refuses`() async throws {
+    @Test func `without the store it uses up what it has reserved, and then rejects`() async throws {
         let ids = generator()
         _ = try await ids.next()
         await store.close()

@@ -135,16 +135,16 @@ import Testing
         _ bank: Bank, _ names: [String], _ shards: ShardedDatabase, accounts: Int, _ load: Locked<Load>
     ) async throws {
         var random = SeededRandom(seed: Search.seed(33))
-        let patience = Duration.seconds(Search.count(300, of: 3_000))
+        let timeout = Duration.seconds(Search.count(300, of: 3_000))
         for kill in 0...Self.kills {
             let mover = try BackgroundProgram([BuiltProgram.url("shard-mover").path, bank.place] + names)
             if kill == Self.kills {
-                try await eventually(within: patience) { !mover.isRunning }
+                try await eventually(within: timeout) { !mover.isRunning }
                 #expect(mover.output.contains("done"), "\(mover.output)")
                 print(mover.output.replacing("moved\n", with: ""), terminator: "")
             } else {
                 let slots = Int.random(in: 1...Search.count(1, of: Self.slots / 21), using: &random)
-                try await eventually(within: patience) {
+                try await eventually(within: timeout) {
                     !mover.isRunning || mover.output.utf8.count >= slots * "moved\n".count
                 }
                 let calls =

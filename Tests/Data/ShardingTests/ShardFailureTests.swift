@@ -199,7 +199,7 @@ struct ShardFailureTests {
         #expect(await failure { try await bank.open(["b"]).deposit(1, to: 11) } == .cannotOpen)
     }
 
-    @Test func `a shard that is away harms only its keys, and a partial result says which`() async throws {
+    @Test func `an unavailable shard affects only its keys, and a partial result says which`() async throws {
         let bank = try await Bank(.sqlite, on: ["a", "b", "c"], .range(bounds: [10, 20]))
         let hook = Locked(Bank.Hook())
         var settings = Bank.patient

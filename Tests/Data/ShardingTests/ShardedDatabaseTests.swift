@@ -25,7 +25,7 @@ struct ShardedDatabaseTests {
         .hash(slots: 0), .hash(slots: 4_097), .range(bounds: [2, 2]), .range(bounds: ["x"]),
         ShardLayout.Scheme.directory(keys: [1], otherSlots: 0),
     ])
-    func `an invalid layout is refused`(scheme: ShardLayout.Scheme) async throws {
+    func `an invalid layout is rejected`(scheme: ShardLayout.Scheme) async throws {
         #expect([.misuse, .invalidValue].contains(await failure { try await Bank(.sqlite, on: ["a"], scheme) }))
     }
 
@@ -36,7 +36,7 @@ struct ShardedDatabaseTests {
             await failure { try await ShardedDatabase.create(bank.layout, on: ["a", "b"], open: open) } == .cannotOpen)
     }
 
-    @Test func `databases that do not belong together are refused`() async throws {
+    @Test func `databases that do not belong together are rejected`() async throws {
         let (bank, other) = (try await Bank(.sqlite, on: ["a", "b"]), try await Bank(.sqlite, on: ["a", "b"]))
         try await ShardedDatabase.create(bank.layout, on: ["a", "b"], open: bank.database)
         #expect(

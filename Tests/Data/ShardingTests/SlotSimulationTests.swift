@@ -18,7 +18,7 @@ private struct SlotWorld {
         var keys: [Int]?
         var held: Int??
         var count = 0
-        /// The records read so far by a look, which is not atomic either.
+        /// The records read so far by a `readRecords` step, which is not atomic either.
         var seen: [(String, SlotRecord?)] = []
     }
 

@@ -30,7 +30,7 @@ struct ChannelExecutorTests {
         await #expect(throws: Failure.self) { try await ChannelExecutor.run(threads: 1) { throw Failure() } }
     }
 
-    @Test func tasksThatTalkShareAThread() async throws {
+    @Test func communicatingTasksShareAThread() async throws {
         let executor = ChannelExecutor(threads: 2)
         let rounds = 5_000
         let together = try await withTaskExecutorPreference(executor) {
@@ -63,7 +63,7 @@ struct ChannelExecutorTests {
         }
     }
 
-    @Test func workFromOutsideIsNotStarvedByTasksThatTalk() async throws {
+    @Test func workFromOutsideIsNotStarvedByCommunicatingTasks() async throws {
         let executor = ChannelExecutor(threads: 1)
         let channel = Channel<Int>()
         let talk = Task(executorPreference: executor) {
@@ -111,7 +111,7 @@ struct ChannelExecutorTests {
         await executor.shutdown()
     }
 
-    @Test func withoutWorkAllThreadsSleepAndNobodyKeepsWatch() async throws {
+    @Test func withoutWorkAllThreadsSleepAndNoneIsTheWatcher() async throws {
         let executor = ChannelExecutor(threads: 3)
         await withTaskExecutorPreference(executor) {
             await withTaskGroup(of: Void.self) { group in

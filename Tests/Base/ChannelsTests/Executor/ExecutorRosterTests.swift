@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Executor roster", .timeLimit(.minutes(1)))
 struct ExecutorRosterTests {
-    @Test func whoeverRestsWhileOthersWorkKeepsWatch() {
+    @Test func anIdleThreadBecomesTheWatcherWhileOthersWork() {
         var roster = ExecutorRoster(threads: 3)
         let roles = (0..<3).map { roster.rest($0) }
         #expect(roles == [.watching, .sleeping, .sleeping])

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import Testing
 
-/// Two machines that should do the same did not.
+/// A difference between an implementation and its model.
 struct Differs: Error, CustomStringConvertible {
     let description: String
 }

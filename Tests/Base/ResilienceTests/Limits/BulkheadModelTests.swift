@@ -3,7 +3,7 @@ import Testing
 
 @testable import ApusResilience
 
-/// The places against two plain lists: who is inside, and who waits.
+/// Compares the state with two plain lists, of the running and the waiting calls.
 @Suite struct BulkheadModelTests {
     @Test func agreesWithTwoLists() {
         var outcomes: [Int] = [0, 0, 0]

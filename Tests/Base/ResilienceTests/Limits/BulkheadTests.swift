@@ -16,7 +16,7 @@ import Testing
             time: time.source)
     }
 
-    /// Tasks that wait for a place, in their order; each notes its number and keeps the place.
+    /// Starts tasks that wait for a permit, in order. Each records its number and keeps the permit.
     private func line(
         _ bulkhead: Bulkhead, _ count: Int, inside: Locked<[Int]> = Locked([])
     ) async throws -> [Task<Void, any Error>] {
@@ -32,7 +32,7 @@ import Testing
         return tasks
     }
 
-    @Test func soManyCallsAreUnderWayAndNoMore() async throws {
+    @Test func concurrentCallsAreLimited() async throws {
         let bulkhead = bulkhead(2, waiting: 0)
         try await bulkhead.acquire()
         #expect(bulkhead.tryAcquire())
@@ -42,7 +42,7 @@ import Testing
         try await bulkhead.acquire()
     }
 
-    @Test func aCallThatFindsNoPlaceInTheLineIsRefusedWithTheNumbers() async throws {
+    @Test func aCallThatFindsTheQueueFullIsRejectedWithTheCounts() async throws {
         let bulkhead = bulkhead(1, waiting: 1)
         try await bulkhead.acquire()
         let tasks = try await line(bulkhead, 1)
@@ -67,7 +67,7 @@ import Testing
         #expect(error.retryAfter == .milliseconds(300))
     }
 
-    @Test func aTimeWhenPlacesWereFreeSaysNothingAboutHowFastCallsEnd() async throws {
+    @Test func timeWithFreePermitsDoesNotAffectRetryAfter() async throws {
         let bulkhead = bulkhead(2, waiting: 0)
         for _ in 0..<2 {
             #expect(bulkhead.tryAcquire() && bulkhead.tryAcquire())
@@ -80,7 +80,7 @@ import Testing
         #expect(error.retryAfter == nil)
     }
 
-    @Test func placesGoToThoseWhoWaitInTheirOrder() async throws {
+    @Test func permitsGoToWaitersInOrder() async throws {
         let bulkhead = bulkhead(1, waiting: 3)
         try await bulkhead.acquire()
         let inside = Locked<[Int]>([])
@@ -127,14 +127,14 @@ import Testing
         #expect(bulkhead.waiting == 0)
     }
 
-    @Test func withoutAWaitItRefusesAtOnce() async throws {
+    @Test func withoutAWaitItRejectsImmediately() async throws {
         let bulkhead = bulkhead(1, waiting: 5, wait: .zero)
         try await bulkhead.acquire()
         let error = try await #require(throws: ResilienceError.self) { try await bulkhead.acquire() }
         #expect(error.message.hasPrefix("no free slot"))
     }
 
-    @Test func aCancelledWaitGivesItsPlaceInTheLineBack() async throws {
+    @Test func aCancelledWaitLeavesTheQueue() async throws {
         let bulkhead = bulkhead(1, waiting: 2)
         try await bulkhead.acquire()
         let inside = Locked<[Int]>([])
@@ -149,14 +149,14 @@ import Testing
         #expect(bulkhead.running == 0)
     }
 
-    @Test func whatTheBodyThrowsPassesAndThePlaceComesBack() async throws {
+    @Test func whatTheBodyThrowsPassesAndThePermitComesBack() async throws {
         let bulkhead = bulkhead(1, waiting: 0)
         await #expect(throws: Failed.self) { try await bulkhead.run { throw Failed() } }
         #expect(try await bulkhead.run { 3 } == 3)
         #expect(bulkhead.running == 0)
     }
 
-    @Test func morePlacesLetThoseInWhoWait() async throws {
+    @Test func raisingTheLimitAdmitsWaiters() async throws {
         let bulkhead = bulkhead(1, waiting: 3)
         try await bulkhead.acquire()
         let tasks = try await line(bulkhead, 3)
@@ -169,7 +169,7 @@ import Testing
         try await tasks[2].value
     }
 
-    @Test func fewerPlacesLetThoseInsideFinish() async throws {
+    @Test func loweringTheLimitLetsRunningCallsFinish() async throws {
         let bulkhead = bulkhead(3, waiting: 3)
         for _ in 0..<3 { try await bulkhead.acquire() }
         let tasks = try await line(bulkhead, 1)
@@ -199,8 +199,8 @@ import Testing
         }
     }
 
-    /// Calls on several threads while the number of places changes: in the end there are as many as there should be.
-    @Test func changesUnderLoadKeepEveryPlace() async throws {
+    /// Calls run on several threads while the limit changes. In the end, the number of permits must be right.
+    @Test func changesUnderLoadKeepEveryPermit() async throws {
         func settings(_ places: Int) -> Bulkhead.Configuration {
             Bulkhead.Configuration(maxConcurrent: places, maxWaiting: 1_000, maxWait: .seconds(60))
         }
@@ -237,8 +237,8 @@ import Testing
         #expect(bulkhead.running == 4)
     }
 
-    /// Two threads at once, with nothing between: one gives back, the other takes places away.
-    @Test func aPlaceThatComesBackWhileThereBecomeFewerIsNotLost() async throws {
+    /// Two threads race: one releases permits, and the other lowers the limit.
+    @Test func aPermitReleasedWhileTheLimitIsLoweredIsNotLost() async throws {
         func settings(_ places: Int) -> Bulkhead.Configuration {
             Bulkhead.Configuration(maxConcurrent: places, maxWaiting: 0, maxWait: .zero)
         }
@@ -261,13 +261,13 @@ import Testing
         #expect(!bulkhead.tryAcquire())
     }
 
-    /// Many tasks that come, wait, give up and leave in any order: no place is ever lost or taken twice.
-    @Test(arguments: 1...10 as ClosedRange<UInt64>) func placesAreNeitherLostNorTakenTwice(_ seed: UInt64) async throws
+    /// Many tasks arrive, wait, give up and finish in any order. No permit may be lost or taken twice.
+    @Test(arguments: 1...10 as ClosedRange<UInt64>) func permitsAreNeitherLostNorTakenTwice(_ seed: UInt64) async throws
     {
         var random = SeededRandom(seed: seed)
-        let places = Int.random(in: 1...4, using: &random)
-        let bulkhead = bulkhead(places, waiting: 20, wait: .seconds(1))
-        let counts = Locked((now: 0, most: 0, done: 0, refused: 0))
+        let permits = Int.random(in: 1...4, using: &random)
+        let bulkhead = bulkhead(permits, waiting: 20, wait: .seconds(1))
+        let counts = Locked((now: 0, most: 0, done: 0, rejected: 0))
         try await withThrowingTaskGroup { group in
             for _ in 0..<200 {
                 let yields = Int.random(in: 0..<30, using: &random)
@@ -283,7 +283,7 @@ import Testing
                         }
                         counts.withLock { $0.done += 1 }
                     } catch {
-                        counts.withLock { $0.refused += 1 }
+                        counts.withLock { $0.rejected += 1 }
                     }
                     _ = time
                 }
@@ -296,7 +296,7 @@ import Testing
             }
             try await eventually {
                 time.advance(by: .seconds(1))
-                return counts.withLock { $0.done + $0.refused } == 200
+                return counts.withLock { $0.done + $0.rejected } == 200
             }
             try await group.waitForAll()
         }

@@ -36,7 +36,7 @@ import Testing
         #expect(limiter.keyCount == 50)
     }
 
-    @Test func aKeyWithAllItsPermitsGivesItsPlaceToAnother() throws {
+    @Test func aKeyWithAllItsPermitsIsEvictedForAnother() throws {
         var limiter = limiter(maxKeys: 2)
         _ = try limiter.acquire(2, for: "ann", at: start)
         _ = try limiter.acquire(1, for: "bob", at: start)
@@ -60,7 +60,7 @@ import Testing
                 + "shared with other new keys, since 2 keys are in use")
         #expect(error.retryAfter == .milliseconds(500))
         #expect(limiter.sharedCalls == 3)
-        // As soon as a place is free, they have their own.
+        // As soon as a slot is free, they get their own limiter.
         _ = try limiter.acquire(2, for: "kim", at: start + .seconds(1))
         _ = try limiter.acquire(2, for: "dan", at: start + .seconds(1))
         #expect(limiter.sharedCalls == 3)
@@ -84,7 +84,7 @@ import Testing
         #expect(limiter.available(for: "c", at: start) == 2, "forgotten")
     }
 
-    @Test func aPlaceGoesBackToItsKey() throws {
+    @Test func aReservationGoesBackToItsKey() throws {
         var limiter = limiter(maxKeys: 4, permits: 1, maxWait: .seconds(1))
         #expect(try limiter.acquire(for: "ann", at: start) == .zero)
         #expect(try limiter.acquire(for: "ann", at: start) == .seconds(1))
@@ -94,7 +94,7 @@ import Testing
         #expect(throws: ResilienceError.self) { try limiter.acquire(for: "ann", at: start) }
     }
 
-    @Test func callsOfAKeyWaitForTheirTurnAndGiveItBack() async throws {
+    @Test func callsOfAKeyWaitForTheirReservationAndGiveItBack() async throws {
         let time = ManualTime()
         let limiter = Locked(limiter(maxKeys: 4, permits: 1, maxWait: .seconds(1)))
         try await limiter.wait(for: "ann", on: time.source)

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusResilience
 
-/// A rate limiter as slow and as plain as possible: it keeps the moment of every call it ever let go and looks at all.
+/// The simplest possible rate limiter, which keeps the time of every admitted call and scans all of them.
 /// Time is counted in nanoseconds times permits, so that no moment is rounded.
 struct NaiveLimiter {
     private let settings: RateLimiter.Configuration
@@ -14,7 +14,7 @@ struct NaiveLimiter {
         period = Int128(settings.per.nanoseconds)
     }
 
-    /// Takes the permits at the first moment from `now` on at which so many are there, behind everybody who asked before.
+    /// Takes the permits at the first time from `now` on at which they are available, after all earlier reservations.
     ///
     /// - Returns: how long that takes, rounded up; nil when it is too long and nothing was taken.
     mutating func acquire(_ count: Int, at now: MonotonicTime) -> Duration? {

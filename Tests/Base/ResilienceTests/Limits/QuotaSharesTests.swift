@@ -49,7 +49,7 @@ import Testing
         #expect(shares.read(others + [member("a", share: 0, demand: 90)], own: "a", at: start) == .raise(to: 5_000))
     }
 
-    @Test func itGivesUpWhatOthersNeedMoreAtOnce() {
+    @Test func itGivesUpWhatOthersNeedMoreImmediately() {
         var shares = granted(100)
         let members = [member("a", share: 100, demand: 20), member("b", share: 0, demand: 300)]
         #expect(shares.read(members, own: "a", at: start) == .lower(to: 25_000))
@@ -96,7 +96,7 @@ import Testing
         #expect(shares.share(at: start) == 60_000)
     }
 
-    @Test func aRaiseWhoseAnswerWasLostIsUsedWhenTheStoreShowsIt() {
+    @Test func aRaiseWhoseResponseWasLostIsUsedWhenTheStoreShowsIt() {
         var shares = granted(50)
         shares.lost(.raise(to: 60_000), at: start)
         #expect(shares.share(at: start) == 50_000)
@@ -105,7 +105,7 @@ import Testing
         #expect(shares.share(at: start) == 60_000)
     }
 
-    @Test func whileTheStoreIsAwayTheLastShareHoldsThenTheSmallerThenAnEvenPart() {
+    @Test func withoutTheStoreTheShareGoesFromGrantedToCautiousToAlone() {
         for (own, other) in [(20, 80), (80, 20)] {
             let shares = granted(own, others: [member("b", share: other, demand: other)])
             #expect(shares.share(at: start + .milliseconds(4_999)) == own * 1_000)
@@ -117,7 +117,7 @@ import Testing
         }
     }
 
-    @Test func oneThatTheStoreNeverAnsweredTakesAnEvenPartOfTheExpectedInstances() {
+    @Test func anInstanceThatNeverReachedTheStoreDividesByTheExpectedInstances() {
         var shares = shares(expected: 4)
         #expect(shares.standing(at: start) == .starting)
         shares.away(at: start)
@@ -145,7 +145,7 @@ import Testing
         #expect(admitted(at: start) == 0, "it begins empty")
         #expect(admitted(at: start + .seconds(1)) == 80)
         #expect(admitted(at: start + .seconds(1)) == 0)
-        // Five seconds after the start the grant has run out, and nobody has to say so.
+        // Five seconds after the start the grant expires, without any further input.
         #expect(admitted(at: start + .seconds(7)) == 50)
     }
 
@@ -161,7 +161,7 @@ import Testing
         #expect(try shares.acquire(at: start + .seconds(4)) == .zero)
     }
 
-    @Test func aRefusalSaysWhy() throws {
+    @Test func aRejectionSaysWhy() throws {
         var shares = shares()
         let starting = try #require(throws: ResilienceError.self) {
             try shares.acquire(at: start, retryAfter: .seconds(1))
@@ -214,7 +214,7 @@ import Testing
                 let extra = zip(parts, demands).map { $0 - $1 }
                 #expect(extra.min()! >= 0 && extra.max()! - extra.min()! <= 1)
             } else {
-                // Nobody has more than it asks for; whoever has less has as much as anybody.
+                // No instance has more than its demand, and one that has less has as much as any other.
                 let most = parts.max()!
                 for (part, demand) in zip(parts, demands) {
                     #expect(part <= demand && (part == demand || part >= most - 1), "\(demands) \(parts)")

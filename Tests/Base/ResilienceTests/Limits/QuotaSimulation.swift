@@ -2,8 +2,8 @@ import ApusPrimitives
 
 @testable import ApusResilience
 
-/// Instances that share a quota through a store, from a seed: writes that come late or whose answers are lost, leases that
-/// run out, instances that are cut off, a store that is away. Time moves in steps of 5 ms.
+/// A seeded simulation of instances that share a quota through a store, with late writes, lost responses, expiring
+/// leases, partitions and store outages. Time moves in steps of 5 ms.
 struct QuotaSimulation {
     struct Instance {
         var shares: QuotaShares
@@ -45,7 +45,7 @@ struct QuotaSimulation {
     var revision: Int64 = 1
     var late: [Late] = []
     var isStoreAway = false
-    /// How many writes of a thousand come late or lose their answer.
+    /// How many of a thousand writes arrive late or lose their response.
     var faults = 0
     var admitted: [MonotonicTime] = []
     private var lastID = 0
@@ -114,7 +114,7 @@ struct QuotaSimulation {
         let id = instances[index].id
         if records[id] == nil {
             if instances[index].settled != nil {
-                // Its lease is lost: it is another for the store.
+                // Its lease is lost, so the store treats it as a new instance.
                 instances[index].shares.forgotten(at: now)
                 lastID += 1
                 instances[index].id = "i\(lastID)"
@@ -145,7 +145,7 @@ struct QuotaSimulation {
                 instances[index].shares.lost(write, at: now)
                 return
             }
-            // One that was faster: the next interval will do.
+            // Another instance wrote first, so this one retries in the next interval.
             if commit(attempt) { instances[index].shares.wrote(write, at: now) }
         }
         instances[index].shares.renewed(until: list.start + Self.lifetime, at: now)

@@ -8,7 +8,7 @@ import Testing
 @Suite struct QuotaSimulationTests {
     /// Whether the calls of any stretch of time are at most `burst` plus what comes in it.
     private func excess(_ calls: [MonotonicTime], burst: Int, perSecond rate: Int) -> Double {
-        // A token bucket over all of them tells by how much its burst would have to be larger.
+        // One token bucket over all calls shows by how much the burst would have to be larger.
         var (level, least) = (0.0, 0.0)
         var last = calls.first ?? .zero
         for call in calls {
@@ -30,7 +30,7 @@ import Testing
                 let index = Int.random(in: 0..<simulation.instances.count, using: &simulation.random)
                 simulation.instances[index].demand = Double.random(in: 0...300, using: &simulation.random)
                 if phase == 3 { simulation.add() }
-                // One dies without a word.
+                // One instance crashes.
                 if phase == 4, count > 1 { simulation.instances.remove(at: index) }
                 simulation.run(for: .seconds(2)) { simulation in
                     #expect(simulation.used <= simulation.total, "seed \(seed), at \(simulation.now)")
@@ -45,7 +45,7 @@ import Testing
         #expect(full > runs * 2_400 * 6 / 10, "\(full) of \(runs * 2_400) steps")
     }
 
-    @Test func aStoreThatIsAwayForAllKeepsTheLimitAndThenEverybodyHasAnEvenPart() {
+    @Test func aStoreOutageKeepsTheLimitAndEndsInEvenShares() {
         for seed in 0..<15 as Range<UInt64> {
             var simulation = QuotaSimulation(seed: seed, instances: 4, permits: 100)
             simulation.run(for: .seconds(3))
@@ -65,7 +65,7 @@ import Testing
         }
     }
 
-    @Test func instancesThatAreCutOffAddAtMostAnEvenPartEach() {
+    @Test func partitionedInstancesAddAtMostAnEvenPartEach() {
         for seed in 0..<UInt64(Search.count(8, of: 25)) {
             let count = 2 + Int(seed % 5)
             var simulation = QuotaSimulation(seed: seed, instances: count, permits: 100)

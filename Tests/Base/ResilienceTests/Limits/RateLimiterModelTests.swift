@@ -44,7 +44,8 @@ import Testing
         #expect(outcomes.allSatisfy { $0 > 500 }, "\(outcomes)")
     }
 
-    /// Calls that give up and others that take their places, with many permits (the window merges its entries) and few.
+    /// Calls cancel, and others take over their reservations, with many permits (the window merges its entries) and
+    /// few.
     @Test(arguments: Algorithm.allCases) func neverMoreThanPromisedInAnyStretchOfTime(_ algorithm: Algorithm) {
         var placesTaken = 0
         for seed in 0..<UInt64(Search.count(20, of: 60)) {
@@ -144,7 +145,7 @@ import Testing
         }
     }
 
-    @Test func placesThatAreGivenBackAreBounded() {
+    @Test func cancelledReservationsAreBounded() {
         var places = VacantPlaces()
         for index in 1...1_000 { places.add(1, due: .zero + .seconds(index), at: .zero) }
         var taken = 0

@@ -35,13 +35,13 @@ import Testing
         #expect(limiter.available(at: start + .seconds(1)) == 5)
     }
 
-    @Test(arguments: [Algorithm.tokenBucket, .gcra]) func theLineIsForgivenBeyondTheNewWait(
+    @Test(arguments: [Algorithm.tokenBucket, .gcra]) func reservationsBeyondTheNewMaxWaitAreDropped(
         _ algorithm: Algorithm
     ) throws {
         var limiter = RateLimiter(
             configuration: Configuration(algorithm: algorithm, permits: 1_000, burst: 1, maxWait: .seconds(10)))
         for _ in 0..<1_001 { _ = try limiter.acquire(at: start) }
-        // A thousand calls wait; at one a minute the next would be told to wait for most of a day.
+        // A thousand calls wait; at one a minute, the next would have to wait for most of a day.
         limiter.reconfigure(
             Configuration(algorithm: algorithm, permits: 1, per: .seconds(60), maxWait: .seconds(120)), at: start)
         let error = try #require(throws: ResilienceError.self) { try limiter.acquire(at: start) }

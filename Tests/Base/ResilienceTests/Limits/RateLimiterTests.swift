@@ -17,7 +17,7 @@ import Testing
                 algorithm: algorithm, permits: permits, per: per, burst: burst, maxWait: maxWait))
     }
 
-    /// The waits of calls for one permit each, nil for a refusal.
+    /// Returns the waits of calls for one permit each, with nil for a rejection.
     private func waits(_ limiter: inout RateLimiter, _ count: Int, at now: MonotonicTime) -> [Duration?] {
         (0..<count).map { _ in try? limiter.acquire(at: now) }
     }
@@ -48,7 +48,7 @@ import Testing
         #expect(waits(&limiter, 2, at: start + .milliseconds(1_900)) == [.zero, nil])
     }
 
-    @Test(arguments: [Algorithm.tokenBucket, .gcra]) func theBurstIsWhatCanBeTakenAtOnce(_ algorithm: Algorithm) {
+    @Test(arguments: [Algorithm.tokenBucket, .gcra]) func theBurstIsWhatCanBeTakenImmediately(_ algorithm: Algorithm) {
         var small = limiter(algorithm, burst: 1)
         #expect(waits(&small, 2, at: start) == [.zero, nil])
         #expect(waits(&small, 2, at: start + .seconds(60)) == [.zero, nil])
@@ -85,7 +85,7 @@ import Testing
         #expect(waits(&limiter, 1, at: start + .milliseconds(1_100)) == [.milliseconds(900)])
     }
 
-    @Test(arguments: Algorithm.allCases) func aRefusalSaysWhichLimitAndWhenToTryAgain(_ algorithm: Algorithm) throws {
+    @Test(arguments: Algorithm.allCases) func aRejectionSaysWhichLimitAndWhenToTryAgain(_ algorithm: Algorithm) throws {
         var limiter = limiter(algorithm, permits: 2)
         _ = try limiter.acquire(2, at: start)
         let error = try #require(throws: ResilienceError.self) { try limiter.acquire(2, at: start) }
@@ -96,7 +96,7 @@ import Testing
         #expect(try limiter.acquire(2, at: start + .seconds(1)) == .zero)
     }
 
-    @Test func aRefusalOfOneThatMayWaitSaysWhenItWouldBeLetIntoTheLine() throws {
+    @Test func aRejectionReportsWhenTheCallCouldJoinTheQueue() throws {
         var limiter = limiter(permits: 1, maxWait: .seconds(3))
         _ = waits(&limiter, 4, at: start)
         let error = try #require(throws: ResilienceError.self) { try limiter.acquire(at: start + .milliseconds(400)) }
@@ -107,7 +107,7 @@ import Testing
         #expect(try limiter.acquire(at: start + .seconds(1)) == .seconds(3))
     }
 
-    @Test(arguments: Algorithm.allCases) func moreThanTheBurstIsRefusedForGood(_ algorithm: Algorithm) throws {
+    @Test(arguments: Algorithm.allCases) func moreThanTheBurstIsRejectedPermanently(_ algorithm: Algorithm) throws {
         var limiter = limiter(algorithm, permits: 3, burst: 2, maxWait: .seconds(100))
         let error = try #require(throws: ResilienceError.self) { try limiter.acquire(4, at: start) }
         #expect(error.code == .rateLimited)
@@ -116,7 +116,7 @@ import Testing
         #expect(try limiter.acquire(2, at: start) == .zero, "nothing was taken")
     }
 
-    @Test(arguments: Algorithm.allCases) func aWaitThatWouldNotEndBeforeTheDeadlineIsRefused(
+    @Test(arguments: Algorithm.allCases) func aWaitThatWouldNotEndBeforeTheDeadlineIsRejected(
         _ algorithm: Algorithm
     ) throws {
         var limiter = limiter(algorithm, permits: 1, maxWait: .seconds(3))
@@ -130,7 +130,7 @@ import Testing
         #expect(try limiter.acquire(at: start, until: later) == .seconds(1), "nothing was taken before")
     }
 
-    @Test(arguments: Algorithm.allCases) func aPlaceThatWasGivenBackGoesToTheNextThatWaits(
+    @Test(arguments: Algorithm.allCases) func aCancelledReservationGoesToTheNextWaiter(
         _ algorithm: Algorithm
     ) throws {
         var limiter = limiter(algorithm, permits: 1, maxWait: .seconds(3))
@@ -139,7 +139,7 @@ import Testing
         #expect(waits(&limiter, 2, at: start + .milliseconds(500)) == [.milliseconds(1_500), nil])
     }
 
-    @Test(arguments: Algorithm.allCases) func aPlaceWhoseMomentHasComeCountsAsUsed(_ algorithm: Algorithm) throws {
+    @Test(arguments: Algorithm.allCases) func aReservationThatIsDueCountsAsUsed(_ algorithm: Algorithm) throws {
         var limiter = limiter(algorithm, permits: 1, maxWait: .seconds(2))
         #expect(waits(&limiter, 3, at: start) == [.zero, .seconds(1), .seconds(2)])
         limiter.giveBack(due: start + .seconds(1), at: start)

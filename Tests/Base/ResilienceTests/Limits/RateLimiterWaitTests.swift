@@ -12,7 +12,7 @@ import Testing
         Locked(RateLimiter(configuration: RateLimiter.Configuration(permits: 1, maxWait: maxWait)))
     }
 
-    @Test func callsGoWhenTheirTurnComes() async throws {
+    @Test func callsProceedWhenTheirPermitsAreDue() async throws {
         let limiter = limiter()
         try await limiter.wait(on: time.source)
         let order = Locked<[Int]>([])
@@ -32,7 +32,7 @@ import Testing
         #expect(order.withLock { $0 } == [1, 2, 3])
     }
 
-    @Test func aRefusedCallIsNotMade() async throws {
+    @Test func aRejectedCallIsNotMade() async throws {
         let limiter = limiter(maxWait: .zero)
         #expect(try await limiter.run(on: time.source) { 4 } == 4)
         var called = false
@@ -44,7 +44,7 @@ import Testing
         await #expect(throws: Failed.self) { try await limiter().run(on: time.source) { throw Failed() } }
     }
 
-    @Test func aCancelledWaitGivesItsPlaceBack() async throws {
+    @Test func aCancelledWaitGivesItsReservationBack() async throws {
         let limiter = limiter()
         try await limiter.wait(on: time.source)
         let gone = Task { [time] in try await limiter.wait(on: time.source) }
@@ -54,7 +54,7 @@ import Testing
         #expect(try limiter.withLock { try $0.acquire(at: time.now) } == .seconds(1))
     }
 
-    @Test func aWaitThatWouldEndAfterTheDeadlineIsRefusedAtOnce() async throws {
+    @Test func aWaitThatWouldEndAfterTheDeadlineIsRejectedImmediately() async throws {
         let limiter = limiter()
         try await limiter.wait(on: time.source)
         let error = try await #require(throws: ResilienceError.self) {

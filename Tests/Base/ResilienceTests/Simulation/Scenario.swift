@@ -6,7 +6,7 @@ struct Scenario {
     enum Load {
         /// So many users come in a second, at random, whatever becomes of those before them.
         case open(perSecond: Double)
-        /// So many users, each of whom thinks for this long (on average) between an answer and the next request.
+        /// This many users, each of whom waits this long (on average) between a response and the next request.
         case closed(users: Int, thinking: Duration)
     }
 
@@ -31,7 +31,7 @@ struct Scenario {
             case outage
             /// Everything takes this many times as long.
             case slow(Double)
-            /// Every request fails at once.
+            /// Every request fails immediately.
             case failing
         }
 
@@ -52,7 +52,7 @@ struct Scenario {
     var servers = 1
     /// Requests that one server works on at a time; the others wait in the order in which they came.
     var workers = 4
-    /// No server has more requests waiting; what comes then is refused.
+    /// The maximum queue length of a server. Further requests are rejected.
     var queueBound = 10_000
     var serviceTime = ServiceTime()
     var attemptTimeout = Duration.seconds(1)
@@ -61,7 +61,7 @@ struct Scenario {
     var priorities: [(RequestPriority, share: Double)] = []
     var policies: Policies
 
-    /// Requests that all servers together can answer in a second.
+    /// The requests per second that all servers together can serve.
     var capacity: Double { Double(servers * workers) / serviceTime.mean.seconds }
 }
 
@@ -72,7 +72,7 @@ struct Policies {
     var breaker: CircuitBreaker.Configuration?
     var limit: ConcurrencyLimit.Configuration?
     var hedge: Hedge.Configuration?
-    /// Whether a server is told until when somebody waits, so that it leaves out what is late or given up.
+    /// Whether a server receives the caller's deadline, so that it skips late and abandoned requests.
     var passesDeadline = false
 
     /// Timeouts and retries, as everybody has them.

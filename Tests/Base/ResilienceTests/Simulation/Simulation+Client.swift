@@ -65,7 +65,7 @@ extension Simulation {
     }
 
     mutating func fail(_ attempt: Int, _ failure: Failure) {
-        // A refusal for overload is an answer of a callee that is well: what keeps its load down is the limit.
+        // A rejection for overload comes from a healthy callee, whose concurrency limit already keeps its load down.
         let outcome: CircuitBreaker.Outcome = if case .refused = failure { .ignored } else { .failure }
         guard end(attempt, outcome) else { return }
         again(attempts[attempt].call, failure)
@@ -80,7 +80,7 @@ extension Simulation {
             breakers[attempts[attempt].server].record(permit, outcome, at: now)
         }
         if scenario.policies.passesDeadline, let place = attempts[attempt].place {
-            // The server has the deadline too, and is told when the client gives up.
+            // The server has the deadline too, and is notified when the client gives up.
             attempts[attempt].place = nil
             servers[attempts[attempt].server].limit?.release(place, outcome == .failure ? .dropped : .ignored, at: now)
         }

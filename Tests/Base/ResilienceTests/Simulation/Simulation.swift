@@ -3,12 +3,12 @@ import ApusResilience
 
 /// Users, a client and its servers, moment by moment: `run` is a pure function of the scenario.
 ///
-/// The policies are the real ones, asked as `ResiliencePolicy` asks them: retry with its budget, then hedge, breaker and
-/// attempt timeout; the limit is on the server. A server's refusal costs it nothing, and the network takes no time.
+/// It uses the real policies in the order of `ResiliencePolicy`: retry with its budget, then hedge, breaker and attempt
+/// timeout. The limit is on the server. A rejection costs the server nothing, and the network takes no time.
 struct Simulation {
     enum Event {
         case arrival
-        /// A user asks; `reloads` times before in vain.
+        /// A user's request, after `reloads` failed ones.
         case request(reloads: Int)
         case attempt(call: Int)
         case extraCall(call: Int, group: Int)
@@ -37,7 +37,7 @@ struct Simulation {
         let number: Int
         let permit: CircuitBreaker.Permit?
         var isOver = false
-        /// Its place at the server, until a worker takes it up.
+        /// Its position in the server's queue, until a worker takes it.
         var place: ConcurrencyLimit.Permit?
     }
 

@@ -4,7 +4,7 @@ import ApusResilience
 /// What is known after a simulation.
 struct SimulationRecord {
     struct Second {
-        /// Calls that ended well, and badly, in this second.
+        /// The calls that succeeded and failed in this second.
         var succeeded = 0
         var failed = 0
         /// Attempts that reached a server.
@@ -20,14 +20,14 @@ struct SimulationRecord {
     private(set) var latencies: [Duration] = []
     private(set) var calls = 0
     private(set) var attempts = 0
-    /// Calls that ended well, and badly, by the raw value of their priority.
+    /// The calls that succeeded and failed, by the raw value of their priority.
     private(set) var succeeded = [0, 0, 0, 0]
     private(set) var failed = [0, 0, 0, 0]
-    /// When a breaker refused the last time, since the beginning; zero when none did.
+    /// The time of a breaker's last rejection, since the beginning; zero if there was none.
     var lastRefusal = Duration.zero
     var longestQueue = 0
     var work = Duration.zero
-    /// Of all events, their moments and what came of them: equal when two runs were.
+    /// A hash of all events, their times and their results, which is equal for equal runs.
     private(set) var digest: UInt64 = 0xcbf2_9ce4_8422_2325
 
     init(length: Duration) {
@@ -62,7 +62,7 @@ struct SimulationRecord {
         min(Int(now.nanoseconds / 1_000_000_000), seconds.count - 1)
     }
 
-    /// Answers a second from one second to another.
+    /// Returns the responses per second in a range of seconds.
     func goodput(from start: Duration, to end: Duration) -> Double {
         let range = Int(start.seconds)..<Int(end.seconds)
         return Double(seconds[range].reduce(0) { $0 + $1.succeeded }) / Double(range.count)

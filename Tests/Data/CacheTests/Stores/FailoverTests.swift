@@ -13,8 +13,8 @@ import Testing
         let redis = try await RedisDeployment(kind, suspicion: 2_000)
         try await redis.waitUntilRedundant()
         try await Stage.at(redis.url) { stage in
-            let impatient: (inout CacheSettings) -> Void = { $0.storeTimeout = .milliseconds(250) }
-            let caches = [try await stage.cache(impatient), try await stage.cache(impatient)]
+            let shortTimeout: (inout CacheSettings) -> Void = { $0.storeTimeout = .milliseconds(250) }
+            let caches = [try await stage.cache(shortTimeout), try await stage.cache(shortTimeout)]
             let (store, lock) = (try stage.store(), try stage.locks("a", ttlSeconds: 20).mutex(stage.name))
             let primary = try await redis.primary(of: "apus:lock:\(stage.name)")
             let limiter = SharedRateLimiter(

@@ -7,7 +7,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// One real Redis, to which things happen.
+/// Injects faults into one real Redis.
 @Suite(.tags(.system)) struct OutageTests {
     private func outage(_ settings: [String] = [], _ body: (RedisServer, Stage) async throws -> Void) async throws {
         let server = try await RedisServer(settings)
@@ -19,7 +19,7 @@ import Testing
         (settings.storeTimeout, settings.ttlWithoutStore) = (.milliseconds(250), .milliseconds(100))
     }
 
-    @Test func `what comes back from a snapshot is not believed`() async throws {
+    @Test func `entries restored from a snapshot are ignored`() async throws {
         try await outage { server, stage in
             let cache = try await stage.cache()
             try await cache.warm()
@@ -48,7 +48,7 @@ import Testing
     }
 
     /// The key stands for what another instance has stored on the new primary meanwhile.
-    @Test func `an invalidation that was confirmed just before the store went away is sent again`() async throws {
+    @Test func `an invalidation that was confirmed just before an outage of the store is sent again`() async throws {
         try await outage { server, stage in
             try await stage.cache().invalidate("k")
             try await server.cli("SET", "apus:cache:\(stage.name):k", "0")
@@ -58,7 +58,7 @@ import Testing
     }
 
     @Test(arguments: [10_000, 2])
-    func `while Redis is cut off, reads go on, nothing piles up, and no invalidation is lost`(maxPending: Int)
+    func `while Redis is unreachable, reads go on, nothing piles up, and no invalidation is lost`(maxPending: Int)
         async throws
     {
         try await outage { server, stage in
@@ -134,10 +134,10 @@ import Testing
                 try await eventually { try await reader.value(for: "k") == value }
             }
             await expectError(.full) { try await RevokedTokens(store: stage.store()).revoke("t", for: .seconds(1)) }
-            let refusal = await #expect(throws: CoordinationError.self) {
+            let rejection = await #expect(throws: CoordinationError.self) {
                 try await stage.locks("a").mutex("m").withLock(waitingAtMost: .zero) { _ in }
             }
-            #expect(refusal?.code == .overloaded)
+            #expect(rejection?.code == .overloaded)
             #expect(try await stage.limiter(permits: 3).admitted(of: 9) == 3)
             #expect(try await server.cli("DBSIZE") == "20000")
         }

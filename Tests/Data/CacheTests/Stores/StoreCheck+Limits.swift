@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 extension SharedRateLimiter {
-    /// How many of so many calls at once are admitted.
+    /// Returns how many of these concurrent calls are admitted.
     func admitted(of count: Int, for key: String = "") async -> Int {
         await withTaskGroup(of: Int.self) { group in
             for _ in 0..<count { group.addTask { (try? await self.run(for: key) { 1 }) ?? 0 } }
@@ -23,8 +23,8 @@ extension StoreCheck {
                 async let more = second.admitted(of: 30, for: key)
                 #expect(await counts.reduce(0, +) + more == 24)
             }
-            let refusal = await #expect(throws: ResilienceError.self) { try await first.acquire(for: "ada") }
-            #expect(refusal?.code == .rateLimited && (3_000...3_600).contains(refusal?.retryAfter?.seconds ?? 0))
+            let rejection = await #expect(throws: ResilienceError.self) { try await first.acquire(for: "ada") }
+            #expect(rejection?.code == .rateLimited && (3_000...3_600).contains(rejection?.retryAfter?.seconds ?? 0))
             #expect(
                 await #expect(throws: ResilienceError.self) { try await first.acquire(25, for: "new") }?.retryAfter
                     == nil)

@@ -38,7 +38,7 @@ struct StoreTests {
         }
     }
 
-    @Test func `a full embedded store refuses new keys until old ones expire`() async throws {
+    @Test func `a full embedded store rejects new keys until old ones expire`() async throws {
         let time = ManualTime()
         let tokens = RevokedTokens(store: EmbeddedCacheStore(maxKeys: 2, time: time.source))
         for id in ["a", "b", "a"] { try await tokens.revoke(id, for: .seconds(10)) }
