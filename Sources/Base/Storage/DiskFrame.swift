@@ -33,7 +33,7 @@ package enum DiskFrame {
         return frame.bytes
     }
 
-    /// Encodes the first frame of a file. Its index is random, so that an `Installation` can tell the file from all others,
+    /// Encodes the first frame of a file. Its index is random, so that an `Installation` can identify the file,
     /// and has the top bit set, so that it is not taken for an offset.
     package static func encodeHead(_ payload: [UInt8]) -> [UInt8] {
         encode(payload, index: .random(in: 1 << 31..<1 << 32))

@@ -77,7 +77,7 @@ package final class SegmentedLog {
         reservedBytes += missing + ahead
     }
 
-    /// Appends a frame. Its index is the synced length, by which recovery tells corruption from a torn write.
+    /// Appends a frame. Its index is the synced length, which lets recovery distinguish corruption from a torn write.
     package func append(_ payload: [UInt8]) throws(DiskError) {
         let frame = DiskFrame.encode(payload, index: UInt64(syncedBytes))
         try file.write(frame, at: end.byte)

@@ -88,7 +88,7 @@ extension SQLError {
     var isServerFull: Bool { message.contains(Self.whenFull) }
 
     init(connectingTo target: PostgresTarget, failure: String) {
-        // With sslmode=prefer a refusal is reported twice; indented lines are libpq's own advice.
+        // With sslmode=prefer a failure is reported twice; indented lines are libpq's own advice.
         var lines: [Substring] = []
         for line in failure.split(separator: "\n") where !line.hasPrefix("\t") && !lines.contains(line) {
             lines.append(line)

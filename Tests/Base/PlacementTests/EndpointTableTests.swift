@@ -106,7 +106,8 @@ import Testing
         var table = table(1, .init(breaker: .init(minimumCalls: 2, openFor: .seconds(5), halfOpenProbes: 1)))
         #expect(try call(&table, .failure, times: 2, at: start).breaker?.to == .open(until: start + .seconds(5)))
         let rejection = try #require(throws: ResilienceError.self) { try table.choose(at: start + .seconds(1)) }
-        #expect(rejection.code == .circuitOpen && rejection.policy == "breaker of 0" && rejection.retryAfter == .seconds(4))
+        #expect(
+            rejection.code == .circuitOpen && rejection.policy == "breaker of 0" && rejection.retryAfter == .seconds(4))
         let probe = try #require(try table.choose(at: start + .seconds(5)))
         #expect(throws: ResilienceError.self) { try table.choose(at: start + .seconds(5)) }
         #expect(table.finish(probe, .success, at: start + .seconds(5)).breaker?.to == .closed)

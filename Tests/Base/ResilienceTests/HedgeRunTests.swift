@@ -154,7 +154,8 @@ import Testing
         fillBudget()
         let reported = Locked<[Int]>([])
         let call = Task { [time, hedge] in
-            try await hedge.run(on: time.source, onExtraCall: { call in reported.withLock { $0.append(call) } }) { call in
+            try await hedge.run(on: time.source, onExtraCall: { call in reported.withLock { $0.append(call) } }) {
+                call in
                 try await time.source.sleep(for: .seconds(call == 1 ? 100 : 1))
                 return call
             }

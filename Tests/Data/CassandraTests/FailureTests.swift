@@ -114,7 +114,7 @@ import Testing
         #expect(try await cassandra.execute(get(1)).rows.first?["v"] == .text("new"))
     }
 
-    @Test func `a deadline and a cancellation end the wait, and the late response reaches no other caller`() async throws {
+    @Test func `a deadline and a cancellation end the wait, and no other caller gets the late reply`() async throws {
         let cluster = try await TestCluster()
         let cassandra = try await cluster.client(at: 0) { $0.maxStreams = 2 }
         try await cassandra.execute(put(1, "one"))

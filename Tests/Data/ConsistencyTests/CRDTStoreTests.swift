@@ -9,8 +9,7 @@ import Testing
 struct CRDTStoreTests {
     private typealias Sets = Places<ORSet<Int64>>
 
-    @Test func `no write is lost among partitions, broken rounds, restarts, restores and clocks an hour apart`() async throws
-    {
+    @Test func `no write is lost among partitions, broken rounds, restarts, restores and skewed clocks`() async throws {
         for seed in Search.seeds(6, of: 1...2_000) {
             let places = try await Sets(3) { $0.pageKeys = 2 }
             var (random, expected) = (SeededRandom(seed: seed), [String: Set<Int64>]())

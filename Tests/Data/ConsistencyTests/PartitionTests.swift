@@ -85,7 +85,7 @@ struct PartitionTests {
         }
     }
 
-    @Test(.tags(.system)) func `a partitioned PostgreSQL replica serves the levels that it can guarantee`() async throws {
+    @Test(.tags(.system)) func `a partitioned PostgreSQL replica serves what it can guarantee`() async throws {
         let (pair, time) = (try await PostgresPair(), ManualTime())
         defer { pair.close() }
         let keys = pair.keys(time: time.source)

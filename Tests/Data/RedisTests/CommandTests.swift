@@ -147,7 +147,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Wire.all) func `subscribers and trackers receive everything, and are notified of a gap`(wire: Wire) async throws
+    @Test(arguments: Wire.all) func `subscribers and trackers get all events, and notice a gap`(wire: Wire) async throws
     {
         try await wire.run { redis, k in
             let subscriber = try await Ear.listening {

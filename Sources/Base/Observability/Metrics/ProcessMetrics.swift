@@ -51,7 +51,7 @@ struct ProcessMetrics: Sendable {
 
     /// Excludes the descriptor that the counting itself opens.
     static func openFiles() -> Double? {
-        guard let names = try? FileManager.default.contentsOfDirectory(atPath: descriptorFolder) else { return nil }
+        guard let names = try? FileManager.default.contentsOfDirectory(atPath: descriptorDirectory) else { return nil }
         return Double(max(0, names.count - 1))
     }
 
@@ -61,7 +61,7 @@ struct ProcessMetrics: Sendable {
     }
 
     #if os(Linux)
-        private static let descriptorFolder: String = "/proc/self/fd"
+        private static let descriptorDirectory: String = "/proc/self/fd"
 
         static func memory() -> (virtual: Double, resident: Double)? {
             guard let fields = read("/proc/self/statm")?.split(separator: " "), fields.count >= 2,
@@ -95,7 +95,7 @@ struct ProcessMetrics: Sendable {
             return String(decoding: bytes, as: UTF8.self)
         }
     #else
-        private static let descriptorFolder: String = "/dev/fd"
+        private static let descriptorDirectory: String = "/dev/fd"
 
         static func memory() -> (virtual: Double, resident: Double)? {
             information().map { (Double($0.ptinfo.pti_virtual_size), Double($0.ptinfo.pti_resident_size)) }
