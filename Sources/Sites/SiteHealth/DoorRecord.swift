@@ -15,7 +15,7 @@ public struct DoorID: Hashable, Comparable, Sendable, Codable {
 public struct DoorState: Sendable, Equatable, Codable {
     public var isReady: Bool
     public var isDraining: Bool
-    /// From 0 to 1.
+    /// The load of the site, from 0 to 1.
     public var load: Double
 
     public init(isReady: Bool, isDraining: Bool = false, load: Double = 0) {

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// Hysteresis: after a failure, the subject must be stable for a hold time, which doubles with each repeated failure.
 struct FlapDamper: Sendable {
-    /// Nil while the subject counts as failed.
+    /// When the subject began to count as healthy; nil while it counts as failed.
     private var inSince: MonotonicTime?
     private var steadySince: MonotonicTime?
     /// Nil before the first failure, so that the first observation is trusted immediately.

@@ -31,11 +31,11 @@ public struct ProbeSchedule: Sendable {
         self.timing = timing
     }
 
-    /// Call it once in each `SiteTiming.interval`. It opens at most one connection, and closes each after twice
-    /// `SiteTiming.silence` without a response.
+    /// Returns the next actions; call it once per `SiteTiming.interval`. It opens at most one connection, and closes
+    /// any that has had no response for twice `SiteTiming.silence`.
     public mutating func tick(at now: MonotonicTime, latency: Duration?) -> [Action] {
-        let patience = timing.patience(latency: latency)
-        let prompt = connections.filter { $0.hasAnswered && now - $0.time <= patience }.prefix(Self.steadyConnections)
+        let timeout = timing.patience(latency: latency)
+        let prompt = connections.filter { $0.hasAnswered && now - $0.time <= timeout }.prefix(Self.steadyConnections)
         let closing = connections.filter { connection in
             let isSpare = prompt.count == Self.steadyConnections && !prompt.contains { $0.number == connection.number }
             return isSpare || now - connection.time > timing.silence * 2
@@ -52,8 +52,8 @@ public struct ProbeSchedule: Sendable {
             connections[next].unanswered += 1
             actions.append(.probe(connection: connections[next].number))
         }
-        let hopeful = connections.count { now - $0.time <= ($0.hasAnswered ? patience : timing.patience(latency: nil)) }
-        if hopeful < Self.steadyConnections {
+        let viable = connections.count { now - $0.time <= ($0.hasAnswered ? timeout : timing.patience(latency: nil)) }
+        if viable < Self.steadyConnections {
             opened += 1
             connections.append(Connection(number: opened, time: now))
             actions.append(.probe(connection: opened))

@@ -9,7 +9,7 @@ struct RoundTrips: Sendable {
     private(set) var heard = MonotonicTime(nanoseconds: .min)
     /// The 33rd percentile. Retransmissions would pull a mean far above the link's delay.
     private(set) var latency = Duration.zero
-    /// Taken from the fastest sample, whose error is the smallest (as in RFC 5905, section 10).
+    /// The offset measured by the fastest sample, whose error is the smallest (as in RFC 5905, section 10).
     private(set) var clockOffset = Duration.zero
 
     mutating func add(asked: MonotonicTime, answered: MonotonicTime, clockOffset: Duration) {

@@ -18,13 +18,13 @@ extension SiteHealth {
         let slowest = trips.values.map(\.latency).max() ?? .zero
         let limits = Limits(now: now, slack: slack(for: slowest), silence: timing.silence)
         let heard = doors.map { $0.map { own[$0] == nil ? signs[$0]?.time ?? Self.never : now }.max() ?? Self.never }
-        // Every site of some majority has been heard at this time or later.
+        // The latest time since which a majority of the sites has sent a heartbeat.
         let quorum = heard.indices.map { $0 == local ? now : heard[$0] }.sorted(by: >).dropFirst(heard.count / 2).first
         judgeMajority(quorum ?? Self.never, limits)
-        for (door, var state) in own {
+        for (endpoint, var state) in own {
             // A process that has not reached the others yet is starting, not partitioned.
             if majority.isNew, limits.isAlive(started) { state.isReady = false }
-            signs[door] = Sign(state: state, hasMajority: majority.isIn, time: now)
+            signs[endpoint] = Sign(state: state, hasMajority: majority.isIn, time: now)
         }
         for site in doors.indices {
             let condition = judge(site, heard: heard[site], quorum: quorum ?? Self.never, limits)
@@ -33,10 +33,11 @@ extension SiteHealth {
     }
 
     private mutating func judgeMajority(_ quorum: MonotonicTime, _ limits: Limits) {
-        // A site that hears others but is not heard loses its majority too. The echo's round trip gets extra slack.
-        let touch = own.isEmpty || doors.count == 1 ? quorum : min(quorum, echo + limits.slack)
-        if limits.isAlive(touch) {
-            majority.observe(touch, isSteady: limits.isSteady(touch), at: limits.now)
+        // A site also loses its majority if the others stop receiving its heartbeats, which `echo` shows. The echo
+        // needs a round trip, so it gets extra slack.
+        let contact = own.isEmpty || doors.count == 1 ? quorum : min(quorum, echo + limits.slack)
+        if limits.isAlive(contact) {
+            majority.observe(contact, isSteady: limits.isSteady(contact), at: limits.now)
         } else {
             majority.fall(at: limits.now, timing)
         }
@@ -53,8 +54,8 @@ extension SiteHealth {
             return claim(of: living(site, limits))
         }
         guard majority.isIn else { return .unknown }
-        // When this process is being partitioned, the sites fall silent one after another. So require that a majority
-        // was heard well after this site's silence began.
+        // When this process is being partitioned, the sites fall silent one after another. So mark a site as down only
+        // if a majority sent heartbeats well after its silence began.
         let silentSince = max(heard, started)
         guard !limits.isAlive(silentSince), quorum - silentSince >= timing.silence / 2 else {
             return view.sites[site].condition
@@ -63,10 +64,11 @@ extension SiteHealth {
         return .down
     }
 
-    /// Combines the heartbeats of a site's endpoints: it is draining if any is, and otherwise in their best condition.
-    private func claim(of signs: [Sign]) -> SiteCondition {
-        if signs.contains(where: \.state.isDraining) { return .draining }
-        let ready = signs.filter(\.state.isReady)
+    /// Combines the heartbeats of a site's endpoints. The site is draining if any endpoint is, and otherwise has the
+    /// best condition among them.
+    private func claim(of heartbeats: [Sign]) -> SiteCondition {
+        if heartbeats.contains(where: \.state.isDraining) { return .draining }
+        let ready = heartbeats.filter(\.state.isReady)
         return ready.isEmpty ? .starting : ready.contains(where: \.hasMajority) ? .up : .minority
     }
 

@@ -12,10 +12,10 @@ public struct SiteHealth: Sendable {
         var time: MonotonicTime
     }
 
-    /// As of the last `tick`.
+    /// The state of all sites as of the last `tick`.
     public internal(set) var view: SiteView
     let doors: [[DoorID]]
-    /// The position of this process's site.
+    /// The index of this process's site in `endpoints`.
     let local: Int?
     let timing: SiteTiming
     var started: MonotonicTime
@@ -55,13 +55,14 @@ public struct SiteHealth: Sendable {
     ///
     /// - Parameter clockOffset: How far the endpoint's wall clock is ahead, as this probe measured it.
     public mutating func answered(
-        by door: DoorID, with records: [DoorRecord], clockOffset: Duration, asked: MonotonicTime, at now: MonotonicTime
+        by endpoint: DoorID, with records: [DoorRecord], clockOffset: Duration, asked: MonotonicTime,
+        at now: MonotonicTime
     ) {
-        trips[door, default: RoundTrips()].add(asked: asked, answered: now, clockOffset: clockOffset)
+        trips[endpoint, default: RoundTrips()].add(asked: asked, answered: now, clockOffset: clockOffset)
         for record in records {
             guard let site = doors.firstIndex(where: { $0.contains(record.door) }) else { continue }
             let time = asked - .milliseconds(record.ageMilliseconds)
-            if site == local, door.site != record.door.site { echo = max(echo, time) }
+            if site == local, endpoint.site != record.door.site { echo = max(echo, time) }
             guard signs[record.door].map({ time > $0.time }) ?? true else { continue }
             signs[record.door] = Sign(state: record.state, hasMajority: record.hasMajority, time: time)
         }
@@ -69,25 +70,26 @@ public struct SiteHealth: Sendable {
 
     /// Returns the heartbeats that a local endpoint includes in a probe response.
     public func records(at now: MonotonicTime) -> [DoorRecord] {
-        doors.joined().compactMap { door in
-            guard let sign = signs[door] else { return nil }
-            let age = own[door] == nil ? ((now - sign.time).nanoseconds + 999_999) / 1_000_000 : 0
+        doors.joined().compactMap { endpoint in
+            guard let heartbeat = signs[endpoint] else { return nil }
+            let age = own[endpoint] == nil ? ((now - heartbeat.time).nanoseconds + 999_999) / 1_000_000 : 0
             guard let age = UInt32(exactly: age) else { return nil }
-            return DoorRecord(door: door, state: sign.state, hasMajority: sign.hasMajority, ageMilliseconds: age)
+            return DoorRecord(
+                door: endpoint, state: heartbeat.state, hasMajority: heartbeat.hasMajority, ageMilliseconds: age)
         }
     }
 
     /// The smoothed round trip to an endpoint, or nil if it has never responded.
-    public func latency(of door: DoorID) -> Duration? { trips[door]?.latency }
+    public func latency(of endpoint: DoorID) -> Duration? { trips[endpoint]?.latency }
 
-    /// Whether an endpoint has responded recently enough to count as reachable.
-    public func reaches(_ door: DoorID, at now: MonotonicTime) -> Bool {
-        trips[door].map { now - $0.heard <= timing.silence + slack(for: $0.latency) } ?? false
+    /// Returns whether an endpoint has responded recently enough to count as reachable.
+    public func reaches(_ endpoint: DoorID, at now: MonotonicTime) -> Bool {
+        trips[endpoint].map { now - $0.heard <= timing.silence + slack(for: $0.latency) } ?? false
     }
 
-    /// Whether an endpoint's responses arrive with their usual delay.
-    public func isPrompt(_ door: DoorID, at now: MonotonicTime) -> Bool {
-        trips[door].map { now - $0.heard <= timing.patience(latency: $0.latency) + $0.latency } ?? false
+    /// Returns whether an endpoint's responses arrive with their usual delay.
+    public func isPrompt(_ endpoint: DoorID, at now: MonotonicTime) -> Bool {
+        trips[endpoint].map { now - $0.heard <= timing.patience(latency: $0.latency) + $0.latency } ?? false
     }
 
     func slack(for latency: Duration) -> Duration { min(latency * 2, timing.silence / 4) }

@@ -3,29 +3,29 @@ import ApusPrimitives
 /// The health of a site, as determined by a quorum of sites.
 public enum SiteCondition: String, Codable, Sendable {
     case up
-    /// It responds, but is not ready for requests.
+    /// The site responds, but is not ready for requests.
     case starting
-    /// An operator is moving its traffic away.
+    /// An operator is moving the site's traffic to other sites.
     case draining
-    /// It is alive, but cannot reach a majority of the sites.
+    /// The site is alive, but cannot reach a majority of the sites.
     case minority
-    /// No site of a majority has heard from it, or it has not been stable for long enough since.
+    /// A majority of the sites has no recent heartbeat from the site, or it has not been stable for long enough yet.
     case down
-    /// It is silent, and the observer has just started or has no majority.
+    /// The site is silent, and the observer cannot confirm a failure because it has just started or has no majority.
     case unknown
 }
 
-/// One site as seen from here.
+/// The status of one site, as this process sees it.
 public struct SiteStatus: Sendable, Equatable {
     public var name: String
     public var condition: SiteCondition
-    /// Whether it responds to this process. One that does not may still be `up`.
+    /// Whether the site responds to this process. An unreachable site may still be `up`, if other sites reach it.
     public var isReachable: Bool
-    /// The smoothed round trip from here; nil while it is not reachable.
+    /// The smoothed round-trip time from this process; nil while the site is unreachable.
     public var latency: Duration?
-    /// From 0 to 1, as it reports.
+    /// The load that the site reports, from 0 to 1.
     public var load: Double
-    /// How far its wall clock was ahead of this machine's at its last response.
+    /// How far the site's wall clock was ahead of this machine's at its last response.
     public var clockOffset: Duration?
 
     public init(

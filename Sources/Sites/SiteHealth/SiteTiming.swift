@@ -2,11 +2,12 @@
 public struct SiteTiming: Sendable, Equatable {
     /// The interval between probes of an endpoint.
     public var interval = Duration.milliseconds(250)
-    /// The silence after which a site is down. Slow links add twice their round trip, up to a quarter of this.
+    /// The time without a heartbeat after which a site is down. Slow links extend it by twice their round-trip time,
+    /// but by at most a quarter.
     public var silence = Duration.seconds(4)
     /// How long a site that was down must be stable before it returns. Each further failure doubles it.
     public var hold = Duration.seconds(2)
-    /// The longest hold.
+    /// The maximum to which `hold` can double.
     public var maxHold = Duration.seconds(16)
     /// A site that stays up for this long has its hold time reset.
     public var forgiveness = Duration.seconds(60)

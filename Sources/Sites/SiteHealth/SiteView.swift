@@ -1,6 +1,6 @@
 /// All sites as seen from one process.
 public struct SiteView: Sendable, Equatable, Codable {
-    /// In the order of the site file.
+    /// The status of each site, in the order of the site file.
     public var sites: [SiteStatus]
     /// Whether the observer reaches a majority of the sites, including its own, directly or through others.
     public var hasMajority: Bool

@@ -8,14 +8,14 @@ enum DoorMethods {
     struct Probe: Codable {
         /// The site of the caller.
         var from: String?
-        /// Whether the caller has a recent change. Nil from version 0.1.0, which does not report changes.
+        /// Whether the caller's data changed recently. Nil from version 0.1.0, which does not report changes.
         var hasChange: Bool?
     }
 
     struct Pulse: Codable {
         var records: [DoorRecord]
         var drill: SiteDrill?
-        /// The endpoint's wall clock, since 1970.
+        /// The endpoint's wall-clock time, in microseconds since 1970.
         var microseconds: Int64
         /// Whether the endpoint knows of a recent change in any process. Nil from version 0.1.0.
         var hasChange: Bool?
@@ -31,7 +31,7 @@ enum DoorMethods {
     static let status = RPCMethod<Nothing, DoorStatus>("apus.site.Status", .safe)
     static let drill = RPCMethod<Order, Nothing>("apus.site.Drill", .idempotent)
     static let services = RPCMethod<Nothing, [SiteInstances]>("apus.site.Services", .safe)
-    /// Both take an encoded `ChangeFeed.Cursor`, and return a `ChangeFeed.Page`.
+    /// `settings` and `registry` take an encoded `ChangeFeed.Cursor`, and return an encoded `ChangeFeed.Page`.
     static let settings = RPCMethod<[UInt8], [UInt8]>("apus.site.Settings", .safe)
     static let registry = RPCMethod<[UInt8], [UInt8]>("apus.site.Registry", .safe)
 }

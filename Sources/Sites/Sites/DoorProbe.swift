@@ -37,7 +37,7 @@ struct DoorProbe: Sendable {
         }
     }
 
-    /// The connections to probe now.
+    /// Advances the schedule, and returns the connections to probe now.
     private func due() async -> [(Int, LinkConnection)] {
         let latency = network.state.withLock { $0.health.latency(of: link.door) }
         var due: [(Int, LinkConnection)] = []
@@ -53,8 +53,8 @@ struct DoorProbe: Sendable {
         return due
     }
 
-    /// Fails the calls to a silent endpoint: early if another could serve them, and otherwise once it is unreachable.
-    /// Returns whether the endpoint is usable.
+    /// Closes the connection for calls when the endpoint goes silent, which fails those calls. It closes early if
+    /// another endpoint of the site is responsive, or else once this one is unreachable. Returns whether it is usable.
     private func tendCalls(wasUsable: Bool) async -> Bool {
         let siblings = network.links.map(\.door).filter { $0.site == link.door.site }
         let (isPrompt, isUsable) = network.state.withLock { state in
@@ -87,12 +87,13 @@ struct DoorProbe: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // A new connection succeeded before the old ones, so TCP is still backing off on the one for calls too.
+            // A new connection succeeded before the old ones did, so TCP is still backing off on them. The same is
+            // true of the connection for calls, so replace it.
             if endsSilence, connection.answers == 1 { link.renew() }
         } catch {
-            let isCurrent = line.withLock { line in
-                line.schedule.failed(connection: number)
-                return line.connections.removeValue(forKey: number) != nil
+            let isCurrent = line.withLock { state in
+                state.schedule.failed(connection: number)
+                return state.connections.removeValue(forKey: number) != nil
             }
             await connection.close()
             if isCurrent, !Task.isCancelled { note(failure: (error as? Problem)?.detail ?? "\(error)") }

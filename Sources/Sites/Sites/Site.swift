@@ -1,7 +1,7 @@
 import ApusPrimitives
 import Foundation
 
-/// A place on earth, in degrees.
+/// A geographic position, in degrees.
 public struct SiteLocation: Sendable, Equatable {
     public var latitude: Double
     public var longitude: Double
@@ -32,7 +32,7 @@ public struct SiteAddress: Sendable, Hashable, CustomStringConvertible {
 
 /// One location that runs the whole system.
 public struct Site: Sendable, Equatable {
-    /// A DNS label, in lowercase.
+    /// The site's name, which is a DNS label in lowercase.
     public var name: String
     /// The URLs for clients, one for each gateway, without a trailing slash.
     public var urls: [String]
@@ -41,10 +41,10 @@ public struct Site: Sendable, Equatable {
     /// The IPv4 and IPv6 addresses that DNS returns for it.
     public var addresses: [String]
     public var location: SiteLocation?
-    /// Its share of the traffic, relative to the others; 0 to 10,000.
+    /// The site's share of the traffic, relative to the other sites; 0 to 10,000.
     public var weight: Int
 
-    /// - Parameter addresses: nil for those hosts of `urls` that are IP addresses.
+    /// - Parameter addresses: nil uses the hosts of `urls` that are IP addresses.
     public init(
         name: String, urls: [String] = [], links: [SiteAddress] = [], addresses: [String]? = nil,
         location: SiteLocation? = nil, weight: Int = 100

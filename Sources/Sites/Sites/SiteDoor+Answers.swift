@@ -6,7 +6,7 @@ import ApusResilience
 import ApusSiteHealth
 
 extension SiteDoor {
-    /// The methods that are still served during a failure drill; probes only for the site's own processes.
+    /// The methods that are still served during a failure drill. Only the site's own processes may probe then.
     private static let drillMethods = [
         DoorMethods.probe.signature, DoorMethods.status.signature, DoorMethods.drill.signature,
     ].map(\.name)

@@ -11,11 +11,11 @@ public import ServiceLifecycle
 
 /// A site endpoint. It serves probes, drills and exposed methods, and replicates the settings and the registry.
 ///
-/// A site may have several on one store, each in a process with a running `SiteNetwork`. It is alive while any is.
+/// A site may have several endpoints that share one store, each in a process with a running `SiteNetwork`. The site is
+/// alive while any of them is.
 public final class SiteDoor: Service {
     struct StoredDrill: Codable {
         var drill: SiteDrill
-        /// The wall-clock time of its start.
         var microseconds: Int64
     }
 
@@ -93,7 +93,7 @@ public final class SiteDoor: Service {
                 for prefix in watchedPrefixes { group.addTask { [self] in await watch(prefix) } }
                 group.addTask { [self] in await network.repeating("checking the site's health", askForReport) }
                 let interval: Duration = network.settings.interval / 2
-                // A health check that hangs must make the site unready.
+                // This loop runs separately, so that a health check that hangs makes the site unready.
                 group.addTask { [self] in await network.repeating("updating the heartbeat", every: interval, announce) }
                 group.addTask { [self] in
                     await network.repeatingWhileActive("reading the drill", every: interval) {
@@ -120,7 +120,7 @@ public final class SiteDoor: Service {
         return report
     }
 
-    /// Nil ends the drill.
+    /// Stores and starts a drill, or ends the current one if `drill` is nil.
     func begin(_ drill: SiteDrill?) async throws {
         let current = state.withLock { $0.drill }
         let stored =
@@ -138,7 +138,6 @@ public final class SiteDoor: Service {
     /// Includes the site's name, so that a site created from another's backup does not inherit its drill.
     private var drillKey: Bytes { Bytes("apus/sites/drills/\(door.site)") }
 
-    /// The keys that the endpoint's loops read.
     private var watchedPrefixes: [Bytes] {
         var prefixes: [Bytes] = ["apus/sites/"]
         if registry != nil { prefixes.append(ServiceInstance.keyPrefix) }
@@ -174,7 +173,7 @@ public final class SiteDoor: Service {
         let (report, now) = (currentReport, network.time.now())
         let (isReady, drill) = state.withLock { state in
             if report.isReady { state.lastReady = now }
-            // One bad report must not move the site's traffic.
+            // Stay ready for the hold time, so that a single failed health check does not move the site's traffic.
             return (state.lastReady.map { now - $0 <= network.settings.timing.hold } ?? false, state.drill?.drill)
         }
         network.announce(

@@ -4,7 +4,8 @@ import ApusText
 
 /// All sites and their key: the file `sites.yaml`, which is the same at every site.
 public struct SiteMap: Sendable, Equatable {
-    /// Limited because every process probes every endpoint, and each response has a record of every endpoint.
+    /// The maximum number of sites. It is low because every process probes every endpoint, and each response has a
+    /// record of every endpoint.
     public static let maxSites = 16
     /// The maximum number of endpoints of one site.
     public static let maxLinks = 8
@@ -13,10 +14,11 @@ public struct SiteMap: Sendable, Equatable {
     public var sites: [Site]
     /// The key that the endpoints of this process accept, and that its callers try first.
     public var key: SiteKey
-    /// The key that callers try when an endpoint rejects `key`. During a rotation it is the new key at first, and then the old one.
+    /// The key that callers try when an endpoint rejects `key`. During a rotation, it is first the new key and later
+    /// the old one.
     public var secondaryKey: SiteKey?
-    /// Whether links may use the handshake of the releases before TLS, for a rolling upgrade. With nil they may only if the key was
-    /// not made by this release's `SiteKey()` or `apus site key`.
+    /// Whether links may use the handshake of the releases before TLS, for a rolling upgrade. Nil allows it only if the
+    /// key was not created by this release's `SiteKey()` or `apus site key`.
     public var legacyHandshake: Bool?
 
     /// - Parameter key: by default a new one.
@@ -118,7 +120,6 @@ public struct SiteMap: Sendable, Equatable {
 }
 
 extension SiteMap {
-    /// Returns a link to each endpoint, in the order of the site file.
     func links(_ legacy: LegacyHandshake) -> [DoorLink] {
         let keys: [SiteKey] = [key, secondaryKey].compactMap(\.self)
         return sites.flatMap { site in

@@ -8,7 +8,7 @@ extension SiteNetwork {
     static let metricsInterval: Duration = .seconds(1)
     private static let conditions: [SiteCondition] = [.up, .starting, .draining, .minority, .down, .unknown]
 
-    /// Samples the view until the task is cancelled. Probes and calls record nothing.
+    /// Records the view as metrics until the task is cancelled. Probes and calls record no metrics themselves.
     func recordMetrics() async {
         repeat {
             let view: SiteView = view
@@ -43,7 +43,7 @@ extension SiteDoor {
                 let labels: [(String, String)] = [("site", door.site), ("store", copy.store)]
                 Gauge.set("apus_site_unreplicated_keys", labels, to: Double(copy.uncopiedCount))
                 for peer in copy.peers {
-                    // A peer that was never reached must not look current.
+                    // A peer that was never reached must not appear current, so use the time since the start.
                     let lag: Duration = peer.age ?? network.time.now() - start
                     Gauge.set("apus_site_replication_lag_seconds", labels + [("peer", peer.name)], to: lag.seconds)
                 }

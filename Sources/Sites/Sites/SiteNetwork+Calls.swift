@@ -34,7 +34,7 @@ extension SiteNetwork {
             let lastHash: Locked<Int?> = Locked(nil)
             return CRDTPeer(site) { [self] method, cursor in
                 let page: [UInt8] = try await call(method, cursor, at: site)
-                // A peer without changes sends the same page each time.
+                // A peer without changes sends the same page each time, so only a different page counts as activity.
                 let hash: Int = page.withUnsafeBytes { bytes in
                     var hasher: Hasher = Hasher()
                     hasher.combine(bytes: bytes)
@@ -70,12 +70,12 @@ extension SiteNetwork {
         throw problem
     }
 
-    /// Returns the error of a failing probe of the site, if any.
     func failure(of site: String) -> String? {
         state.withLock { state in state.failures.filter { $0.key.site == site }.min { $0.key < $1.key }?.value }
     }
 
-    /// Prefers the same endpoint while it responds promptly, because cursors refer to its in-memory state.
+    /// Returns the endpoint to try next. It keeps to the last one while that responds promptly, because replication
+    /// cursors refer to an endpoint's in-memory state.
     private func nextLink(of site: String, except tried: [DoorID]) -> DoorLink? {
         let untried = links.filter { $0.door.site == site && !tried.contains($0.door) }
         return state.withLock { state in

@@ -2,14 +2,13 @@ import ApusRPC
 import ApusRuntime
 
 extension SiteNetwork {
-    /// Repeats `work` like `repeating`, but not while the sites are idle.
     func repeatingWhileActive(_ what: String, every interval: Duration? = nil, _ work: () async throws -> Void) async {
         let gate: SiteActivity.Gate = activity.makeGate()
         await repeating(what, every: interval) { try await gate.run(work) }
     }
 
-    /// Repeats `work` until the task is cancelled, and logs when it begins and ceases to fail. There is no backoff: a call
-    /// to an unreachable site fails without a packet.
+    /// Repeats `work` until the task is cancelled, and logs when it starts failing and when it recovers. No backoff is
+    /// needed, because a call to an unreachable site fails without sending anything.
     func repeating(_ what: String, every interval: Duration? = nil, _ work: () async throws -> Void) async {
         let task = PeriodicTask(what, time: time, logger: logger) { [settings] _ in interval ?? settings.interval }
         // The probes have already logged why a site is unavailable.

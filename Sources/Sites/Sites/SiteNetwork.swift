@@ -24,7 +24,7 @@ public final class SiteNetwork: Service {
         var failures: [DoorID: String] = [:]
         /// The endpoint that currently gets each site's calls.
         var chosen: [String: DoorID] = [:]
-        /// Nil while it does not run.
+        /// When probing started; nil while the service is not running.
         var probingSince: MonotonicTime?
     }
 
@@ -85,21 +85,20 @@ public final class SiteNetwork: Service {
         }
     }
 
-    /// The wall clock, since 1970.
+    /// The wall-clock time, in microseconds since 1970.
     var microseconds: Int64 { Int64(Date().timeIntervalSince1970 * 1e6) + settings.clockError.nanoseconds / 1000 }
 
     var otherSites: [String] { map.sites.map(\.name).filter { $0 != local } }
 
-    /// `doorState` is nil once the endpoint has closed.
-    func announce(_ doorState: DoorState?, drill: SiteDrill?, door: DoorID) {
+    /// Updates the state and the drill of a local endpoint. `endpointState` is nil once the endpoint has closed.
+    func announce(_ endpointState: DoorState?, drill: SiteDrill?, door: DoorID) {
         state.withLock { state in
-            (state.drill, state.drillAsked) = (drill, doorState == nil ? time.now() : .distantFuture)
-            state.health.announce(drill == .fail ? nil : doorState, door: door, at: time.now())
+            (state.drill, state.drillAsked) = (drill, endpointState == nil ? time.now() : .distantFuture)
+            state.health.announce(drill == .fail ? nil : endpointState, door: door, at: time.now())
             state.health.tick(at: time.now())
         }
     }
 
-    /// Whether each other site has an endpoint that responds to probes at its usual pace.
     private var areOthersPrompt: Bool {
         let prompt: [DoorID] = state.withLock { state in
             links.map(\.door).filter { state.health.isPrompt($0, at: time.now()) }

@@ -2,11 +2,11 @@ public import ApusConsistency
 
 /// A site's report of its own health.
 public struct SiteReport: Sendable, Codable, Equatable {
-    /// Whether it takes requests.
+    /// Whether the site accepts requests.
     public var isReady: Bool
-    /// From 0 to 1.
+    /// The load of the site, from 0 to 1.
     public var load: Double
-    /// One for each replicated store.
+    /// The progress of each replicated store.
     public var copies: [ReplicationProgress]
 
     public init(isReady: Bool = true, load: Double = 0, copies: [ReplicationProgress] = []) {

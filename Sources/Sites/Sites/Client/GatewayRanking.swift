@@ -2,14 +2,14 @@
 struct GatewayRanking: Sendable {
     enum Outcome: Sendable {
         case answered
-        /// Its site is partitioned or draining.
+        /// The gateway responded, but its site is partitioned or draining.
         case reluctant
         case failed
     }
 
     private struct Entry: Sendable {
         var samples: [Duration] = []
-        /// The number of successful probes that it needs to be trusted again.
+        /// The number of successful probes that a failed gateway still needs to count as healthy again.
         var debt = 0
         var isReluctant = false
 
@@ -20,7 +20,7 @@ struct GatewayRanking: Sendable {
     private static let maxSamples = 5
     private static let debtOfFailure = 2
 
-    /// Positions in the client's list, the best first.
+    /// The indices of the client's gateways, best first.
     private(set) var order: [Int]
     private var entries: [Entry]
 

@@ -59,10 +59,10 @@ public final class SiteClient: Sendable {
 
     /// Tries each gateway at most once, within the current `Deadline` or else `SiteClientSettings.timeout`.
     ///
-    /// - Returns: the first response that is not 502 or 503; the last of those if there is no other, or if the request is not
-    ///   repeatable.
-    /// - Throws: `SiteError`: `.invalidRequest`; `.outcomeUnknown` if the request is not repeatable and may have arrived; else
-    ///   `.unreachable`. `CancellationError`.
+    /// - Returns: The first response other than 502 or 503. A 502 or 503 is returned if there is no other response, or
+    ///   if the request is not repeatable and may have been processed.
+    /// - Throws: `SiteError` with `.invalidRequest`, with `.outcomeUnknown` if the request is not repeatable and may
+    ///   have arrived, or otherwise with `.unreachable`; `CancellationError`.
     public func send(_ request: SiteRequest) async throws -> SiteResponse {
         try SiteGateway.check(request)
         let deadline = Deadline.current ?? Deadline(after: settings.timeout, from: time.now())
@@ -81,15 +81,15 @@ public final class SiteClient: Sendable {
         _ request: SiteRequest, by deadline: Deadline, in group: inout ThrowingTaskGroup<Event, any Error>
     ) async throws -> SiteResponse {
         var (untried, running, reasons) = (state.withLock { $0.ranking.order }[...], [Int](), [String]())
-        var (refusal, latest, mayHaveBegun) = (SiteResponse?.none, Int?.none, false)
+        var (rejection, latest, mayHaveBegun) = (SiteResponse?.none, Int?.none, false)
         while true {
             if latest == nil, !deadline.hasPassed(at: time.now()), let next = untried.popFirst() {
-                let patience = min(settings.attemptTimeout, deadline.remaining(at: time.now()) / (untried.count + 1))
+                let timeout = min(settings.attemptTimeout, deadline.remaining(at: time.now()) / (untried.count + 1))
                 (running, latest) = (running + [next], next)
                 group.addTask { [gateways] in .ended(gateway: next, await gateways[next].send(request, by: deadline)) }
                 if request.isRepeatable {
                     group.addTask { [time] in
-                        try await time.sleep(for: patience)
+                        try await time.sleep(for: timeout)
                         return .late(gateway: next)
                     }
                 }
@@ -110,7 +110,7 @@ public final class SiteClient: Sendable {
                         state.withLock { state in for other in silent { state.ranking.note(.failed, of: other) } }
                         return response
                     }
-                    (refusal, mayHaveBegun) = (response, mayHaveBegun || !response.wasNotBegun)
+                    (rejection, mayHaveBegun) = (response, mayHaveBegun || !response.wasNotBegun)
                     reasons.append("\(response.url): \(response.status)")
                 case .failure(let failure):
                     reasons.append("\(gateways[gateway].url): \(failure.reason)")
@@ -123,9 +123,9 @@ public final class SiteClient: Sendable {
                 }
             }
         }
-        // One gateway's "unprocessed" header does not hold for the other attempts.
-        if mayHaveBegun { refusal?.headers.removeAll { $0.name.lowercased() == ServiceResponse.unprocessedHeader } }
-        if let refusal { return refusal }
+        // Remove this gateway's "unprocessed" header if another attempt may have processed the request.
+        if mayHaveBegun { rejection?.headers.removeAll { $0.name.lowercased() == ServiceResponse.unprocessedHeader } }
+        if let rejection { return rejection }
         throw SiteError(
             .unreachable,
             "no site responded: \(reasons.isEmpty ? "the deadline has passed" : reasons.joined(separator: "; "))")
@@ -137,7 +137,7 @@ public final class SiteClient: Sendable {
             state.nextProbes = time.now() + settings.probeInterval
             return gateways.indices.filter { state.probing.insert($0).inserted }
         }
-        // Not children of the request, which must not wait for a silent gateway's probe.
+        // The tasks are detached, because the request must not wait for the probe of a silent gateway.
         for gateway in due { Task.detached { [self] in await probe(gateway) } }
     }
 

@@ -15,7 +15,7 @@ struct GatewayFailure: Error {
 
 /// One URL of a site.
 struct SiteGateway: Sendable {
-    /// One for the process, so that no `SiteClient` needs a shutdown.
+    /// The HTTP client is shared by the whole process, so that no `SiteClient` needs a shutdown.
     private static let http: HTTPClient = .make {
         $0.timeout.connect = .seconds(2)
         // Shorter than the servers' idle timeout, so that no request is sent on a connection that is being closed.
@@ -42,7 +42,7 @@ struct SiteGateway: Sendable {
         }
     }
 
-    /// RFC 9110, section 5.6.2.
+    /// The characters allowed in a method or header name (RFC 9110, section 5.6.2).
     private static let tokenBytes = Set(
         "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz".utf8)
 

@@ -14,7 +14,7 @@ public struct SiteRequest: Sendable {
         (self.method, self.path, self.headers, self.body) = (method, path, headers, body)
     }
 
-    /// Whether it may be retried at another site: its method is safe, or it has an `Idempotency-Key`.
+    /// Whether the request may be retried at another site, because its method is safe or it has an `Idempotency-Key`.
     public var isRepeatable: Bool {
         ["GET", "HEAD", "OPTIONS", "TRACE"].contains(method)
             || headers.contains { $0.name.lowercased() == "idempotency-key" && !$0.value.trimmed.isEmpty }
@@ -30,7 +30,7 @@ public struct SiteResponse: Sendable {
     public var url: String
     /// The site's name from the `Apus-Site` header, or else from the site file.
     public var site: String?
-    /// The flags after the name in that header, such as `minority`.
+    /// The flags that follow the name in the `Apus-Site` header, such as `minority`.
     public var remarks: [String]
     /// The gateways that were tried before, each with its failure.
     public var passedOver: [String] = []
@@ -44,7 +44,7 @@ public struct SiteClientSettings: Sendable {
     public var attemptTimeout = Duration.seconds(1)
     /// The interval between probes of each gateway, while requests are being made.
     public var probeInterval = Duration.seconds(1)
-    /// Any status except 502 and 503 counts as healthy.
+    /// The path that probes request. Any status except 502 and 503 counts as healthy.
     public var probePath = "/site"
     public var maxResponseBytes = 16 << 20
 

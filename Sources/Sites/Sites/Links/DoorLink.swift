@@ -9,7 +9,7 @@ final class DoorLink: Sendable {
     private static let suspectAfter = Duration.seconds(2)
 
     private let dialer: LinkDialer
-    /// The last is the current one; the others finish their calls.
+    /// The last connection takes new calls; the others only finish their running calls.
     private let connections = Locked<[LinkConnection]>([])
 
     init(_ dialer: LinkDialer) { self.dialer = dialer }
@@ -22,9 +22,9 @@ final class DoorLink: Sendable {
     /// - Throws: as `LinkConnection.call`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         let connection = current()
-        let (start, answers) = (TimeSource.continuous.now(), connection.answers)
+        let (start, responses) = (TimeSource.continuous.now(), connection.answers)
         defer {
-            if connection.answers == answers, TimeSource.continuous.now() - start >= Self.suspectAfter {
+            if connection.answers == responses, TimeSource.continuous.now() - start >= Self.suspectAfter {
                 connection.retire()
             }
         }
@@ -34,7 +34,7 @@ final class DoorLink: Sendable {
     /// Connects ahead of the first call, which on a slow link would wait three round trips.
     func prepare() { current().open() }
 
-    /// Later calls get a new connection.
+    /// Retires the current connection, so that later calls get a new one.
     func renew() { connections.withLock { $0.last }?.retire() }
 
     /// Fails the calls in flight. Later ones get a new connection.

@@ -31,7 +31,7 @@ final class LinkConnection: Sendable {
     var isBusy: Bool { state.withLock { $0.calls > 0 } }
     var answers: Int { state.withLock { $0.answers } }
 
-    /// Starts the handshake once, in a detached task, because on a slow link it outlasts the first call's deadline.
+    /// Starts the handshake once. The task is detached, because on a slow link it outlasts the first call's deadline.
     func open() {
         state.withLock { state in
             guard state.opening == nil, !state.isClosed else { return }
@@ -59,9 +59,9 @@ final class LinkConnection: Sendable {
         guard transport.client.takesCalls else {
             throw LinkFailure.notSent("has closed the connection", at: dialer.address)
         }
-        let answer = try await transport.send(message.bytes)
+        let response = try await transport.send(message.bytes)
         state.withLock { $0.answers += 1 }
-        return try LinkMessage.decode(LinkMessage.output(of: answer), blaming: 502)
+        return try LinkMessage.decode(LinkMessage.output(of: response), blaming: 502)
     }
 
     /// Closes once the calls in flight have completed.

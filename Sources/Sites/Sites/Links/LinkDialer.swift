@@ -3,14 +3,15 @@ import ApusSiteHealth
 
 /// Opens authenticated connections to one site endpoint. It always tries TLS first.
 ///
-/// An endpoint has one key. The caller tries each of its own, so a rotation needs nothing new on the wire.
+/// An endpoint accepts one key. The caller tries each of its keys, so key rotation needs no protocol support.
 struct LinkDialer: Sendable {
     let door: DoorID
     let address: SiteAddress
-    /// At least one.
+    /// The keys to try; never empty.
     let keys: [SiteKey]
     let legacy: LegacyHandshake
-    /// The index of the key to try first. It persists across attempts, because a probe may not last for two handshakes.
+    /// The index of the key to try first. It is kept between attempts, because a probe may time out before a second
+    /// handshake completes.
     private let preferred: Locked<Int> = Locked(0)
 
     /// - Throws: `LinkFailure`, `CancellationError`.

@@ -8,7 +8,7 @@ final class LinkProtocolChooser: ChannelInboundHandler {
     /// The event that closes the socket immediately, without waiting for the peer's part of a TLS shutdown.
     struct Disconnect {}
 
-    /// The type of a handshake's record (RFC 5246, section 6.2.1).
+    /// The content type of a TLS handshake record (RFC 5246, section 6.2.1).
     private static let handshake: UInt8 = 22
 
     private var choose: ((_ isTLS: Bool) throws -> Void)?
@@ -29,7 +29,7 @@ final class LinkProtocolChooser: ChannelInboundHandler {
     }
 }
 
-/// Reports the end of a TLS handshake. Only then has the peer proved the key: a recorded ClientHello does not get so far.
+/// Reports the end of a TLS handshake. Only then is the peer known to have the key, as a ClientHello can be replayed.
 final class LinkHandshakeObserver: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 

@@ -11,10 +11,10 @@ import NIOSSL
 
 /// The server side of the links between sites: RPC frames over TLS.
 struct LinkListener: Sendable {
-    /// Nil once the listener has stopped.
+    /// The open connections; nil once the listener has stopped.
     private typealias Connections = Locked<LinkAdmission<any Channel>?>
 
-    /// The time in which a connection must prove the key: two round trips of the slowest usable link, and a retransmission.
+    /// The time limit for authentication, which allows two round trips of the slowest usable link and a retransmission.
     static let authenticationTimeout = TimeAmount.seconds(5)
     /// A calling process keeps three connections, and a few more while the link is slow.
     private static let maxAuthenticated = 2048
@@ -25,7 +25,7 @@ struct LinkListener: Sendable {
     let key: SiteKey
     let legacy: LegacyHandshake
     let logger: Logger
-    /// Takes the name and the input of a method.
+    /// Handles a call, given the method's name and its encoded input.
     let answer: @Sendable (String, [UInt8]) async throws -> [UInt8]
 
     /// Serves until the task is cancelled, then closes all connections.

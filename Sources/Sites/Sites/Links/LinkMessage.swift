@@ -9,7 +9,7 @@ enum LinkMessage {
     }
 
     static let service = "apus.link"
-    /// Takes a method's name and input, and returns the encoding of `answer`.
+    /// Takes a method's name and input, and returns the output or a `Problem`, as encoded by `response`.
     static let call = RPCMethod<[UInt8], [UInt8]>("apus.link.Call")
 
     static func answer(_ output: [UInt8]) -> [UInt8] { [0] + output }
@@ -18,10 +18,9 @@ enum LinkMessage {
         try [1] + encode(Failure(problem: problem, headers: problem.headers))
     }
 
-    /// Decodes a response, and throws if it is a `Problem`.
-    static func output(of answer: [UInt8]) throws -> [UInt8] {
-        let content = Array(answer.dropFirst())
-        if answer.first == 0 { return content }
+    static func output(of response: [UInt8]) throws -> [UInt8] {
+        let content = Array(response.dropFirst())
+        if response.first == 0 { return content }
         let failure: Failure = try decode(content, blaming: 502)
         var problem = failure.problem
         problem.headers = failure.headers

@@ -4,14 +4,15 @@ import ApusRPC
 protocol LinkTransport: Sendable {
     var client: FrameClient { get }
 
-    /// Sends the name and the input of a method, and returns the `LinkMessage.answer`.
+    /// Sends the name and the input of a method, and returns the encoded `LinkMessage.response`.
     ///
     /// - Throws: a `Problem` 413 or 504; `LinkFailure`; `CancellationError`.
     func send(_ message: [UInt8]) async throws -> [UInt8]
 }
 
 extension FrameSettings {
-    /// The settings of a link's calling side. A page of a `CRDTStore` can be several times as large as a write may be.
+    /// The settings of a link's calling side. The message limit is raised, because a page of a `CRDTStore` can be
+    /// several times the maximum size of a write.
     static var ofLinkClient: FrameSettings {
         var settings = FrameSettings()
         settings.maxMessageBytes = 64 << 20

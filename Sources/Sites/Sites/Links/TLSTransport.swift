@@ -9,7 +9,7 @@ struct TLSTransport: LinkTransport {
     let client: FrameClient
     private let address: SiteAddress
 
-    /// Returns nil if the peer responds in another protocol. A reset or silence is a failure instead.
+    /// Connects, or returns nil if the peer responds in a protocol other than TLS. A reset or a timeout throws.
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
     static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> TLSTransport? {

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
-/// A table as numbered changes, which other sites read in pages. It keeps only each key's latest change, so an absent
-/// reader costs nothing. It is in memory only, so that restoring a store cannot bring back old numbers.
+/// Publishes a table as numbered changes, which other sites read in pages. Only each key's latest change is kept, so
+/// an offline reader causes no backlog. The feed is in memory only, so restoring a store cannot bring back old numbers.
 struct ChangeFeed: Sendable {
     struct Cursor: Sendable, Equatable {
         /// Identifies the feed. A cursor from another feed restarts at the beginning.
@@ -12,11 +12,9 @@ struct ChangeFeed: Sendable {
     struct Page: Sendable {
         var cursor: Cursor
         var isLast: Bool
-        /// Nil for a key that was removed.
         var changes: [(key: Bytes, value: Bytes?)] = []
     }
 
-    /// A reader's copy of a feed.
     struct Copy: Sendable {
         private(set) var cursor = Cursor()
         private(set) var table: [Bytes: Bytes] = [:]

@@ -13,7 +13,7 @@ final class FeedExchange: Sendable {
     }
 
     private struct State {
-        /// Nil until the store has been read, so that readers do not take the table for empty.
+        /// Nil until the store has been read, so that readers do not mistake the table for an empty one.
         var feed: ChangeFeed?
         /// Set while the store cannot be read, so that an outdated feed is not served as current.
         var isStale = false
@@ -77,6 +77,6 @@ final class FeedExchange: Sendable {
         }
     }
 
-    /// Records that the store has everything that the site had at `asked`.
+    /// Records that the local store contains all data that `site` had at the time `asked`.
     func noteApplied(_ site: String, asked: MonotonicTime) { state.withLock { $0.applied[site] = asked } }
 }

@@ -61,8 +61,8 @@ struct MirroredFolder: Sendable {
 
     /// Returns the next transaction, or nil if all local changes are recorded and nothing in `others` is newer.
     ///
-    /// `others` has the other sites' newest versions. `wasWatched` means that the previous read was recent, so that a
-    /// change without a timestamp is recent too.
+    /// `others` has the other sites' newest versions. `wasWatched` means that the previous read was recent, so a change
+    /// that has no timestamp must be recent too.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -81,8 +81,8 @@ struct MirroredFolder: Sendable {
         return steps.isEmpty ? nil : try transaction(steps, at: now)
     }
 
-    /// Dates a local change. One without a timestamp that is found after a gap may come from a backup, so it gets the
-    /// lowest stamp that still beats the version that it replaced.
+    /// Returns the timestamp for a local change. A change that has none and is found after a gap in the reads may come
+    /// from a backup, so it gets the lowest timestamp that still wins over the version that it replaced.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =

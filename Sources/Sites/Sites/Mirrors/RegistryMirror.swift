@@ -4,7 +4,7 @@ import ApusKV
 import ApusPrimitives
 import ApusResilience
 
-/// Offers this site's instances to the others, and keeps theirs in the store under `SiteMirror.instancePrefix(of:)`.
+/// Serves this site's service instances to the other sites, and stores theirs under `SiteMirror.instancePrefix(of:)`.
 struct RegistryMirror: Sendable {
     let exchange: FeedExchange
     private let network: SiteNetwork
@@ -15,7 +15,7 @@ struct RegistryMirror: Sendable {
         exchange = FeedExchange(DoorMethods.registry, network: network)
     }
 
-    /// Reports no unreplicated keys, because instances are of no use without their site.
+    /// The replication progress. It lists no unreplicated keys, because instances are useless once their site is lost.
     var progress: ReplicationProgress { ReplicationProgress(store: "registry", peers: exchange.peers) }
 
     func run() async {
@@ -23,21 +23,21 @@ struct RegistryMirror: Sendable {
             for site in network.otherSites { group.addTask { await follow(site) } }
             var own = StoreFolder(ServiceInstance.keyPrefix)
             await network.repeatingWhileActive("reading the registry") {
-                let hasNews = try await exchange.reading { try await own.refresh(from: store) }
-                if hasNews { exchange.publish(own.entries.mapValues(\.value)) }
+                let hasChanges = try await exchange.reading { try await own.refresh(from: store) }
+                if hasChanges { exchange.publish(own.entries.mapValues(\.value)) }
             }
         }
     }
 
     private func follow(_ site: String) async {
-        var folder = StoreFolder(SiteMirror.instancePrefix(of: site))
+        var cache = StoreFolder(SiteMirror.instancePrefix(of: site))
         var settled: ChangeFeed.Cursor?
         await network.repeatingWhileActive("replicating the registry of \(site)") {
             // Read before the fetch, so that newer data from another local endpoint is not overwritten.
-            if try await folder.refresh(from: store) { settled = nil }
+            if try await cache.refresh(from: store) { settled = nil }
             let fetched = try await exchange.fetch(from: site)
             if settled != fetched.cursor {
-                guard try await write(fetched.table, over: folder) else { return }
+                guard try await write(fetched.table, over: cache) else { return }
                 settled = fetched.cursor
             }
             exchange.noteApplied(site, asked: fetched.asked)
@@ -45,14 +45,14 @@ struct RegistryMirror: Sendable {
     }
 
     /// Returns false if another endpoint wrote concurrently.
-    private func write(_ table: [Bytes: Bytes], over folder: StoreFolder) async throws -> Bool {
-        var rest = Set(table.keys).union(folder.entries.keys).filter { table[$0] != folder.entries[$0]?.value }
+    private func write(_ table: [Bytes: Bytes], over cache: StoreFolder) async throws -> Bool {
+        var rest = Set(table.keys).union(cache.entries.keys).filter { table[$0] != cache.entries[$0]?.value }
             .sorted()[...]
         while !rest.isEmpty {
             let keys = rest.prefix(StoreFolder.batch(of: rest.lazy.map { table[$0]?.count ?? 0 }))
             rest = rest.dropFirst(keys.count)
             let request = TxnRequest(
-                compares: keys.map(folder.unchanged), success: keys.map { folder.write($0, table[$0]) })
+                compares: keys.map(cache.unchanged), success: keys.map { cache.write($0, table[$0]) })
             guard try await Deadline.within(StoreFolder.timeout, { try await store.txn(request) }).succeeded else {
                 return false
             }

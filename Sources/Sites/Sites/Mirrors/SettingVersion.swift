@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// Orders the changes of one setting across sites. The greater version wins.
 struct SettingVersion: Sendable, Comparable {
-    /// In microseconds on the `SharedClock`, and always greater than the stamp of the replaced change.
+    /// The time of the change in microseconds on the `SharedClock`; always greater than that of the replaced change.
     var stamp: Int64
     /// Where the change was made.
     var site: String
@@ -47,12 +47,12 @@ extension SharedSetting {
     }
 }
 
-/// The metadata stored for each setting: its version, and its digest at that version. It outlives a deletion.
+/// The metadata stored for each setting: its version, and its digest at that version. It remains after a deletion.
 struct SettingRecord: Sendable {
     var version: SettingVersion
     /// The value's digest, or nil if the setting is deleted.
     var digest: Bytes?
-    /// The config center's own stamp of the setting.
+    /// The timestamp that the config center has for the setting.
     var written: Int64
 
     var encoded: Bytes {

@@ -15,7 +15,6 @@ struct SettingsMirror: Sendable {
         var hasGap: Bool = false
     }
 
-    /// The state that is kept between rounds.
     private struct Work {
         var folders: [MirroredFolder]
         var clock: SharedClock
@@ -23,7 +22,7 @@ struct SettingsMirror: Sendable {
         var settled: [String: ChangeFeed.Cursor]?
     }
 
-    /// The limit for one application in one round. The rest waits for the next round.
+    /// The maximum number of transactions for one application in one round. Further changes wait for the next round.
     private static let maxTransactions = 256
 
     let exchange: FeedExchange
@@ -45,7 +44,6 @@ struct SettingsMirror: Sendable {
             uncopied: Array(keys.prefix(ReplicationProgress.maxNamedKeys)))
     }
 
-    /// The keys of the mirrored settings.
     var prefixes: [Bytes] { namespaces.map { Bytes(ConfigLayout.root) + MirroredFolder(namespace: $0).name } }
 
     func noteBrokenWatch() { state.withLock { $0.hasGap = true } }
@@ -71,14 +69,14 @@ struct SettingsMirror: Sendable {
         if state.withLock({ Swift.exchange(&$0.hasGap, with: false) }) { work.settled = nil }
         let (fetched, before) = (state.withLock { $0.fetched }, work.settled)
         work.settled = nil
-        var hasNews = before != fetched.mapValues(\.cursor)
+        var hasChanges = before != fetched.mapValues(\.cursor)
         try await exchange.reading {
             for index in work.folders.indices where try await work.folders[index].refresh(from: store) {
-                hasNews = true
+                hasChanges = true
             }
         }
         let lead = try await work.clock.lead(network, store)
-        if hasNews {
+        if hasChanges {
             let others = fetched.values.reduce(into: [Bytes: SharedSetting]()) { newest, copy in
                 newest.merge(copy.table.compactMapValues { try? SharedSetting(decoding: $0) }) {
                     $1.version > $0.version ? $1 : $0
@@ -100,22 +98,23 @@ struct SettingsMirror: Sendable {
     }
 
     private func settle(
-        _ folder: inout MirroredFolder, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
+        _ application: inout MirroredFolder, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
             // Read the clock after the store, or a newer change would be backdated to this reading.
             let now = SharedClock.Reading(lead: lead)
-            guard let request = try folder.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
+            guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return
             }
             _ = try await Deadline.within(StoreFolder.timeout) { try await store.txn(request) }
-            _ = try await folder.refresh(from: store)
+            _ = try await application.refresh(from: store)
         }
-        throw CoordinationError(.overloaded, "the settings in \(folder.name) have too many changes for one iteration")
+        throw CoordinationError(
+            .overloaded, "the settings in \(application.name) have too many changes for one iteration")
     }
 
-    private func publish(_ folders: [MirroredFolder], others: [Bytes: SharedSetting]) {
-        let all = folders.reduce(into: [Bytes: SharedSetting]()) { $0.merge($1.settings) { first, _ in first } }
+    private func publish(_ applications: [MirroredFolder], others: [Bytes: SharedSetting]) {
+        let all = applications.reduce(into: [Bytes: SharedSetting]()) { $0.merge($1.settings) { first, _ in first } }
         exchange.publish(all.mapValues(\.encoded))
         let uncopied = all.filter { key, setting in
             setting.version.site == site && others[key].map { $0.version < setting.version } ?? true

@@ -17,7 +17,7 @@ struct SharedClock: Sendable {
         init(lead: Int64) { shared = machine &+ lead }
     }
 
-    /// In microseconds. Smaller offsets count as measurement error, and only larger changes of an offset are stored.
+    /// The tolerance in microseconds. A smaller offset counts as measurement error, and a smaller change is not stored.
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes

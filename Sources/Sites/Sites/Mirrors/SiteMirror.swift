@@ -17,10 +17,10 @@ public struct SiteMirror: Sendable {
         (self.namespaces, self.registry) = (namespaces, registry)
     }
 
-    /// `apus/sites/services/<site>/`, followed by `<service>/<id>`. No balancer reads it.
+    /// Returns `apus/sites/services/<site>/`, which is followed by `<service>/<id>` in each key. No balancer reads it.
     public static func instancePrefix(of site: String) -> Bytes { Bytes("apus/sites/services/\(site)/") }
 
-    /// The instances of another site as they were last copied. They stay while that site is down.
+    /// Returns the last replicated instances of another site. They are kept while that site is down.
     ///
     /// - Throws: `CoordinationError`.
     public static func instances(of site: String, in store: any CoordinationStore) async throws -> [ServiceInstance] {

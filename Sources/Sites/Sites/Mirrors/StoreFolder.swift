@@ -5,15 +5,14 @@ import ApusResilience
 
 /// A cache of the keys with a prefix, refreshed by polling. Unlike a watch, it notices when the store is restored.
 struct StoreFolder: Sendable {
-    /// How long the store may take for one request.
     static let timeout = Duration.seconds(5)
-    /// The most keys that one transaction writes; with their records they stay below etcd's 128 operations.
+    /// The maximum number of keys in one transaction. With their records, they stay below etcd's 128 operations.
     static let batchKeys = 48
     /// The maximum bytes of values in a transaction, unless it has only one key.
     static let batchBytes = 512 * 1024
 
     let prefix: Bytes
-    /// Keyed without the prefix.
+    /// The cached entries, keyed without the prefix.
     private(set) var entries: [Bytes: KeyValue] = [:]
     /// Detects changes: any write raises the highest revision, and a deletion without a write lowers the count.
     private var mark: (count: Int, revision: Revision?)?
@@ -36,13 +35,12 @@ struct StoreFolder: Sendable {
         .unchanged(prefix + entry, since: entries[entry]?.modRevision ?? .zero)
     }
 
-    /// A nil value deletes the key.
     func write(_ entry: Bytes, _ value: Bytes?) -> Operation {
         guard let value else { return .delete(DeleteRangeRequest(.key(prefix + entry))) }
         return .put(PutRequest(key: prefix + entry, value: value))
     }
 
-    /// How many of the first values of these sizes fit into one transaction.
+    /// Returns how many leading values fit into one transaction, given their sizes.
     static func batch(of sizes: some Sequence<Int>) -> Int {
         var (count, bytes) = (0, 0)
         for size in sizes.prefix(batchKeys) {

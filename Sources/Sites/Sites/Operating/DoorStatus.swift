@@ -15,16 +15,16 @@ public struct DoorStatus: Sendable, Codable {
     /// How long the drill has lasted.
     public var drillMilliseconds: Int64?
     public var view: SiteView
-    /// The report of its own site, with the settings and the registry among the `copies`.
+    /// The report of the endpoint's own site. Its `copies` include the settings and the registry.
     public var report: SiteReport
     public var lastReports: [LastReport]
     /// The error of a failing probe, by site.
     public var failures: [String: String]
-    /// Nil from a release before TLS.
+    /// Nil if the endpoint runs a release before TLS.
     var legacyHandshake: LegacyHandshakeStatus?
 }
 
-/// One site's registry, as an endpoint has it.
+/// An endpoint's copy of one site's service registry.
 public struct SiteInstances: Sendable, Codable {
     public var site: String
     /// The age of the copy: 0 for the endpoint's own site, and nil if it has not reached the site since it started.

@@ -2,16 +2,16 @@ import ApusConsistency
 
 /// The impact of a drill. Times are measured by the operator, from when the command was sent.
 public struct DrillReport: Sendable, Codable {
-    /// Keys of one store.
+    /// The unreplicated keys of one store.
     public struct Keys: Sendable, Codable, Equatable {
         public var store: String
         public var count: Int
-        /// At most `ReplicationProgress.maxNamedKeys`.
+        /// The names of up to `ReplicationProgress.maxNamedKeys` of the keys.
         public var names: [String]
     }
 
     public var site: String
-    /// Nil for a return to service.
+    /// The drill that was started; nil if the site was returned to service.
     public var drill: SiteDrill?
     /// How long the previous drill had lasted.
     public var previousDrillMilliseconds: Int64?

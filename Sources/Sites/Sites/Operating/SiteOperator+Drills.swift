@@ -18,7 +18,7 @@ extension SiteOperator {
     ) async throws -> DrillReport {
         _ = try map.site(named: site)
         return try await withLinks { links in
-            let (before, answering) = await survey(links)
+            let (before, responding) = await survey(links)
             guard let status = before[site]?.status else {
                 throw SiteError(
                     .unreachable, "\(site) cannot be reached: \((before[site]?.failures ?? []).joined(separator: "; "))"
@@ -27,13 +27,14 @@ extension SiteOperator {
             if let drill, !force, let reason = before.refusal(of: drill, at: site) { throw SiteError(.refused, reason) }
             let time = TimeSource.continuous
             let start = time.now()
-            _ = try await call(DoorMethods.drill, .init(drill: drill), anyOf: answering.filter { $0.door.site == site })
+            _ = try await call(
+                DoorMethods.drill, .init(drill: drill), anyOf: responding.filter { $0.door.site == site })
             let ordered = time.now()
             var report = DrillReport(site: site, drill: drill, previousDrillMilliseconds: status.drillMilliseconds)
             (report.delayed, report.uncopied) = (status.report.uncopied, status.report.uncopied)
             while true {
                 let sinceOrder = time.now() - ordered
-                report.take(await survey(answering).survey, sinceOrder: sinceOrder, elapsed: time.now() - start)
+                report.take(await survey(responding).survey, sinceOrder: sinceOrder, elapsed: time.now() - start)
                 if report.waitingFor.isEmpty || time.now() - start >= patience { return report }
                 try await time.sleep(for: Self.pollInterval)
             }
@@ -45,7 +46,7 @@ extension DrillReport {
     /// `sinceOrder` is the time from the command to the start of the survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // During `fail` the others get no reports, so theirs may be older than what the operator has seen.
+            // Other sites get no reports during a `fail` drill, so use their copy only if it is newer than the command.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -61,10 +62,10 @@ extension DrillReport {
             if !status.report.isReady {
                 copying.append("\(site) is not ready, so its report may omit unreplicated keys")
             }
-            // Requests still arrive until the others have seen it.
+            // Requests still arrive until all other sites have seen that this site is draining.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
-            // With no other live site, its keys cannot be replicated.
+            // The returning site cannot replicate its keys if no other site is alive.
             guard survey.living.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
             copying = survey.lagging(around: site, by: sinceOrder)
         }
@@ -74,12 +75,11 @@ extension DrillReport {
 }
 
 extension SiteSurvey {
-    /// The sites that respond and are not in a failure drill.
     fileprivate var living: [(name: String, status: DoorStatus)] {
         sites.compactMap { site in site.status.flatMap { $0.drill == .fail ? nil : (site.name, $0) } }
     }
 
-    /// Why the drill would leave no site up; nil if it would not.
+    /// Returns the reason why the drill would leave no site up, or nil if it is safe.
     fileprivate func refusal(of drill: SiteDrill, at site: String) -> String? {
         let others = sites.filter { $0.name != site }
         guard others.contains(where: { $0.condition == .up && $0.status?.drill == nil }) else {

@@ -40,7 +40,7 @@ public struct SiteOperator: Sendable {
         return try result.get()
     }
 
-    func survey(_ links: [DoorLink]) async -> (survey: SiteSurvey, answering: [DoorLink]) {
+    func survey(_ links: [DoorLink]) async -> (survey: SiteSurvey, responding: [DoorLink]) {
         let results = await withTaskGroup(of: (DoorID, Result<DoorStatus, any Error>).self) { group in
             for link in links {
                 group.addTask {
@@ -54,17 +54,17 @@ public struct SiteOperator: Sendable {
             }
             return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
         }
-        var (statuses, failures, answering) = ([String: DoorStatus](), [String: [String]](), [DoorLink]())
+        var (statuses, failures, responding) = ([String: DoorStatus](), [String: [String]](), [DoorLink]())
         for link in links {
             switch results[link.door] {
             case .success(let status):
                 statuses[link.door.site] = statuses[link.door.site] ?? status
-                answering.append(link)
+                responding.append(link)
             case .failure(let error): failures[link.door.site, default: []].append("\(error)")
             case nil: break
             }
         }
-        return (SiteSurvey(names: map.sites.map(\.name), statuses: statuses, failures: failures), answering)
+        return (SiteSurvey(names: map.sites.map(\.name), statuses: statuses, failures: failures), responding)
     }
 
     /// - Throws: `SiteError` `.unreachable`.

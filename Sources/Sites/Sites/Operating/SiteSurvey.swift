@@ -15,12 +15,12 @@ public struct SiteSurvey: Sendable, Codable {
         public var lastReport: DoorStatus.LastReport?
     }
 
-    /// A larger difference between clocks causes a warning.
+    /// The largest difference between two sites' clocks that causes no warning.
     public static let clockTolerance = Duration.seconds(1)
 
-    /// In the order of the site file.
+    /// The status of each site, in the order of the site file.
     public var sites: [Entry]
-    /// Wrong clocks, broken links, site files that differ, and the legacy handshake.
+    /// Warnings about wrong clocks, broken links, site files that differ, and the legacy handshake.
     public var warnings: [String]
 
     public subscript(name: String) -> Entry? { sites.first { $0.name == name } }
@@ -29,10 +29,10 @@ public struct SiteSurvey: Sendable, Codable {
         let all = names.compactMap { statuses[$0] }
         sites = names.map { name in
             let others = names.filter { $0 != name }.compactMap { statuses[$0]?.view }.filter(\.hasMajority)
-            let words = (others + [statuses[name]?.view].compactMap(\.self)).compactMap { $0[name]?.condition }
+            let conditions = (others + [statuses[name]?.view].compactMap(\.self)).compactMap { $0[name]?.condition }
             let kept = all.flatMap(\.lastReports).filter { $0.site == name }
             return Entry(
-                name: name, condition: words.first { $0 != .unknown } ?? .unknown, status: statuses[name],
+                name: name, condition: conditions.first { $0 != .unknown } ?? .unknown, status: statuses[name],
                 failures: failures[name] ?? [],
                 lastReport: statuses[name] == nil ? kept.min { $0.ageMilliseconds < $1.ageMilliseconds } : nil)
         }
@@ -49,8 +49,8 @@ public struct SiteSurvey: Sendable, Codable {
             warnings.append("\(site.name) has a different site file, which lists \(names.joined(separator: ", "))")
         }
         for other in status.view.sites where other.name != site.name && status.drill != .fail {
-            let answers = self[other.name]?.status.map { $0.drill != .fail } ?? false
-            if !other.isReachable, answers {
+            let responds = self[other.name]?.status.map { $0.drill != .fail } ?? false
+            if !other.isReachable, responds {
                 warnings.append(
                     "\(site.name) does not reach \(other.name)" + (status.failures[other.name].map { ": \($0)" } ?? ""))
             }

@@ -46,7 +46,8 @@ public struct LocalSite: Sendable {
 
     /// Returns the other site that should do the work on a key, or nil if this site should.
     ///
-    /// The work belongs to `home` while that is open, and otherwise to a substitute on which sites with the same view agree.
+    /// The work belongs to `home` while that site accepts work. Otherwise it goes to a substitute, which is the same
+    /// for all sites that have the same view.
     public func destination(of key: String, home: String) -> String? {
         let candidates: [String] = (open + (isDraining ? [] : [name])).sorted()
         guard !candidates.isEmpty else { return nil }

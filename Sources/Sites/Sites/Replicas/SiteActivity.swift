@@ -4,11 +4,11 @@ import ApusResilience
 
 /// Suspends the background work of a process while all sites are idle, and resumes it when anything changes at any site.
 ///
-/// A process reports its changes in its probes, and the site endpoints repeat that in their responses, so a change wakes every process
-/// within two probe intervals. The sites count as idle only while all are up and respond promptly, because a report could be lost
-/// otherwise.
+/// A process reports its changes in its probes, and the site endpoints relay them in their responses, so a change wakes
+/// every process within two probe intervals. The sites count as idle only while all are up and respond promptly,
+/// because a report could be lost otherwise.
 public final class SiteActivity: Sendable {
-    /// Runs the iterations of one loop.
+    /// Runs the iterations of one background loop, and suspends them while the sites are idle.
     public struct Gate: Sendable {
         fileprivate let activity: SiteActivity
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
@@ -29,19 +29,19 @@ public final class SiteActivity: Sendable {
     }
 
     private struct State {
-        /// The last change in this process.
+        /// The time of the last change in this process.
         var recorded: MonotonicTime
-        /// The last change that a probe has reported to an endpoint of this process.
+        /// When a probe last reported a change to an endpoint of this process.
         var relayed: MonotonicTime
-        /// The last reason of any kind to be awake.
+        /// When this process was last woken, for any reason.
         var woken: MonotonicTime
         /// The most recent idle period that has ended.
         var idlePeriod: ClosedRange<MonotonicTime>?
-        /// Nil while nobody waits.
+        /// Resumes the suspended loops; nil while none is waiting.
         var wakeUp: Signal<Void>?
     }
 
-    /// The longest suspension. An iteration after this time finds the changes that nobody has reported.
+    /// The longest suspension. A loop then runs anyway, to find changes that were never reported.
     public static let resyncInterval: Duration = .seconds(60)
 
     /// How long a change is reported, and how long the loops continue after the last report. It spans several probes.
@@ -101,7 +101,7 @@ public final class SiteActivity: Sendable {
         wake()
     }
 
-    /// Wakes only this process. Passing a report on again would keep the sites awake for ever.
+    /// Wakes only this process. Reporting a received change again would keep the sites awake forever.
     func wake() {
         let wakeUp: Signal<Void>? = state.withLock { state in
             let now: MonotonicTime = time.now()

@@ -11,8 +11,8 @@ public import ServiceLifecycle
 
 /// Keeps an instance from serving requests until its `CRDTStore` has caught up with the other sites.
 ///
-/// A database cannot detect that it was restored from a backup. So after each start, an instance first fetches from a majority of
-/// the sites, which returns the changes that it made after the backup. Run the replica as a service, next to the store.
+/// A database cannot detect that it was restored from a backup. So after each start, an instance first fetches from a
+/// majority of the sites, which recovers its own changes since the backup. Run it as a service, next to the store.
 public final class SiteReplica: Service {
     /// The name of a replica, with the methods by which other services of its site call it.
     public struct ID: Sendable {
@@ -87,10 +87,10 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Returns a service to run instead of the store itself. It replicates in the same way, but not while the sites are idle.
+    /// Returns a service to run instead of the store. It replicates in the same way, except while the sites are idle.
     ///
-    /// Each update of the store wakes all sites. One from a process without this service waits for the site's next `SiteReport`,
-    /// which must include the replica's `State.progress`.
+    /// Each update of the store wakes all sites. An update by a process without this service wakes them only with the
+    /// site's next `SiteReport`, which must therefore include the replica's `State.progress`.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)
@@ -121,7 +121,8 @@ public final class SiteReplica: Service {
         return peers.isSuperset(of: site.reachable) || TimeSource.continuous.now() - created > Self.startupTimeout
     }
 
-    /// Fetches the changes of all reachable sites, within `timeout`. It ignores their errors, which must not open a breaker here.
+    /// Fetches the changes of all reachable sites, within `timeout`. Their errors are ignored, so that they do not open
+    /// a circuit breaker at this site.
     public func catchUp() async {
         let reachable = site.reachable
         await withDiscardingTaskGroup { group in
@@ -131,7 +132,7 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Returns when the instance may serve a request.
+    /// Waits until the instance may serve a request.
     ///
     /// - Throws: `Problem` 503 during a failure drill, or if the replica is not ready within `timeout`.
     public func admit() async throws {
@@ -144,9 +145,10 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Returns when the instance may serve a read for which outdated data is better than an error.
+    /// Waits until the instance may serve a read for which outdated data is better than an error.
     ///
-    /// It waits for the replica only during the first `SiteTiming.silence` (4 s) after the start, in which a partition is not yet known.
+    /// It waits for the replica only during the first `SiteTiming.silence` (4 s) after the start, which is the time
+    /// needed to detect a partition.
     ///
     /// - Throws: `Problem` 503 during a failure drill.
     public func admitStaleRead() async throws {

@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusSiteHealth
 import Logging
 
-/// Decides whether a process may use the handshake of the releases before TLS, and reports where it does.
+/// Decides whether this process may use the handshake of the releases before TLS, and reports every use of it.
 final class LegacyHandshake: Sendable {
     private struct State {
         /// The endpoints whose latest connection has the legacy handshake.
@@ -36,17 +36,20 @@ final class LegacyHandshake: Sendable {
     /// Connects to an endpoint that has responded to TLS in another protocol.
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
-    func connect(to door: DoorID, at address: SiteAddress, key: SiteKey) async throws -> any LinkTransport {
+    func connect(to endpoint: DoorID, at address: SiteAddress, key: SiteKey) async throws -> any LinkTransport {
         guard isOn else { throw LinkFailure.notSent("does not speak TLS; \(Self.turnOn)", at: address) }
-        let transport = try await LegacyTransport.connect(to: door.site, at: address, key: key)
-        if state.withLock({ $0.callees.insert(door).inserted }) {
-            logger?.warning("the site \(door.site) runs an earlier release, and is called with the legacy handshake")
+        let transport = try await LegacyTransport.connect(to: endpoint.site, at: address, key: key)
+        if state.withLock({ $0.callees.insert(endpoint).inserted }) {
+            logger?.warning(
+                "the site \(endpoint.site) runs an earlier release, and is called with the legacy handshake")
         }
         return transport
     }
 
-    func noteTLS(of door: DoorID) {
-        if state.withLock({ $0.callees.remove(door) }) != nil { logger?.info("the site \(door.site) now speaks TLS") }
+    func noteTLS(of endpoint: DoorID) {
+        if state.withLock({ $0.callees.remove(endpoint) }) != nil {
+            logger?.info("the site \(endpoint.site) now speaks TLS")
+        }
     }
 
     func callerAuthenticated(from source: String) {
@@ -56,13 +59,12 @@ final class LegacyHandshake: Sendable {
 
     func callerLeft() { state.withLock { $0.callers -= 1 } }
 
-    /// Logs only the first, because anybody can cause it.
+    /// Logs only the first rejection, because any unauthenticated client could flood the log.
     func callerRejected(from source: String) {
         guard state.withLock({ !exchange(&$0.hasLoggedRejection, with: true) }) else { return }
         logger?.warning("rejected a caller without TLS; \(Self.turnOn)", metadata: ["address": "\(source)"])
     }
 
-    /// Returns the warnings for an operator about one site.
     static func warnings(of site: String, _ status: LegacyHandshakeStatus?) -> [String] {
         guard let status else { return ["\(site) runs an earlier release, which has only the legacy handshake"] }
         var warnings = status.isOn ? ["\(site) has the legacy handshake on; \(turnOff)"] : []

@@ -1,16 +1,16 @@
 import ApusRPC
 
-/// The messages of the legacy handshake. Its frames are in plaintext. A `LinkMessage.call` has a number and the sealed message, and
-/// its response is sealed under the same number.
+/// The messages of the legacy handshake, whose frames are in plaintext. Each `LinkMessage.call` carries a call number
+/// and the encrypted message, and its response is encrypted with the same number as the nonce.
 enum LegacyMessage {
     /// The endpoint that responds to a greeting.
     struct Identity: Codable {
         var site: String
         var index: Int
-        /// Nil from a release before TLS. It is sealed, so nobody can make an upgraded site look like an earlier one.
+        /// Nil from a release before TLS. The identity is authenticated, so an attacker cannot force a downgrade.
         var speaksTLS: Bool?
     }
 
-    /// The caller's greeting; the endpoint's greeting, and its `Identity` sealed as number 0.
+    /// Takes the caller's greeting. Returns the endpoint's greeting, followed by its `Identity` encrypted with nonce 0.
     static let open = RPCMethod<[UInt8], [UInt8]>("apus.link.Open")
 }

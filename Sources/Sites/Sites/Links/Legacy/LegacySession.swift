@@ -5,7 +5,7 @@ import NIOCore
 
 /// The responding side of one connection with the legacy handshake.
 ///
-/// A greeting can be recorded and sent again, so only the first sealed call authenticates the caller.
+/// A greeting can be replayed, so the caller counts as authenticated only after its first encrypted call.
 struct LegacySession: Sendable {
     private struct State {
         var cipher: LinkCipher?
@@ -16,12 +16,11 @@ struct LegacySession: Sendable {
     let identity: LegacyMessage.Identity
     let key: SiteKey
     let legacy: LegacyHandshake
-    /// Marks the connection as authenticated. Returns false if there are too many.
+    /// Marks the connection as authenticated. Returns false if the limit of authenticated connections is reached.
     let authenticate: @Sendable () -> Bool
     let respond: @Sendable ([UInt8]) async throws -> [UInt8]
     private let state = Locked(State())
 
-    /// - Throws: if the legacy handshake is off.
     func serve(_ channel: any Channel, from source: String, logger: Logger) throws {
         guard legacy.isOn else {
             legacy.callerRejected(from: source)

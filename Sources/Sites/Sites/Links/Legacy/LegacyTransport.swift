@@ -2,7 +2,8 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 
-/// The calling side of the legacy handshake. It trusts only sealed data, and sends no plaintext deadline or trace.
+/// The calling side of the legacy handshake. It trusts only authenticated data, and sends no deadline or trace context,
+/// which would be in plaintext.
 struct LegacyTransport: LinkTransport {
     /// The peer's frame limit, less space for the header, the call number and the tag.
     private static let maxMessageBytes = FrameSettings().maxMessageBytes - 64
@@ -12,7 +13,7 @@ struct LegacyTransport: LinkTransport {
     private let cipher: LinkCipher
     private let lastNumber = Locked<UInt64>(0)
 
-    /// Connects only to an endpoint that proves with the key that it has no TLS.
+    /// Connects, but only if the endpoint's authenticated identity says that it has no TLS.
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
     static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> LegacyTransport {
@@ -21,9 +22,9 @@ struct LegacyTransport: LinkTransport {
         let client = FrameClient(host: address.host, port: address.port, settings: settings)
         do {
             let handshake = LinkCipher.Handshake(key)
-            let answer = try await client.call(LegacyMessage.open, handshake.greeting)
-            guard let cipher = handshake.finish(Array(answer.prefix(LinkCipher.greetingBytes)), asCaller: true),
-                let sealed = cipher.open(answer.dropFirst(LinkCipher.greetingBytes), number: 0)
+            let response = try await client.call(LegacyMessage.open, handshake.greeting)
+            guard let cipher = handshake.finish(Array(response.prefix(LinkCipher.greetingBytes)), asCaller: true),
+                let sealed = cipher.open(response.dropFirst(LinkCipher.greetingBytes), number: 0)
             else { throw LinkFailure.otherKey(at: address) }
             let found: LegacyMessage.Identity = try LinkMessage.decode(sealed, blaming: 502)
             guard found.site == site else { throw LinkFailure.otherSite(found.site, not: site, at: address) }
@@ -61,10 +62,10 @@ struct LegacyTransport: LinkTransport {
             }
             throw LinkFailure(description: "\(address) sent no authentic response", wasSent: true)
         }
-        guard let answer = cipher.open(sealed[...], number: number) else {
+        guard let response = cipher.open(sealed[...], number: number) else {
             await client.close()
             throw LinkFailure(description: "a response of \(address) was modified in transit", wasSent: true)
         }
-        return answer
+        return response
     }
 }

@@ -5,7 +5,8 @@ import Foundation
 /// The keys of one connection, one for each direction.
 ///
 /// They derive from an X25519 exchange and the shared key, so a recorded connection can be neither replayed nor
-/// decrypted with a key stolen later. A call's number is the nonce of both its request and response, which binds them.
+/// decrypted with a key stolen later. A call's number is the nonce of its request and its response, which ties each
+/// response to its request.
 struct LinkCipher: Sendable {
     /// One side's part of the exchange.
     struct Handshake {
@@ -53,7 +54,7 @@ struct LinkCipher: Sendable {
         return box.combined.withUnsafeBytes { Array($0.dropFirst(12)) }
     }
 
-    /// Nil if the message was changed, or has another number.
+    /// Decrypts a message. Returns nil if it was modified, or sealed with another number.
     func open(_ sealed: ArraySlice<UInt8>, number: UInt64) -> [UInt8]? {
         guard
             let box = try? ChaChaPoly.SealedBox(
@@ -73,7 +74,7 @@ struct LinkCipher: Sendable {
 
 /// The call numbers that a connection has used. Calls can be reordered, so a counter would not suffice.
 struct ReplayWindow {
-    /// Well above the number of calls that a connection allows in flight.
+    /// The window size, which is well above the number of calls that a connection allows in flight.
     static let size: UInt64 = 8192
 
     /// The highest number seen for each remainder modulo `size`.
