@@ -4,7 +4,6 @@ extension GRPCMetadata {
     /// The size that a field adds besides its name and value (RFC 9113, section 6.5.2).
     static let entryOverhead = 32
 
-    /// Returns whether gRPC or HTTP/2 reserves the name.
     static func isReserved(_ name: String) -> Bool {
         switch name {
         case "te", "content-type", "user-agent", "connection", "keep-alive", "proxy-connection", "transfer-encoding",

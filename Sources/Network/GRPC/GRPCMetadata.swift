@@ -14,7 +14,7 @@ public struct GRPCMetadata: Sendable, Hashable {
         public let value: Content
     }
 
-    /// In the order of sending.
+    /// The entries, in the order in which they are sent.
     public internal(set) var entries: [Entry] = []
 
     public init() {}

@@ -17,7 +17,7 @@ struct Balancer {
     }
 
     enum Pick: Hashable {
-        /// Return the lease with `ended`. Pick-first has no lease.
+        /// Use the endpoint at this index, and return its lease with `ended`. Pick-first has no lease.
         case endpoint(Int, EndpointTable.Lease?)
         /// No endpoint is ready yet; pick again after a state change.
         case wait
@@ -67,7 +67,6 @@ struct Balancer {
         return states.allSatisfy { $0 == .transientFailure } ? .fail : .wait
     }
 
-    /// Records a success when the response of a call begins.
     mutating func responded(_ lease: EndpointTable.Lease, at now: MonotonicTime) {
         table?.record(lease, .success, at: now)
     }

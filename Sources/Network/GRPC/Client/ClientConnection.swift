@@ -5,7 +5,7 @@ import NIOCore
 import NIOSSL
 
 /// The client's side of a connection.
-// Safe: it is created and used on its event loop, and other threads reach it through `door`.
+// Safe: it is created and used on its event loop, and other threads reach it through `sharedHandle`.
 final class ClientConnection: HTTP2Driver, @unchecked Sendable {
     /// The events that a connection reports to its subchannel, on its event loop, in this order and at most once each.
     enum Change {
@@ -31,7 +31,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
     private var isGoingAway = false
     private var isOver = false
     private var failure: (any Error)?
-    /// No call has an earlier deadline.
+    /// A lower bound on the deadlines of this connection's calls.
     var earliestDeadline = MonotonicTime.distantFuture
 
     init(
@@ -140,7 +140,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
         switch post {
         case .start(let call): start(call)
         case .cancel(let call):
-            // The caller repeats a cancellation that arrived before the start.
+            // Ignore a cancellation that arrives before the start; the caller posts it again afterwards.
             guard call.isStarted else { return }
             cancel(call, GRPCError(.cancelled, "the call was cancelled", cause: CancellationError()))
         case .outgoing(let call):

@@ -19,7 +19,7 @@ final class ClientCore: Sendable {
     private struct State {
         var balancer: Balancer
         var backends: [GRPCBackend] = []
-        /// Parallel to `backends`, as is `doors`.
+        /// `subchannels` and `handles` have one entry for each of `backends`, in the same order.
         var subchannels: [Subchannel] = []
         var doors: [ClientDoor?] = []
         /// All open connections, including those that are draining.
@@ -64,29 +64,29 @@ final class ClientCore: Sendable {
             var old: [GRPCEndpoint: Int] = [:]
             for (index, subchannel) in state.subchannels.enumerated() { old[subchannel.endpoint] = index }
             var states: [Balancer.State] = []
-            var doors: [ClientDoor?] = []
+            var handles: [ClientDoor?] = []
             var subchannels: [Subchannel] = []
             var kept: Set<Int> = []
             for endpoint in backends.map(\.endpoint) {
                 if let known = old[endpoint], kept.insert(known).inserted {
                     subchannels.append(state.subchannels[known])
-                    doors.append(state.doors[known])
+                    handles.append(state.doors[known])
                     states.append(state.balancer.states[known])
                 } else {
                     let own = connectsToAll ? group.next() : loop
                     subchannels.append(Subchannel(endpoint: endpoint, core: self, loop: own))
-                    doors.append(nil)
+                    handles.append(nil)
                     states.append(.idle)
                 }
             }
             let gone = state.doors.enumerated().compactMap { kept.contains($0.offset) ? nil : $0.element }
             state.balancer.update(backends.map { EndpointTable.Endpoint($0) }, states: states)
             state.backends = backends
-            state.doors = doors
+            state.doors = handles
             state.subchannels = subchannels
             return gone
         }
-        for door in gone { door.mailbox.post(.drain) }
+        for handle in gone { handle.mailbox.post(.drain) }
         serveWaiting()
     }
 
@@ -94,17 +94,17 @@ final class ClientCore: Sendable {
 
     /// Returns a connection for a call if one is ready now.
     func pick(for head: GRPCCallHead) throws -> ClientPlace? {
-        let (place, connects) = try state.withLock { state throws -> (ClientPlace?, [Subchannel]) in
+        let (connection, connects) = try state.withLock { state throws -> (ClientPlace?, [Subchannel]) in
             if state.isClosed { throw Self.closed }
             // A ready endpoint always has a connection handle.
             guard case .endpoint(let index, let lease) = state.balancer.pick(for: key(of: head), at: now),
-                let door = state.doors[index]
+                let handle = state.doors[index]
             else { return (nil, []) }
-            guard let lease else { return (ClientPlace(door), []) }
-            return (ClientPlace(door, lease, of: self), state.balancer.toConnect().map { state.subchannels[$0] })
+            guard let lease else { return (ClientPlace(handle), []) }
+            return (ClientPlace(handle, lease, of: self), state.balancer.toConnect().map { state.subchannels[$0] })
         }
         for subchannel in connects { subchannel.connect() }
-        return place
+        return connection
     }
 
     func responded(_ lease: EndpointTable.Lease) {
@@ -114,12 +114,12 @@ final class ClientCore: Sendable {
 
     func ended(_ lease: EndpointTable.Lease, _ outcome: Result<HTTP2Headers, GRPCError>, isJudged: Bool) {
         let now = now
-        let judged: EndpointTable.Outcome =
+        let result: EndpointTable.Outcome =
             switch outcome {
             case .success: isJudged ? .ignored : .success
             case .failure(let error): EndpointTable.Outcome(error, after: now - lease.started)
             }
-        state.withLock { $0.balancer.ended(lease, judged, at: now) }
+        state.withLock { $0.balancer.ended(lease, result, at: now) }
     }
 
     private func key(of head: GRPCCallHead) -> Bytes? {
@@ -169,9 +169,9 @@ final class ClientCore: Sendable {
                 case .endpoint(let index, let lease):
                     // Return the lease now, because the waiting call may have been cancelled and would never do so.
                     if let lease { state.balancer.ended(lease, .ignored, at: now) }
-                    guard let door = state.doors[index] else { continue }
+                    guard let handle = state.doors[index] else { continue }
                     state.waiting[id] = nil
-                    outcomes.append((waiting, .success(door)))
+                    outcomes.append((waiting, .success(handle)))
                 case .fail:
                     guard !waiting.head.waitForReady else { continue }
                     state.waiting[id] = nil
@@ -190,7 +190,7 @@ final class ClientCore: Sendable {
 
     // MARK: From the subchannels
 
-    /// Records a subchannel's new state. `door` is set if it is ready.
+    /// Records a subchannel's new state. `handle` is set if the subchannel is ready.
     func changed(_ subchannel: Subchannel, _ new: Balancer.State, door: ClientDoor? = nil, failure: GRPCError? = nil) {
         state.withLock { state in
             guard let index = state.subchannels.firstIndex(where: { $0 === subchannel }) else {
@@ -205,17 +205,17 @@ final class ClientCore: Sendable {
     }
 
     /// Registers a connection. Returns false if the client has stopped.
-    func opened(_ door: ClientDoor) -> Bool {
+    func opened(_ handle: ClientDoor) -> Bool {
         state.withLock { state in
             guard !state.isClosed else { return false }
-            state.open[ObjectIdentifier(door)] = door
+            state.open[ObjectIdentifier(handle)] = handle
             return true
         }
     }
 
-    func closed(_ door: ClientDoor) {
+    func closed(_ handle: ClientDoor) {
         let waiting = state.withLock { state -> CheckedContinuation<Void, Never>? in
-            state.open[ObjectIdentifier(door)] = nil
+            state.open[ObjectIdentifier(handle)] = nil
             guard state.open.isEmpty else { return nil }
             defer { state.whenEmpty = nil }
             return state.whenEmpty
@@ -245,13 +245,13 @@ final class ClientCore: Sendable {
     }
 
     private func stop(with post: ClientPost) {
-        let (waiting, doors) = state.withLock { state in
+        let (waiting, handles) = state.withLock { state in
             state.isClosed = true
             defer { state.waiting = [:] }
             return (state.waiting.sorted { $0.key < $1.key }.map(\.value), Array(state.open.values))
         }
         for waiting in waiting { waiting.continuation.resume(throwing: Self.closed) }
-        for door in doors { door.mailbox.post(post) }
+        for handle in handles { handle.mailbox.post(post) }
     }
 
     /// Waits until the last connection has closed. Only one task may wait.
@@ -278,6 +278,5 @@ final class ClientCore: Sendable {
         }
     }
 
-    /// The state of each endpoint's connection, in list order.
     var states: [Balancer.State] { state.withLock { $0.balancer.states } }
 }

@@ -105,22 +105,21 @@ struct ClientPlace: Sendable {
     /// The lease to return to the endpoint table, if there is one.
     private let lease: (core: ClientCore, lease: EndpointTable.Lease)?
 
-    init(_ door: ClientDoor) {
-        self.door = door
+    init(_ handle: ClientDoor) {
+        self.door = handle
         lease = nil
     }
 
-    init(_ door: ClientDoor, _ lease: EndpointTable.Lease, of core: ClientCore) {
-        self.door = door
+    init(_ handle: ClientDoor, _ lease: EndpointTable.Lease, of core: ClientCore) {
+        self.door = handle
         self.lease = (core, lease)
     }
 
-    /// Records that the response of a streaming call has begun.
     func responded() {
         if let lease { lease.core.responded(lease.lease) }
     }
 
-    /// Returns the lease. `isJudged` says that `responded` has already counted a success.
+    /// Returns the lease to the endpoint table. `isRecorded` means that `responded` has already counted a success.
     func leave(_ outcome: Result<HTTP2Headers, GRPCError>, isJudged: Bool) {
         if let lease { lease.core.ended(lease.lease, outcome, isJudged: isJudged) }
     }

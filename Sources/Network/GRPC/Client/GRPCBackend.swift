@@ -3,7 +3,7 @@ import ApusPlacement
 /// A server in a client's list, with its load-balancing attributes.
 public struct GRPCBackend: Hashable, Sendable {
     public var endpoint: GRPCEndpoint
-    /// Share of the calls relative to the others, usually 100; 0 takes none. Pick-first ignores it.
+    /// The server's share of the calls relative to the others, usually 100; 0 means no calls. Pick-first ignores it.
     public var weight: Int
     /// Where the server runs, for `GRPCClientSettings.zone`.
     public var zone: String?
@@ -25,7 +25,6 @@ extension EndpointTable.Outcome {
     /// A deadline that passes sooner than this is not blamed on the server.
     static let blameAfter = Duration.milliseconds(500)
 
-    /// Classifies a failed call for the endpoint table.
     init(_ error: GRPCError, after duration: Duration) {
         self =
             switch (error.code, error.reach) {

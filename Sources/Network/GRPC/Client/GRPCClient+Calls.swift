@@ -17,8 +17,8 @@ extension GRPCClient {
     public func unaryResponse(
         raw path: String, _ message: ByteBuffer, options: GRPCCallOptions = GRPCCallOptions()
     ) async throws -> GRPCResponse<ByteBuffer> {
-        let answer = try await call(path, message, options)
-        return GRPCResponse(message: answer.message, headers: answer.headers, trailers: answer.trailers)
+        let response = try await call(path, message, options)
+        return GRPCResponse(message: response.message, headers: response.headers, trailers: response.trailers)
     }
 
     private func call(
@@ -75,15 +75,15 @@ extension GRPCClient {
         var state = RetryState(policy: policy)
         do {
             while true {
-                let place = try await place(for: head)
+                let connection = try await place(for: head)
                 let stream = ClientStream(
-                    head: head, previousAttempts: state.attempts - 1, place: place,
+                    head: head, previousAttempts: state.attempts - 1, place: connection,
                     limit: core.settings.maxReceiveBytes,
                     hasStreams: false)
                 do {
-                    let answer = try await attempt(stream, message)
+                    let response = try await attempt(stream, message)
                     if policy.maxAttempts > 1 { core.attemptEnded(isFailure: false) }
-                    return answer
+                    return response
                 } catch let error as GRPCError {
                     let decision = core.decide(&state, error, isCommitted: stream.headers != nil)
                     guard case .retry(let wait, _) = decision else { throw error }
@@ -100,7 +100,7 @@ extension GRPCClient {
             try await withCheckedThrowingContinuation { continuation in
                 stream.form = .unary(message, continuation)
                 stream.door.start(stream)
-                // An earlier cancellation was ignored, because the call had not started.
+                // Post the cancellation again, because the connection ignores one that arrives before the start.
                 if Task.isCancelled { stream.door.mailbox.post(.cancel(stream)) }
             }
         } onCancel: {
@@ -110,7 +110,7 @@ extension GRPCClient {
 
     /// Returns a ready connection, and waits for one if necessary.
     func place(for head: GRPCCallHead) async throws -> ClientPlace {
-        if let place = try core.pick(for: head) { return place }
+        if let connection = try core.pick(for: head) { return connection }
         guard let deadline = head.deadline else { return ClientPlace(try await core.waitForConnection(for: head)) }
         return ClientPlace(try await deadline.run { [core] in try await core.waitForConnection(for: head) })
     }

@@ -43,7 +43,7 @@ extension GRPCClient {
     /// Makes a streaming call to `path` ("package.Service/Method"), which is cancelled if it is still open when `body`
     /// returns. Retries follow `GRPCRetryPolicy` and resend the messages without involving `body`.
     ///
-    /// - Throws: `GRPCError`, and whatever else `body` throws; a `CancellationError` of `body` as the code `.cancelled`.
+    /// - Throws: `GRPCError`, or the error of `body`. A `CancellationError` from `body` becomes the code `.cancelled`.
     public func stream<Value: Sendable>(
         raw path: String, options: GRPCCallOptions = GRPCCallOptions(),
         _ body: (GRPCClientCall<ByteBuffer, ByteBuffer>) async throws -> Value

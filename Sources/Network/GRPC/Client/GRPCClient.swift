@@ -5,14 +5,14 @@ public import Logging
 import NIOPosix
 public import ServiceLifecycle
 
-/// A gRPC client: concurrent calls over one connection to each of its servers, opened when a call needs it and reopened when it
-/// was lost.
+/// A gRPC client, which multiplexes calls over one connection to each server. It opens a connection when a call needs
+/// it, and reopens a lost one.
 ///
 ///     try await GRPCClient.with("127.0.0.1:50051") { client in
 ///         let reply: HelloReply = try await client.unary("hello.Greeter/SayHello", request)
 ///     }
 ///
-/// Calls can be made before `run`; they wait for it if the resolver is needed.
+/// Calls can be made before `run`, but wait for it if their endpoints must come from the resolver.
 public final class GRPCClient: Service {
     let core: ClientCore
     let interceptors: [any GRPCClientInterceptor]

@@ -7,7 +7,7 @@ public protocol GRPCClientInterceptor: Sendable {
     ///
     /// - Throws: an error that fails the call without sending it.
     func began(_ head: inout GRPCCallHead) throws
-    /// The call is over; called once for each `began` that did not throw.
+    /// Called when the call has ended, once for each `began` that did not throw.
     func ended(_ head: GRPCCallHead, _ outcome: GRPCOutcome)
 }
 

@@ -12,9 +12,9 @@ public struct GRPCClientSettings: Sendable {
     public var balancer: Balancing?
     /// The client's zone, whose servers are preferred; nil treats all zones alike. Pick-first ignores it.
     public var zone: ZonePreference?
-    /// When a server that does worse than the others is ejected; nil: never. Pick-first ignores it.
+    /// The rules for ejecting a server that performs worse than the others; nil ejects none. Pick-first ignores it.
     public var outliers: OutlierConfiguration?
-    /// TLS with ALPN `h2`; nil for cleartext, with prior knowledge.
+    /// The TLS configuration, used with ALPN `h2`. Nil connects in plaintext, with HTTP/2 prior knowledge.
     public var tls: TLSConfiguration?
     /// The server's name for `:authority` and certificate verification; nil uses the endpoint's host.
     public var authority: String?
@@ -49,7 +49,7 @@ public struct GRPCClientSettings: Sendable {
 
     public init() {}
 
-    /// Nil for pick-first.
+    /// The configuration of the endpoint table; nil for pick-first.
     var table: EndpointTable.Configuration? {
         guard balancer != nil || balancing == .roundRobin else { return nil }
         return EndpointTable.Configuration(balancing: balancer ?? .roundRobin, zone: zone, outliers: outliers)

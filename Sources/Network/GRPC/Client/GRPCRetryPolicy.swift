@@ -47,7 +47,7 @@ struct RetryState {
     /// The attempts that failed before anything was sent.
     private var unsent = 0
     static let maximumUnsent = 100
-    /// An earlier attempt may have run.
+    /// Whether the server may have processed an earlier attempt.
     private var mayHaveRun = false
 
     init(policy: GRPCRetryPolicy) {
@@ -62,7 +62,8 @@ struct RetryState {
     ) -> Decision {
         if !error.mayRepeat { mayHaveRun = true }
         guard !isCommitted else { return .giveUp }
-        // Retry unsent calls immediately, and a stream that the server rejected once (A6, "Transparent Retries").
+        // Retry an unsent call immediately. Do the same for a stream that the server rejected, but only once (A6,
+        // "Transparent Retries").
         if error.reach == .notSent, error.code == .unavailable, unsent < Self.maximumUnsent {
             unsent += 1
             return .retry(after: .zero, isTransparent: true)
@@ -100,7 +101,7 @@ struct RetryState {
 /// Keeps retries from worsening an overload (A6, "Throttling Retry Attempts"). A failure costs a token, a success
 /// returns a fraction, and retries stop at half of `maxTokens`.
 struct RetryThrottle {
-    /// Must be positive.
+    /// The capacity of the token bucket, which must be positive.
     let maxTokens: Double
     /// The tokens that a success returns.
     let tokenRatio: Double

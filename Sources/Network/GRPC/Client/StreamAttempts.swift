@@ -47,13 +47,13 @@ final class StreamAttempts: Sendable {
         _ client: GRPCClient, _ head: GRPCCallHead, previousAttempts: Int
     ) async throws -> (ClientStream, MessagePipe) {
         let settings = client.core.settings
-        let place = try await client.place(for: head)
+        let connection = try await client.place(for: head)
         let stream = ClientStream(
-            head: head, previousAttempts: previousAttempts, place: place, limit: settings.maxReceiveBytes,
+            head: head, previousAttempts: previousAttempts, place: connection, limit: settings.maxReceiveBytes,
             hasStreams: true)
         let pipe = MessagePipe(port: stream, window: settings.http2.streamWindow)
         stream.form = .stream(pipe)
-        place.door.start(stream)
+        connection.door.start(stream)
         return (stream, pipe)
     }
 

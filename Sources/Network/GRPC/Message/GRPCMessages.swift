@@ -71,8 +71,8 @@ public struct GRPCMessageWriter<Element: Sendable>: Sendable {
         self.init(put, all: { for message in $0 { try await put(message) } }, tryPut: { _ in false })
     }
 
-    /// Sends a message, and waits while the peer is not reading. At most 64 KiB plus one message are buffered on the
-    /// way to the connection, and as much again in it.
+    /// Sends a message, and waits while the peer is not reading. At most 64 KiB plus one message are queued for the
+    /// connection, and the connection buffers the same amount again.
     ///
     /// - Throws: the `GRPCError` that ended the stream; `CancellationError` if the task or the call was cancelled.
     public func send(_ message: Element) async throws {

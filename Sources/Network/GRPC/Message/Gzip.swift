@@ -1,7 +1,7 @@
 import CZlib
 package import NIOCore
 
-/// gzip (RFC 1952) of single messages, by zlib.
+/// Compresses and decompresses single messages with gzip (RFC 1952), using zlib.
 package enum Gzip {
     /// The same level as other gRPC implementations.
     private static let level = 6

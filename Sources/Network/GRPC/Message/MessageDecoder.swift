@@ -36,10 +36,10 @@ struct MessageDecoder {
         pending.writeBuffer(&data)
     }
 
-    /// The next message; nil while it is incomplete.
+    /// Returns the next message, or nil while it is incomplete.
     ///
-    /// - Throws: `.resourceExhausted` as soon as the length is known to be above the limit, `.internalError` for a bad flag,
-    ///   or a compressed message when no encoding was named.
+    /// - Throws: `.resourceExhausted` as soon as the length is known to exceed the limit; `.internalError` for an
+    ///   invalid flag, or for a compressed message without a `grpc-encoding`.
     mutating func next() throws(GRPCError) -> ByteBuffer? {
         guard pending.readableBytes >= Self.prefixBytes else { return nil }
         let start = pending.readerIndex

@@ -1,4 +1,4 @@
-/// The errors for oversized messages. That for a received one has grpc-go's wording, which people search for.
+/// The errors for oversized messages. The error for a received message uses grpc-go's wording, which people search for.
 enum MessageLimit {
     static func receivedTooLarge(_ bytes: Int, limit: Int) -> GRPCError {
         GRPCError(

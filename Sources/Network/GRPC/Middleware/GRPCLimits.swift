@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusResilience
 
-/// Limits the concurrent calls over all connections of a server; one more is rejected with RESOURCE_EXHAUSTED.
+/// Limits the concurrent calls over all connections of a server. Further calls are rejected with RESOURCE_EXHAUSTED.
 public final class GRPCConcurrencyLimit: GRPCServerMiddleware {
     private let maximum: Int
     private let current = Locked(0)
@@ -30,7 +30,7 @@ public final class GRPCConcurrencyLimit: GRPCServerMiddleware {
     }
 }
 
-/// Bounds on deadlines: a call without one gets `standard`, and none has more than `maximum`.
+/// Bounds deadlines: a call without one gets the timeout `standard`, and no call gets more than `maximum`.
 public struct GRPCDeadlines: GRPCServerMiddleware, GRPCClientInterceptor {
     private let standard: Duration?
     private let maximum: Duration?

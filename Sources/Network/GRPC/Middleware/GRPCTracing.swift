@@ -1,7 +1,7 @@
 import ApusObservability
 
-/// Carries W3C Trace Context, and records a span for each call: a server continues the caller's trace as
-/// `TraceContext.current` of its handler and `GRPCRequestHead.trace`, a client sends a child of `TraceContext.active`.
+/// Propagates W3C Trace Context, and records a span for each call. A server continues the caller's trace in
+/// `TraceContext.current` and `GRPCRequestHead.trace`. A client sends a child of `TraceContext.active`.
 public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
     /// Only propagates the trace, for calls whose spans a host or a `ServiceClient` records.
     package static let carrying = GRPCTracing(records: false) { _ in true }

@@ -1,9 +1,9 @@
 import ApusPrimitives
 
-/// Counts the bytes that a server holds for its clients: incomplete requests, and responses that are not read yet. Shared by all
-/// connections of a server, and by all servers that are given the same budget.
+/// Counts the bytes that a server buffers for its clients: incomplete requests, and unread responses. A budget is
+/// shared by all connections of a server, and can be shared by several servers.
 public final class GRPCMemoryBudget: Sendable {
-    /// Above this, further bytes are rejected; each connection can exceed it by up to one message.
+    /// The limit above which further bytes are rejected. Each connection can exceed it by up to one message.
     public let limitBytes: Int
     private let used = Locked(0)
 

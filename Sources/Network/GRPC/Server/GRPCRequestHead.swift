@@ -37,7 +37,7 @@ public final class GRPCPeer: Sendable {
     public let certificate: NIOSSLCertificate?
     /// The peer's user ID, as reported by the kernel; nil unless it connected to a Unix socket.
     public let unixUser: UInt32?
-    /// Set with `GRPCServerSettings.mutualTLS`.
+    /// The peer's mesh identity, if `GRPCServerSettings.mutualTLS` is set.
     package let mesh: MutualPeer?
 
     public convenience init(address: SocketAddress?, certificate: NIOSSLCertificate?) {

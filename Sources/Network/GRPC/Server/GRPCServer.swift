@@ -54,7 +54,7 @@ public final class GRPCServer: Service {
     /// Serves the connections that `holdsConnections` kept waiting, and all later ones. Call it after `boundAddress` has returned.
     package func releaseConnections() { running.withLock { $0 }?.release() }
 
-    /// Serves until graceful shutdown or cancellation, and returns when all handlers have. A graceful shutdown sends
+    /// Serves until graceful shutdown or cancellation, and then waits for all handlers. A graceful shutdown sends
     /// GOAWAY and gives running calls up to `drainTimeout`; a cancellation ends them immediately.
     ///
     /// - Throws: if it cannot listen or set up TLS, or if it is run a second time.
@@ -113,7 +113,7 @@ public final class GRPCServer: Service {
         }
     }
 
-    /// True for a graceful shutdown, false for a cancellation.
+    /// Waits until the server must stop. Returns true for a graceful shutdown, and false for a cancellation.
     private static func waitForTheEnd() async -> Bool {
         do {
             try await gracefulShutdown()
@@ -142,8 +142,8 @@ public final class GRPCServer: Service {
                 .bind(host: settings.host, port: settings.port).get()
         } catch let error as IOError {
             // Keep the type `IOError`, because callers compare the error number.
-            let place: String = settings.unixSocketPath ?? "\(HostPort(host: settings.host, port: settings.port))"
-            throw IOError(errnoCode: error.errnoCode, reason: "cannot listen on \(place)")
+            let location: String = settings.unixSocketPath ?? "\(HostPort(host: settings.host, port: settings.port))"
+            throw IOError(errnoCode: error.errnoCode, reason: "cannot listen on \(location)")
         }
     }
 }
@@ -176,7 +176,6 @@ extension ServerConnection {
         try channel.pipeline.syncOperations.addHandler(chooser)
     }
 
-    /// Starts serving calls on an admitted channel.
     static func serve(_ channel: any Channel, _ core: ServerCore, opened: MonotonicTime) throws {
         let connection = ServerConnection(core: core, channel: channel, opened: opened)
         guard core.serves(channel, connection.door) else {

@@ -4,7 +4,7 @@ public protocol GRPCServerMiddleware: Sendable {
     ///
     /// - Throws: an error that fails the call without running its handler.
     func began(_ head: inout GRPCRequestHead) throws
-    /// The call is over, however it ended; called once for each `began` that did not throw.
+    /// Called when the call has ended for any reason, once for each `began` that did not throw.
     func ended(_ head: GRPCRequestHead, _ outcome: GRPCOutcome)
 }
 

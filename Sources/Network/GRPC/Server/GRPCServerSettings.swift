@@ -4,14 +4,14 @@ public import NIOSSL
 
 /// The address and limits of a server.
 public struct GRPCServerSettings: Sendable {
-    /// A name or an address; "0.0.0.0" or "::" for all.
+    /// The host name or address to listen on; "0.0.0.0" or "::" for all interfaces.
     public var host: String
-    /// 0 lets the system choose; `GRPCServer.boundAddress` says which.
+    /// The port to listen on. With 0 the system chooses one, which `GRPCServer.boundAddress` reports.
     public var port: Int
-    /// Listens on a Unix domain socket instead.
+    /// The path of a Unix domain socket to listen on, instead of `host` and `port`.
     public var unixSocketPath: String?
-    /// TLS with ALPN `h2`; nil for cleartext, with prior knowledge. With a trust root and `certificateVerification` it asks
-    /// clients for certificates.
+    /// The TLS configuration, used with ALPN `h2`; nil serves plaintext, with HTTP/2 prior knowledge. With a trust root
+    /// and `certificateVerification`, the server asks clients for certificates.
     public var tls: TLSConfiguration?
     /// Decides, on the event loop, whether to accept a client certificate that `tls` trusts. A client with a rejected
     /// certificate, or none, is disconnected. Nil accepts every client.
@@ -54,11 +54,12 @@ public struct GRPCServerSettings: Sendable {
     public var keepaliveInterval: Duration = .seconds(7200)
     /// The connection is closed if a ping gets no response within this time.
     public var keepaliveTimeout: Duration = .seconds(20)
-    /// A client that pings more often, while nothing is sent to it, is closed with "too_many_pings".
+    /// The minimum interval between a client's pings while nothing is sent to it. A client that pings more often is
+    /// disconnected with "too_many_pings".
     public var minimumPingInterval: Duration = .seconds(300)
     /// Whether `minimumPingInterval` also applies without a running call. If not, pings must then be two hours apart.
     public var permitsPingsWithoutCalls = false
-    /// Windows, streams, header lists, and the bounds on floods.
+    /// The HTTP/2 settings: flow-control windows, limits on streams and headers, and flood protection.
     public var http2 = HTTP2Configuration()
 
     public enum Handlers: Sendable {

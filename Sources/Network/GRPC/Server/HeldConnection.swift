@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Keeps an HTTP/2 connection waiting until the server is released.
+/// Keeps an HTTP/2 connection waiting until `GRPCServer.releaseConnections()` is called.
 ///
 /// The client gets no SETTINGS frame meanwhile, so its balancer does not count the connection as ready and uses other servers.
 final class HeldConnection: ChannelDuplexHandler, RemovableChannelHandler {

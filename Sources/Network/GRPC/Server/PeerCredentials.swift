@@ -24,12 +24,12 @@ struct PeerCredentials: Sendable {
         else { return nil }
         var found: PeerCredentials?
         #if os(Linux)
-            let answer: EventLoopFuture<PeerCredentials> = socket.unsafeGetSocketOption(
+            let option: EventLoopFuture<PeerCredentials> = socket.unsafeGetSocketOption(
                 level: SocketOptionLevel(SOL_SOCKET), name: SO_PEERCRED)
-            answer.assumeIsolated().whenSuccess { found = $0 }
+            option.assumeIsolated().whenSuccess { found = $0 }
         #else
-            let answer: EventLoopFuture<xucred> = socket.unsafeGetSocketOption(level: SOL_LOCAL, name: LOCAL_PEERCRED)
-            answer.assumeIsolated().whenSuccess { found = PeerCredentials(user: $0.cr_uid) }
+            let option: EventLoopFuture<xucred> = socket.unsafeGetSocketOption(level: SOL_LOCAL, name: LOCAL_PEERCRED)
+            option.assumeIsolated().whenSuccess { found = PeerCredentials(user: $0.cr_uid) }
         #endif
         return found
     }

@@ -11,7 +11,6 @@ struct ServerClock {
 
     /// The number of early pings that are tolerated (gRPC proposal A8).
     static let maximumStrikes = 2
-    /// The payload of our keep-alive pings.
     static let keepalivePing: UInt64 = 0x6170_7573_206B_6565
     private static let pingIntervalWithoutCalls = Duration.seconds(7200)
 

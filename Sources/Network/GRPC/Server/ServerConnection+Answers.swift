@@ -12,7 +12,7 @@ extension ServerConnection {
         _ handler: @escaping @Sendable (ByteBuffer, GRPCServerCall) async throws -> ByteBuffer
     ) {
         let context = GRPCServerCall(head: call.head)
-        let door = call.door
+        let connection = call.door
         let memory = core.settings.memory
         running += 1
         call.context = context
@@ -24,7 +24,7 @@ extension ServerConnection {
                 result = .failure(error)
             }
             memory.add(Self.counted(result))
-            door.mailbox.post(.answer(call, result))
+            connection.mailbox.post(.answer(call, result))
         }
     }
 
@@ -38,7 +38,7 @@ extension ServerConnection {
         let pipe = MessagePipe(port: call, window: http2.configuration.streamWindow)
         let compresses = call.compresses
         let limit = core.settings.maxSendBytes
-        let door = call.door
+        let connection = call.door
         call.context = context
         call.pipe = pipe
         running += 1
@@ -51,7 +51,7 @@ extension ServerConnection {
             } catch {
                 pipe.end(.failure(GRPCError(thrown: error)))
             }
-            door.mailbox.post(.returned(call))
+            connection.mailbox.post(.returned(call))
         }
     }
 
@@ -87,7 +87,6 @@ extension ServerConnection {
         }
     }
 
-    /// Sends the pending output of a streaming call.
     func send(_ call: ServerStream, _ pipe: MessagePipe) {
         guard call.phase == .open else { return }
         let outgoing = pipe.takeOutgoing()
@@ -127,7 +126,6 @@ extension ServerConnection {
         http2.sendHeaders(call.compresses ? templates.gzipHeaders : templates.headers, adding: fields, on: call.stream)
     }
 
-    /// Ends a call with the status OK.
     private func finish(_ call: ServerStream) throws(GRPCError) {
         var fields: HTTP2Headers?
         if !call.trailers.isEmpty {

@@ -101,7 +101,6 @@ extension ServerConnection {
         if call.decoder.pendingBytes > 0 { try core.settings.memory.check(heldBytes) }
     }
 
-    /// Removes the call's request bytes from the connection's count.
     func release(_ call: ServerStream) {
         heldBytes -= call.heldBytes
         call.heldBytes = 0
@@ -129,13 +128,13 @@ extension ServerConnection {
             guard let message = call.message else { return failWithoutMessage(call) }
             call.message = nil
             running += 1
-            let door = call.door
+            let connection = call.door
             let memory = core.settings.memory
             handler(
                 message, call.head,
                 GRPCAnswer { result in
                     memory.add(Self.counted(result))
-                    door.mailbox.post(.answer(call, result))
+                    connection.mailbox.post(.answer(call, result))
                 })
         case .unary(let handler):
             guard let message = call.message else { return failWithoutMessage(call) }
@@ -150,7 +149,7 @@ extension ServerConnection {
 }
 
 extension HTTP2Headers {
-    /// "application/grpc" in any case, alone or followed by a subtype or parameters.
+    /// Whether the content type is "application/grpc" (case-insensitive), optionally with a subtype or parameters.
     var isGRPC: Bool {
         withValue(of: .contentType) { value in
             let prefix: StaticString = "application/grpc"

@@ -6,7 +6,7 @@ import NIOCore
 import NIOSSL
 
 /// The server's side of a connection, which receives calls from the codec, runs their handlers and sends responses.
-// Safe: it is created and used on its event loop, and other threads reach it through `door`.
+// Safe: it is created and used on its event loop, and other threads reach it through `sharedHandle`.
 final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     let core: ServerCore
     private(set) var door: ServerDoor!
@@ -28,7 +28,7 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     private var own: ServerConnection?
 
     var clock: ServerClock
-    /// No call has an earlier deadline.
+    /// A lower bound on the deadlines of this connection's calls.
     var earliestDeadline = MonotonicTime.distantFuture
 
     init(core: ServerCore, channel: any Channel, opened: MonotonicTime) {
@@ -95,13 +95,13 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         release(call)
         if http2.openStreams == 0 { clock.idle(since: now) }
         guard call.phase != .closed else { return }
-        let wasAnswered = call.phase == .answered
+        let hadResponded = call.phase == .answered
         call.phase = .closed
         if let pipe = call.pipe {
             pipe.failed(GRPCError(.cancelled, "the call was aborted: \(reason)", reach: .unknown))
         }
         call.task?.cancel()
-        if !wasAnswered { ended(call, GRPCError(.cancelled, "the call was aborted: \(reason)")) }
+        if !hadResponded { ended(call, GRPCError(.cancelled, "the call was aborted: \(reason)")) }
     }
 
     // MARK: From other threads

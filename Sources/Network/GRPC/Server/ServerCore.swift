@@ -15,9 +15,8 @@ final class ServerCore: Sendable {
     let sslContext: NIOSSLContext?
     private let state = Locked(State())
 
-    /// An open connection.
     private enum Guest {
-        /// → `calls` if it turns out to be HTTP/2.
+        /// A connection with an unknown or different protocol. It becomes `calls` if it turns out to be HTTP/2.
         case other(any Channel)
         /// An HTTP/2 connection, which is tracked until its handlers have returned.
         case calls(ServerDoor)
@@ -46,13 +45,12 @@ final class ServerCore: Sendable {
 
     var isHolding: Bool { settings.holdsConnections && !state.withLock { $0.isReleased } }
 
-    /// Ends the wait of every `HeldConnection`.
     func release() {
-        let guests: [Guest] = state.withLock { state in
+        let connections: [Guest] = state.withLock { state in
             state.isReleased = true
             return Array(state.connections.values)
         }
-        for case .other(let channel) in guests {
+        for case .other(let channel) in connections {
             channel.pipeline.fireUserInboundEventTriggered(HeldConnection.Release())
         }
     }
@@ -67,10 +65,10 @@ final class ServerCore: Sendable {
     }
 
     /// Marks a connection as HTTP/2, which stays registered until `leave`. Returns false if the server is stopping.
-    func serves(_ channel: any Channel, _ door: ServerDoor) -> Bool {
+    func serves(_ channel: any Channel, _ handle: ServerDoor) -> Bool {
         state.withLock { state in
             guard !state.isDraining, state.connections[ObjectIdentifier(channel)] != nil else { return false }
-            state.connections[ObjectIdentifier(channel)] = .calls(door)
+            state.connections[ObjectIdentifier(channel)] = .calls(handle)
             return true
         }
     }
@@ -84,7 +82,9 @@ final class ServerCore: Sendable {
 
     private func remove(_ channel: any Channel, if condition: (Guest) -> Bool) {
         let waiting = state.withLock { state -> CheckedContinuation<Void, Never>? in
-            guard let guest = state.connections[ObjectIdentifier(channel)], condition(guest) else { return nil }
+            guard let connection = state.connections[ObjectIdentifier(channel)], condition(connection) else {
+                return nil
+            }
             state.connections[ObjectIdentifier(channel)] = nil
             guard state.connections.isEmpty else { return nil }
             defer { state.whenEmpty = nil }
@@ -93,7 +93,6 @@ final class ServerCore: Sendable {
         waiting?.resume()
     }
 
-    /// Returns whether `acceptsClient` allows the client's certificate, after the TLS handshake.
     func accepts(_ certificate: NIOSSLCertificate?, of channel: any Channel) -> Bool {
         guard let accepts = settings.acceptsClient else { return true }
         if let certificate, accepts(certificate) { return true }
@@ -105,9 +104,9 @@ final class ServerCore: Sendable {
 
     /// Stops accepting calls on every connection, and rejects new connections.
     func drain() {
-        for guest in guests(draining: true) {
-            switch guest {
-            case .calls(let door): door.mailbox.post(.drain)
+        for connection in guests(draining: true) {
+            switch connection {
+            case .calls(let handle): handle.mailbox.post(.drain)
             case .other(let channel): channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
             }
         }
@@ -115,9 +114,9 @@ final class ServerCore: Sendable {
 
     /// Ends every connection and cancels its handlers.
     func close() {
-        for guest in guests(draining: true) {
-            switch guest {
-            case .calls(let door): door.mailbox.post(.close)
+        for connection in guests(draining: true) {
+            switch connection {
+            case .calls(let handle): handle.mailbox.post(.close)
             case .other(let channel): channel.close(promise: nil)
             }
         }
@@ -156,10 +155,8 @@ final class ServerDoor: Sendable {
 enum ServerPost: Sendable {
     /// A unary handler has returned.
     case answer(ServerStream, Result<ByteBuffer, any Error>)
-    /// The pipe of a stream has something to send.
     case outgoing(ServerStream)
     case consumed(ServerStream, Int)
-    /// A streaming handler has returned.
     case returned(ServerStream)
     case drain
     case close

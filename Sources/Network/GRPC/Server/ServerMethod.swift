@@ -48,7 +48,6 @@ struct MethodTable: Sendable {
         return nil
     }
 
-    /// Returns the error for an unknown method.
     func missing(_ path: String) -> GRPCError {
         let parts = path.split(separator: "/", omittingEmptySubsequences: true)
         let service = parts.first.map(String.init) ?? ""
@@ -59,7 +58,8 @@ struct MethodTable: Sendable {
         return GRPCError(.unimplemented, message)
     }
 
-    /// FNV-1a over the length and the last 16 bytes, where paths differ. Clients cannot insert, so cannot flood it.
+    /// Computes FNV-1a over the length and the last 16 bytes, where paths differ. Clients cannot add entries, so hash
+    /// flooding is not a risk.
     @inline(__always)
     private static func hash(_ path: UnsafeRawBufferPointer) -> Int {
         var hash: UInt32 = 2_166_136_261 ^ UInt32(truncatingIfNeeded: path.count)

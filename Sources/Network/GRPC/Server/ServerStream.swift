@@ -2,7 +2,7 @@ import ApusPrimitives
 import NIOCore
 
 /// One call at a server.
-// Safe: only the connection's event loop touches its state. Other threads pass it on, and use `door` and `pipe`.
+// Safe: only the connection's event loop touches its state. Other threads pass it on, and use `connection` and `pipe`.
 final class ServerStream: @unchecked Sendable, MessagePort {
     enum Phase {
         /// The request is arriving, or the handler is running.

@@ -30,7 +30,7 @@ public struct GRPCCode: RawRepresentable, Hashable, Sendable {
         "INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED",
     ]
 
-    /// The name as the specification writes it, or the number of a code that it does not have.
+    /// The code's name in the specification, or its number if it is not a standard code.
     public var name: String {
         rawValue < UInt32(Self.names.count) ? Self.names[Int(rawValue)] : String(rawValue)
     }

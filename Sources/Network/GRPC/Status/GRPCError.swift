@@ -67,7 +67,6 @@ public struct GRPCError: Error, Sendable {
         details.append(try Google_Protobuf_Any(message: detail))
     }
 
-    /// Converts a handler's error to a status.
     init(thrown error: any Error) {
         switch error {
         case let error as GRPCError:

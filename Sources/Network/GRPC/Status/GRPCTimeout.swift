@@ -16,7 +16,7 @@ public enum GRPCTimeout {
         return "99999999H"
     }
 
-    /// One to eight ASCII digits and a unit; nil for anything else.
+    /// Parses one to eight ASCII digits and a unit. Returns nil for anything else.
     public static func decode(_ text: some Collection<UInt8>) -> Duration? {
         guard (2...9).contains(text.count) else { return nil }
         var value: Int64 = 0

@@ -101,7 +101,6 @@ extension MessagePipe {
 }
 
 extension MessagePipe.State {
-    /// Removes the waiting writers, in the order of their arrival.
     fileprivate mutating func takeWriters() -> [CheckedContinuation<Void, any Error>] {
         defer { writers = [:] }
         return writers.sorted { $0.key < $1.key }.map(\.value)
