@@ -9,7 +9,6 @@ import ServiceLifecycle
 
 /// The server of `apus dns`. It serves zone files, reloads them when they change, and steers names by site health.
 package final class AuthoritativeServer: Service {
-    /// The interval for refreshing the view of the sites.
     private static let viewInterval = Duration.milliseconds(100)
     /// A changed file is reloaded only after it has been stable for this long, since an editor may still be writing.
     private static let fileInterval = Duration.milliseconds(500)
@@ -56,7 +55,7 @@ package final class AuthoritativeServer: Service {
     @available(*, deprecated, message: "use reload()")
     package func requestReload() { Task { try? await reload() } }
 
-    /// Reads the files now, whether they look changed or not.
+    /// Reloads the files now, even if they appear unchanged.
     ///
     /// - Throws: as `DNSContent.init`. The responses then stay as they were.
     package func reload() async throws {

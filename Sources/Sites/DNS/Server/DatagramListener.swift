@@ -3,7 +3,7 @@ import CDatagrams
 import Foundation
 import NIOCore
 
-/// A UDP socket with a thread of its own, which reads, answers and writes in batches.
+/// A UDP socket with its own thread, which reads queries and writes responses in batches.
 final class DatagramListener: Sendable {
     private let descriptor: Int32
     private let isStopped = Locked(false)

@@ -20,10 +20,10 @@ struct ResponseLimiter {
         if counts.isEmpty { counts = Array(repeating: (0, 0, 0), count: Self.places) }
         let hostBits = 128 - (source.isIPv4 ? Self.networkBits.ipv4 : Self.networkBits.ipv6)
         let key = ((source.bits >> hostBits) << hostBits).hashValue
-        let (place, second) = (key & (Self.places - 1), Int32(truncatingIfNeeded: now.nanoseconds / 1_000_000_000))
-        if counts[place].key != key || counts[place].second != second { counts[place] = (key, second, 0) }
-        counts[place].count &+= 1
-        let excess = Int(counts[place].count) - limit
+        let (slot, second) = (key & (Self.places - 1), Int32(truncatingIfNeeded: now.nanoseconds / 1_000_000_000))
+        if counts[slot].key != key || counts[slot].second != second { counts[slot] = (key, second, 0) }
+        counts[slot].count &+= 1
+        let excess = Int(counts[slot].count) - limit
         return excess <= 0 ? .answer : excess % 2 == 1 ? .truncate : .drop
     }
 }

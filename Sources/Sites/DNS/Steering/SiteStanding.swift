@@ -5,15 +5,15 @@ enum SiteStanding: Comparable {
     case up
     /// This server's site is partitioned, and `whenCutOff` prefers this site.
     case preferredInCut
-    /// The same, but it was not accepting clients when it was last seen.
+    /// Like `preferredInPartition`, but the site was not accepting clients when it was last seen.
     case doubtfulInCut
-    /// It responds to probes, but no quorum has confirmed its condition yet.
+    /// The site responds to probes, but no quorum has confirmed its condition yet.
     case unconfirmed
-    /// It still serves the clients that arrive.
+    /// The site still serves the clients that arrive.
     case draining
-    /// It serves only requests that need no other site.
+    /// The site serves only requests that need no other site.
     case minority
-    /// Nothing is known of it.
+    /// Nothing is known about the site.
     case unheard
     case starting
     case down
@@ -27,8 +27,8 @@ enum SiteStanding: Comparable {
     init(of site: String, local: String?, view: SiteView, whenCutOff: SteeredName.CutOffAnswer) {
         let (condition, isReachable) = (view[site]?.condition ?? .unknown, view[site]?.isReachable ?? false)
         // Another site that is reachable and up has a majority of its own.
-        let isCutOff = Self.isCutOff(local, in: view) && !(site != local && isReachable && condition == .up)
-        if isCutOff {
+        let isPartitioned = Self.isCutOff(local, in: view) && !(site != local && isReachable && condition == .up)
+        if isPartitioned {
             let isBeyond = site != local && !isReachable
             // In an even split, the other side has no majority either, and is no better.
             let mayHaveMajority = 2 * view.sites.count { $0.name != local && !$0.isReachable } > view.sites.count
@@ -46,8 +46,8 @@ enum SiteStanding: Comparable {
         }
         self =
             switch condition {
-            case .up: isCutOff ? .minority : .up
-            case .unknown: isCutOff ? .minority : isReachable ? .unconfirmed : .unheard
+            case .up: isPartitioned ? .minority : .up
+            case .unknown: isPartitioned ? .minority : isReachable ? .unconfirmed : .unheard
             case .draining: .draining
             case .minority: .minority
             case .starting: .starting

@@ -31,7 +31,7 @@ struct SteeredName: Sendable {
     var whenCutOff = CutOffAnswer.others
 }
 
-/// What steering needs to know of a site.
+/// The attributes of a site that steering uses.
 package struct SteeredSite: Sendable {
     /// In degrees.
     package typealias Location = (latitude: Double, longitude: Double)

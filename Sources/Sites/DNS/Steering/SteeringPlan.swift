@@ -11,11 +11,10 @@ struct SteeringPlan: Sendable {
         let records: [DNSRecord]
     }
 
-    /// The candidates for one address family.
     struct Pool {
         /// The sites of the best rank, in the order for a client whose location is unknown.
         var candidates: [Candidate] = []
-        /// The addresses of all of them if none is known to be up, so that clients can try each.
+        /// The addresses of all candidates if none is known to be up, so that clients can try each.
         var everything: [DNSRecord]?
     }
 
@@ -30,7 +29,7 @@ struct SteeringPlan: Sendable {
     init(_ name: SteeredName, local: String?, view: SiteView) {
         (self.name, self.local, self.view) = (name, local, view)
         var sites = name.sites.map {
-            (site: $0, standing: SiteStanding(of: $0.name, local: local, view: view, whenCutOff: name.whenCutOff))
+            (site: $0, rank: SiteStanding(of: $0.name, local: local, view: view, whenCutOff: name.whenCutOff))
         }
         if name.method == .distance || name.method == .latency {
             sites.sort { latency(of: $0.site.name) < latency(of: $1.site.name) }
@@ -102,18 +101,18 @@ struct SteeringPlan: Sendable {
         return (first, next, excess / (1 - name.maximumLoad))
     }
 
-    /// The server's own site is the nearest, whatever a busy machine measures.
+    /// Returns a site's latency for ranking. The server's own site is always nearest, even on a busy machine.
     private func latency(of site: String) -> Int64 { site == local ? -1 : view[site]?.latency?.nanoseconds ?? .max }
 
-    private func makePool(addressBytes: Int, from sites: [(site: SteeredSite, standing: SiteStanding)]) -> Pool {
+    private func makePool(addressBytes: Int, from sites: [(site: SteeredSite, rank: SiteStanding)]) -> Pool {
         let able = sites.filter { $0.site.addresses.contains { $0.count == addressBytes } }
         // Leave the pool empty if only the other address family has healthy sites, so that clients use that one.
-        guard let best = able.map(\.standing).min(), best != .down || sites.allSatisfy({ $0.standing == .down }),
-            best == .up || !sites.contains(where: { $0.standing == .up })
+        guard let best = able.map(\.rank).min(), best != .down || sites.allSatisfy({ $0.rank == .down }),
+            best == .up || !sites.contains(where: { $0.rank == .up })
         else {
             return Pool()
         }
-        var chosen = able.filter { $0.standing == best }.map(\.site)
+        var chosen = able.filter { $0.rank == best }.map(\.site)
         if chosen.contains(where: { $0.weight > 0 }) { chosen.removeAll { $0.weight == 0 } }
         let candidates = chosen.map { site in
             let load = view[site.name]?.load ?? 0

@@ -11,7 +11,7 @@ struct ClientSubnet {
     /// Nil if the client wants no part of its address to be used.
     let address: ClientAddress?
 
-    /// Nil if it is malformed, which must be answered with a format error (7.2.1).
+    /// Returns nil for a malformed option, which requires a FORMERR response (7.2.1).
     init?(_ option: ByteBuffer) {
         var prefix = option
         guard let (family, source, scope) = prefix.readMultipleIntegers(as: (UInt16, UInt8, UInt8).self), scope == 0,

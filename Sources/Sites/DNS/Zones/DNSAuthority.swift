@@ -30,7 +30,7 @@ final class DNSAuthority: Sendable {
                 (response.code, response.authorities) = (.noSuchName, zone.denial)
                 return response
             }
-            // The parent's side of a cut has the DS record (RFC 4035, 3.1.4.1).
+            // The DS record of a delegation is served by the parent zone (RFC 4035, 3.1.4.1).
             if let cut = node.cut, cut != name || query.type != .delegationSigner,
                 let servers = zone.nodes[cut]?[.nameServer]
             {
@@ -83,13 +83,13 @@ final class DNSAuthority: Sendable {
                 ? content.networks.locate(subnet: query.subnet?.address, resolver: source) : NetworkTable.Match()
             records = plan.records(query.type == .any ? plan.firstType : query.type, region: found.region, luck: luck)
             if records.isEmpty {
-                // The site that has such an address may be back soon.
+                // Shorten the negative TTL, because a site with an address of this type may recover soon.
                 denial[0].timeToLive = min(denial[0].timeToLive, plan.name.timeToLive)
             } else {
                 response.scopeBits = found.scopeBits
             }
         } else if let set = query.type == .any ? node.sets.first : node[query.type] {
-            // One set answers ANY (RFC 8482, 4.1).
+            // A single record set suffices for an ANY query (RFC 8482, 4.1).
             records = set.records
             response.additionals = set.additionals
         }

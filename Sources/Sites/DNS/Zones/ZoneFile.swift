@@ -97,7 +97,7 @@ struct ZoneFile {
             scope.origin = try reader.name("the origin")
         case "$TTL": defaultTimeToLive = try reader.timeToLive()
         case "$GENERATE": try generate(&reader, in: path)
-        // It only matters in a dump of a cache.
+        // `$DATE` matters only in a cache dump, so its value is ignored.
         case "$DATE": _ = try reader.read(.timestamp, "the date")
         case "$INCLUDE":
             let file: String = String(decoding: try reader.word("the file").raw.prefix(Int(PATH_MAX)), as: UTF8.self)
