@@ -71,7 +71,7 @@ package struct CrossSiteGuard: Sendable {
             return !origins.contains { Self.matches(origin, pattern: $0) }
         }
         guard let site, site != "none", !origins.contains("*") else { return false }
-        // A link that a person follows: the page that has the link cannot read the response.
+        // Allow following a link, because the page that contains the link cannot read the response.
         return
             !(isRead && header("sec-fetch-mode") == "navigate" && header("sec-fetch-dest") ?? "document" == "document")
     }

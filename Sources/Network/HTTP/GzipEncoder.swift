@@ -26,10 +26,10 @@ package final class GzipEncoder {
     }
 
     /// Compresses and flushes a chunk, so that the output so far decodes to all of the input so far.
-    package func encode(_ piece: ByteBuffer, isLast: Bool) -> ByteBuffer {
+    package func encode(_ chunk: ByteBuffer, isLast: Bool) -> ByteBuffer {
         var output = ByteBuffer()
-        let room = Int(deflateBound(stream, UInt(piece.readableBytes))) + 16
-        piece.withUnsafeReadableBytes { input in
+        let room = Int(deflateBound(stream, UInt(chunk.readableBytes))) + 16
+        chunk.withUnsafeReadableBytes { input in
             stream.pointee.next_in = UnsafeMutablePointer(
                 mutating: input.baseAddress?.assumingMemoryBound(to: UInt8.self))
             stream.pointee.avail_in = UInt32(input.count)

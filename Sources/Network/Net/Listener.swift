@@ -39,7 +39,7 @@ package struct Listener: Sendable {
         }
     }
 
-    /// Until the task is cancelled; then it closes all connections.
+    /// Accepts connections until the task is cancelled, and then closes all of them.
     package func run(
         host: String, port: Int, group: any EventLoopGroup, listening: @Sendable (SocketAddress) -> Void
     ) async throws {

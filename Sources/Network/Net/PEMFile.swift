@@ -30,7 +30,7 @@ package struct PEMFile {
 
     /// - Parameter path: names the origin of the bytes in errors.
     package init(_ data: [UInt8], path: String) {
-        // The text before a block names people and places, in any encoding.
+        // The text before a block may contain names in any encoding.
         let text = (try? TextFile.decode(data)) ?? String(decoding: data, as: UTF8.self)
         let lines = text.split(whereSeparator: \.isNewline).map(\.trimmed)
         self.path = path
@@ -38,7 +38,7 @@ package struct PEMFile {
         kinds = lines.filter { $0.hasPrefix("-----BEGIN ") }.map { String($0.dropFirst(11).prefix { $0 != "-" }) }
     }
 
-    /// In their order.
+    /// Returns the certificates, in the order of the file.
     ///
     /// - Throws: `Unusable` when there is none, or a damaged one.
     package func certificates() throws(Unusable) -> [NIOSSLCertificate] {
@@ -48,7 +48,7 @@ package struct PEMFile {
         } catch { throw damaged("certificate", error) }
     }
 
-    /// The first one.
+    /// Returns the first private key.
     ///
     /// - Throws: `Unusable` when there is none, or one that cannot be used.
     package func privateKey(passphrase: String? = nil) throws(Unusable) -> NIOSSLPrivateKey {

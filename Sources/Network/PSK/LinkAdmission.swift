@@ -1,13 +1,13 @@
-/// Bounds the connections of a listener. Those that have not proved the key have a bound of their own, and a newcomer always gets
-/// a slot among them, so strangers can neither take a peer's slot nor keep a peer from its handshake.
+/// Limits the connections of a listener. Unauthenticated connections have a separate limit, and a new one always gets a
+/// slot, so that an attacker can neither take a peer's slot nor block a peer's handshake.
 package struct LinkAdmission<Connection> {
     package let maxAuthenticated: Int
     package let maxUnauthenticated: Int
 
-    /// By source address, the oldest first.
+    /// The unauthenticated connections by source address, oldest first.
     private var unauthenticated: [String: [(id: Int, connection: Connection)]] = [:]
     private var unauthenticatedCount = 0
-    /// By ID, which grows with each connection.
+    /// The authenticated connections by ID. IDs increase with each connection.
     package private(set) var authenticated: [Int: Connection] = [:]
     private var lastID = 0
 

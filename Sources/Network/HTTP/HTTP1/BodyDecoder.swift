@@ -156,7 +156,7 @@ package struct ChunkedDecoder {
             guard byte == ASCII.lineFeed else { throw Malformed() }
             state = .ended
         case .data, .ended:
-            throw Malformed()  // next() never hands these a byte
+            throw Malformed()  // `next` never passes a byte to this function in these states.
         }
     }
 

@@ -60,7 +60,6 @@ public final class HTTP1ClientHandler: ChannelInboundHandler {
         }
     }
 
-    /// Returns whether the response is complete.
     private func readResponse() throws -> Bool {
         if decoder == nil {
             guard case .complete(let length) = input.withUnsafeReadableBytes({ scanner.scan($0) }),

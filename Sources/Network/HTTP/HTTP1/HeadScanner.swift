@@ -6,7 +6,7 @@
     import Darwin
 #endif
 
-/// Finds the blank line that ends a head, looking at each byte once however the bytes arrive.
+/// Finds the blank line that ends a message head. It scans each byte only once, however the input is split.
 package struct HeadScanner {
     package enum Result: Equatable {
         case more

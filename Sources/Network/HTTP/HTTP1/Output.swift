@@ -36,14 +36,14 @@ package final class Output {
     }
 
     /// Appends part of a body, with chunked framing if `chunked` is set.
-    package func append(_ piece: ByteBuffer, chunked: Bool, to context: ChannelHandlerContext) {
-        if chunked { pending.writeString(String(piece.readableBytes, radix: 16) + "\r\n") }
-        if piece.readableBytes <= Self.maxCopy {
-            pending.writeImmutableBuffer(piece)
+    package func append(_ chunk: ByteBuffer, chunked: Bool, to context: ChannelHandlerContext) {
+        if chunked { pending.writeString(String(chunk.readableBytes, radix: 16) + "\r\n") }
+        if chunk.readableBytes <= Self.maxCopy {
+            pending.writeImmutableBuffer(chunk)
         } else {
             writePending(to: context)
             needsFlush = true
-            context.write(NIOAny(piece), promise: nil)
+            context.write(NIOAny(chunk), promise: nil)
         }
         if chunked { pending.writeStaticString("\r\n") }
         if pending.readableBytes >= Self.maxPending { writePending(to: context) }

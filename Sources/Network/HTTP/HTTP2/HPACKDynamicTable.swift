@@ -13,7 +13,7 @@ struct HPACKDynamicTable: Sendable {
         var size: Int { nameCount + valueCount + 32 }
     }
 
-    /// What an entry costs besides its bytes (RFC 7541, section 4.1).
+    /// The size that an entry adds besides its name and value (RFC 7541, section 4.1).
     static let overhead = 32
 
     private var bytes: [UInt8] = []

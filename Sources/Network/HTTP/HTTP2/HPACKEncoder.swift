@@ -26,7 +26,6 @@ struct HPACKEncoder: Sendable {
     /// Changes whenever an index may stand for another field than before.
     private(set) var generation: UInt32 = 0
 
-    /// Applies the peer's SETTINGS_HEADER_TABLE_SIZE.
     mutating func setPeerLimit(_ limit: Int) {
         let limit = min(limit, Self.tableBytes)
         guard limit != maxSize || lowestLimit != nil else { return }
@@ -42,7 +41,6 @@ struct HPACKEncoder: Sendable {
         generation &+= 1
     }
 
-    /// Whether the next block has to begin with a table size update.
     var owesUpdate: Bool { lowestLimit != nil }
 
     /// Returns an upper bound on the encoded size of `headers`.

@@ -1,6 +1,5 @@
 /// Huffman coding of strings (RFC 7541, section 5.2).
 enum HPACKHuffman {
-    /// Returns the encoded length of `bytes`.
     static func encodedCount(_ bytes: UnsafeRawBufferPointer) -> Int {
         let lengths = HPACKHuffmanCode.standard.lengths
         return lengths.withUnsafeBufferPointer { lengths in

@@ -1,7 +1,7 @@
 /// The Huffman code of HPACK (RFC 7541, appendix B). The tables are computed from the code lengths alone, because the
 /// code is canonical: codes of one length are consecutive, in the order of their symbols.
 struct HPACKHuffmanCode: Sendable {
-    /// Bits of the index of `short`.
+    /// The number of bits that index the `short` table.
     static let shortBits = 11
     static let endOfString = 256
     static let longest = 30

@@ -5,8 +5,8 @@ enum HPACKInteger {
     /// The maximum number of continuation bytes. Any more could only be leading zeros.
     private static let maxContinuation = 5
 
-    /// Reads an integer below 2³² at `position`, whose first byte has `prefixBits` of it; nil when the block ends
-    /// within it or it is larger.
+    /// Reads an integer at `position`, which starts in the low `prefixBits` bits of the first byte. Returns nil if it
+    /// is truncated, or not below 2³².
     @inline(__always)
     static func decode(_ block: UnsafeRawBufferPointer, _ position: inout Int, prefixBits: Int) -> Int? {
         let mask = (1 << prefixBits) - 1

@@ -21,7 +21,6 @@ struct HPACKScratch: ~Copyable {
         return fresh
     }
 
-    /// Frees the buffer if it is larger than `keptBytes`.
     mutating func trim() {
         guard capacity > Self.keptBytes else { return }
         base?.deallocate()

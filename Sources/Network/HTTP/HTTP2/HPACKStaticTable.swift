@@ -1,5 +1,5 @@
 /// The static table of HPACK (RFC 7541, appendix A). Indices begin at 1.
-// Safe: what `entries` points to is never written to again.
+// Safe: the memory that `entries` points to is never written after initialization.
 struct HPACKStaticTable: @unchecked Sendable {
     struct Entry {
         let name: StaticString

@@ -1,5 +1,5 @@
-/// Remembers how the last streams ended, because RFC 9113, section 5.1 treats a late frame accordingly. Bounded: a
-/// stream that closed before `capacity` others did counts as never opened.
+/// Remembers how the most recent streams ended, which decides how a late frame is handled (RFC 9113, section 5.1). It
+/// keeps only `capacity` streams, and treats older ones as never opened.
 struct HTTP2ClosedStreams: Sendable {
     enum Ending: UInt8, Sendable {
         /// The peer sent END_STREAM or RST_STREAM, so a further frame from it is an error.

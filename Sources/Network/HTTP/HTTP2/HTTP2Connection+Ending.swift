@@ -2,7 +2,6 @@ public import ApusPrimitives
 import NIOCore
 
 extension HTTP2Connection {
-    /// The payload of the ping in a graceful shutdown.
     static var drainPing: UInt64 { 0x6170_7573_2064_7261 }
 
     /// Begins a graceful shutdown: no new streams are opened, and `drained` follows when the last has closed. A server

@@ -106,10 +106,10 @@ extension HTTP2Connection {
         var type = HTTP2FrameType.headers
         var flags = endStream ? HTTP2Flags.endStream : 0
         while block.readableBytes > 0 {
-            var piece = block.readSlice(length: min(block.readableBytes, peer.maxFrameSize))!
+            var fragment = block.readSlice(length: min(block.readableBytes, peer.maxFrameSize))!
             if block.readableBytes == 0 { flags |= HTTP2Flags.endHeaders }
-            output.writeFrameHeader(length: piece.readableBytes, type, flags: flags, streamID: id)
-            output.writeBuffer(&piece)
+            output.writeFrameHeader(length: fragment.readableBytes, type, flags: flags, streamID: id)
+            output.writeBuffer(&fragment)
             (type, flags) = (HTTP2FrameType.continuation, 0)
         }
     }

@@ -19,11 +19,11 @@ extension HTTP2Connection {
         return HTTP2Template(index: Int32(templates.count - 1))
     }
 
-    /// At a client: opens a stream with a request. Pseudo fields come first, in `template` where it is given.
+    /// Opens a client's stream and sends the request headers. Pseudo fields come first, in `template` if there is one.
     public mutating func openStream(
         _ template: HTTP2Template? = nil, adding fields: HTTP2Headers? = nil, endStream: Bool = false
     ) throws(HTTP2OpenRefusal) -> HTTP2Stream {
-        if let refusal { throw refusal }
+        if let error = refusal { throw error }
         lastStreamID = lastStreamID == 0 ? 1 : lastStreamID + 2
         let id = lastStreamID
         let slot = streams.open(
@@ -40,7 +40,7 @@ extension HTTP2Connection {
         return streams.openCount >= peer.maxConcurrentStreams ? .tooManyStreams : nil
     }
 
-    /// At a server: begins the response, `:status` first. False when the stream is closed or has its response already.
+    /// Sends a server's response headers, `:status` first. Returns false if the stream is closed or has a response.
     @discardableResult
     public mutating func sendHeaders(
         _ template: HTTP2Template? = nil, adding fields: HTTP2Headers? = nil, on stream: HTTP2Stream,
@@ -53,7 +53,7 @@ extension HTTP2Connection {
         return true
     }
 
-    /// At a server: a 1xx response, `:status` first. Nothing happens when the stream is closed or has its final response.
+    /// Sends a server's 1xx response, `:status` first. Does nothing if the stream is closed or has its final response.
     package mutating func sendInformational(_ fields: HTTP2Headers, on stream: HTTP2Stream) {
         guard let slot = streams.slot(of: stream), !streams[slot].flags.contains(.headSent) else { return }
         writeHeaders(HTTP2FieldSource(template: nil, list: fields), stream.id, endStream: false)

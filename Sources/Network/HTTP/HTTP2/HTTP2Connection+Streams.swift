@@ -4,7 +4,7 @@ extension HTTP2Connection {
     /// Returns whether this stream ID is no longer idle, because it was opened or skipped.
     func isPast(_ id: UInt32) -> Bool { id % 2 == 1 && id <= max(lastStreamID, ignoredStreamID) }
 
-    /// Counts a frame for a stream that has closed; false when there were too many, and the connection has failed.
+    /// Counts a frame for a closed stream. If there were too many, it fails the connection and returns false.
     mutating func countLate() -> Bool {
         if guards.late.take(now: now) { return true }
         fail(.enhanceYourCalm, "too many frames on closed streams: limits.late")
@@ -18,7 +18,7 @@ extension HTTP2Connection {
         closedStreams.add(id, .byUs)
     }
 
-    /// Resets a stream after a protocol violation. It counts as a reset by the peer, which costs us the same.
+    /// Resets a stream after a protocol violation. This counts against the peer's reset limit, since it costs as much.
     mutating func breach(_ slot: Int32, _ code: HTTP2ErrorCode, _ reason: String) {
         guard guards.resets.take(now: now) else {
             fail(.enhanceYourCalm, "too many streams with protocol errors: limits.resets")

@@ -67,7 +67,7 @@ public struct HTTP2Connection: ~Copyable, Sendable {
     public internal(set) var queuedBytes = 0
     /// The bytes that have gone from those queues to the output so far. A reset drops bytes without counting them.
     package internal(set) var dequeuedBytes: Int = 0
-    /// Set when HEADERS or DATA are written. Its reader clears it.
+    /// Set when HEADERS or DATA are written. The code that reads this flag clears it.
     package var hasSentOnStreams = false
     /// The ends of the round-robin list of slots that have data to send; -1 if it is empty.
     var firstListed: Int32 = -1

@@ -1,4 +1,4 @@
-/// The reason that a RST_STREAM or GOAWAY frame gives (RFC 9113, section 7). Open: a peer may send codes of its own.
+/// The error code of a RST_STREAM or GOAWAY frame (RFC 9113, section 7). A peer may also send non-standard codes.
 public struct HTTP2ErrorCode: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
     public var rawValue: UInt32
 

@@ -5,8 +5,8 @@ public import NIOCore
 /// Each stream yields `headers` (after any `informational`, at a client), then `data`, then `trailers` if the peer sent
 /// any. Every stream ends with exactly one `closed`, however it ended.
 public enum HTTP2Event: Sendable {
-    /// A request (at a server; it opens the stream) or the final response (at a client) begins. The pseudo fields are
-    /// there and valid, as RFC 9113, section 8.3 requires. `endStream`: there is no body.
+    /// The headers of a request (at a server, where they open the stream) or of the final response (at a client). The
+    /// pseudo fields are present and valid (RFC 9113, section 8.3). `endStream` means that there is no body.
     case headers(HTTP2Stream, HTTP2Headers, endStream: Bool)
     /// At a client: a 1xx response; the final one follows.
     case informational(HTTP2Stream, HTTP2Headers)
@@ -28,10 +28,10 @@ public enum HTTP2Event: Sendable {
     /// The peer sent GOAWAY. It did not process streams above `lastStreamID`, as their `closed` events report, and the
     /// others continue. `debugData` is truncated to `HTTP2Limits.debugDataBytes`.
     case goingAway(lastStreamID: UInt32, HTTP2ErrorCode, debugData: ByteBuffer)
-    /// The last stream of a connection that shuts down has closed: write what is left, then close.
+    /// The last stream has closed during a shutdown. Write the remaining output, then close the transport.
     case drained
-    /// The connection has ended, by an error of the peer (GOAWAY is in the output) or by the transport's end. Every open
-    /// stream was closed before this event. Nothing follows: write what is left, then close.
+    /// The connection has ended, after an error of the peer (GOAWAY is in the output) or the end of the transport. All
+    /// streams have closed, and no event follows. Write the remaining output, then close the transport.
     case failed(HTTP2Failure)
 }
 

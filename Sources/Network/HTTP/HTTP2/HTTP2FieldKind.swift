@@ -1,6 +1,6 @@
 import ApusText
 
-/// What RFC 9113, section 8.2 says about a field name.
+/// The classification of a field name under RFC 9113, section 8.2.
 enum HTTP2FieldKind: UInt8 {
     case regular
     /// One of the pseudo fields that are defined for requests and responses.

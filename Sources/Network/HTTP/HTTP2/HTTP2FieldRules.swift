@@ -2,9 +2,7 @@
 struct HTTP2FieldRules {
     enum Kind { case request, response, trailers }
 
-    /// The rule that was broken first.
     private(set) var fault: StaticString?
-    /// The list is longer than our limits.
     var isTooLong = false
     private(set) var contentLength: Int?
     private var pseudo: UInt8 = 0

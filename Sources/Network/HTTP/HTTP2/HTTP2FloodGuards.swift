@@ -1,13 +1,13 @@
 /// The token buckets for the rates in `HTTP2Limits`.
 struct HTTP2FloodGuards: Sendable {
-    /// DATA bytes that earn a ping back.
+    /// The number of DATA bytes that refund one ping token.
     static let bytesPerPing = 1_024
-    /// WINDOW_UPDATE frames that a DATA frame of ours earns back; it also earns a ping.
+    /// The WINDOW_UPDATE tokens that each sent DATA frame refunds. It also refunds one ping token.
     static let updatesPerData = 4
-    /// A DATA frame of ours below this size earns nothing if it exhausts the stream's window.
+    /// A sent DATA frame below this size refunds no tokens if it exhausts the stream's window.
     static let dribbleBytes = 256
 
-    /// Frames that may come late for each stream that closes.
+    /// The tokens for late frames that each closed stream refunds.
     static let latePerStream = 4
 
     var resets: HTTP2TokenBucket

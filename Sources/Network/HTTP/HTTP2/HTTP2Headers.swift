@@ -184,7 +184,7 @@ extension HTTP2Headers {
 }
 
 extension HTTP2Headers: CustomStringConvertible {
-    /// One `name: value` a line.
+    /// The fields, with one `name: value` on each line.
     public var description: String {
         (0..<count).map { "\(name(at: $0)): \(value(at: $0))" }.joined(separator: "\n")
     }

@@ -18,16 +18,16 @@ public struct HTTP2Limits: Sendable {
     public var resets = Rate(burst: 1_000, perSecond: 500)
     /// SETTINGS frames, each of which must be acknowledged (CVE-2019-9515).
     public var settings = Rate(burst: 64, perSecond: 8)
-    /// PING frames, each of which must be answered (CVE-2019-9512). Every HEADERS frame, every 1 KiB of DATA and every
-    /// DATA frame of ours earns one back, because peers measure the bandwidth with pings.
+    /// PING frames, each of which must be acknowledged (CVE-2019-9512). Every HEADERS frame, every 1 KiB of DATA and
+    /// every sent DATA frame refunds one token, because peers measure the bandwidth with pings.
     public var pings = Rate(burst: 256, perSecond: 16)
     /// DATA frames without data that do not end the stream (CVE-2019-9518).
     public var emptyData = Rate(burst: 128, perSecond: 16)
-    /// WINDOW_UPDATE frames. What we send earns them back: four for every DATA frame.
+    /// WINDOW_UPDATE frames. Every sent DATA frame refunds four tokens.
     public var windowUpdates = Rate(burst: 4_096, perSecond: 1_024)
     /// PRIORITY frames, and frames of a type that RFC 9113 does not know: both are ignored, and cost time.
     public var ignored = Rate(burst: 1_024, perSecond: 128)
-    /// Frames for closed streams. Each stream that closes earns four, for frames that were already in flight.
+    /// Frames for closed streams. Each stream that closes refunds four tokens, for frames that were already in flight.
     public var late = Rate(burst: 4_096, perSecond: 1_024)
 
     /// Bytes of one compressed field block, over all its frames (CONTINUATION flood, CVE-2024-27316).
@@ -39,7 +39,7 @@ public struct HTTP2Limits: Sendable {
     public var headerListBytes = 16 * 1024
     /// Fields of one list; more of them reset the stream.
     public var headerFields = 256
-    /// Bytes of debug data that are kept of a GOAWAY.
+    /// The maximum bytes of debug data that are kept from a GOAWAY frame.
     public var debugDataBytes = 1024
     /// Entries of one SETTINGS frame.
     public var settingsEntries = 64

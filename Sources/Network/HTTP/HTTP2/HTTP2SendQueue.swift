@@ -14,17 +14,17 @@ struct HTTP2SendQueue: Sendable {
 
     var isEmpty: Bool { count == 0 }
 
-    mutating func append(_ piece: ByteBuffer) {
-        let size = piece.readableBytes
+    mutating func append(_ chunk: ByteBuffer) {
+        let size = chunk.readableBytes
         guard size > 0 else { return }
         count += size
         guard size <= Self.copiedBytes else {
-            pieces.append(piece)
+            pieces.append(chunk)
             ownsLast = false
             return
         }
         let last = own(size)
-        pieces[last].writeImmutableBuffer(piece)
+        pieces[last].writeImmutableBuffer(chunk)
     }
 
     /// Appends a gRPC message with its five-byte prefix.

@@ -9,7 +9,7 @@ struct HTTP2StreamState: Sendable {
         static let headSent = Flags(rawValue: 1 << 1)
         /// The peer has ended its direction: half-closed (remote).
         static let endReceived = Flags(rawValue: 1 << 2)
-        /// The application has ended its direction; what is queued is still sent.
+        /// The application has finished sending; queued data is still sent.
         static let endQueued = Flags(rawValue: 1 << 3)
         /// END_STREAM is in the output: half-closed (local).
         static let endSent = Flags(rawValue: 1 << 4)
@@ -34,7 +34,7 @@ struct HTTP2StreamState: Sendable {
     var unread = 0
     /// Bytes to give back to the peer with the next WINDOW_UPDATE.
     var credit = 0
-    /// Bytes of the body that the peer's content-length still promises; -1 when there is none.
+    /// The body bytes that are still expected according to `content-length`; -1 without that field.
     var contentLeft = -1
     var queue = HTTP2SendQueue()
     /// Fields to be sent after the queue.

@@ -5,9 +5,8 @@ struct HTTP2StreamTable: ~Copyable {
     private var capacity = Self.firstCapacity
     private(set) var slotCount: Int32 = 0
     private var free: [Int32] = []
-    /// Slot + 1 by hash of the number; 0 is empty. A power of two in size, at most half full.
+    /// Maps the hash of a stream ID to its slot + 1, with 0 for empty. It has 2ⁿ entries, and is at most half full.
     private var index: [Int32] = []
-    /// Streams that are not closed.
     private(set) var openCount = 0
 
     private static let firstCapacity = 4
@@ -39,7 +38,7 @@ struct HTTP2StreamTable: ~Copyable {
         return nil
     }
 
-    /// The slot that `stream` means, if it is still open.
+    /// Returns the slot of `stream`, if it is still open.
     @inline(__always)
     func slot(of stream: HTTP2Stream) -> Int32? {
         guard stream.slot >= 0, stream.slot < slotCount, slots[Int(stream.slot)].id == stream.id,
@@ -92,7 +91,7 @@ struct HTTP2StreamTable: ~Copyable {
         index[position] = slot + 1
     }
 
-    /// Closes the gap, so that no search ends too early (Knuth, volume 3, algorithm 6.4R).
+    /// Removes an ID and shifts later entries into the gap, so that no lookup ends early (Knuth, volume 3, 6.4R).
     private mutating func remove(_ id: UInt32) {
         let mask = index.count - 1
         var gap = home(id)

@@ -7,7 +7,6 @@ public struct HTTP2Template: Hashable, Sendable {
     let index: Int32
 }
 
-/// A template's fields, and their cached encoding.
 struct HTTP2TemplateState: Sendable {
     let fields: HTTP2Headers
     var block: [UInt8] = []

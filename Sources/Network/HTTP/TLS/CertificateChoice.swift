@@ -12,7 +12,7 @@ struct CertificateChoice: Sendable {
 
     /// Never empty.
     let files: [CertificateFiles]
-    /// For each of `files`; empty where the certificate's own names count.
+    /// The configured host names for each of `files`. An empty list means the names in the certificate.
     private let hosts: [[String]]
 
     /// - Parameter waits: whether to wait for unusable files instead of throwing.

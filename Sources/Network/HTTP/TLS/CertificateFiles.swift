@@ -58,12 +58,10 @@ package final class CertificateFiles: Sendable {
     /// The pair in use, without checking the files; nil while there is a `fault`.
     var last: Pair? { try? state.withLock { $0.pair }.get() }
 
-    /// Why there is no pair to use.
     var fault: String? {
         if case .failure(let error) = state.withLock({ $0.pair }) { error.description } else { nil }
     }
 
-    /// Reads the files if they have changed.
     func reload() {
         guard hasChanged else { return }
         let stamps = [FileStamp(certificate), FileStamp(key)]

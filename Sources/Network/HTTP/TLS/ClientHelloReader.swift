@@ -5,7 +5,7 @@ package import NIOCore
 package final class ClientHelloReader: ChannelInboundHandler, RemovableChannelHandler {
     package typealias InboundIn = ByteBuffer
 
-    /// Returns the handler that takes the reader's place, if any. An error closes the connection.
+    /// Returns the handler that replaces the reader, if any. An error closes the connection.
     package typealias Choose = (ClientHello) throws -> (any ChannelHandler)?
 
     private var choose: Choose?

@@ -3,7 +3,7 @@ package import NIOCore
 
 /// The client of a connection that `MutualTLS` has accepted.
 package final class MutualPeer: Sendable {
-    /// Tells the handlers of a connection to ask the client for a new one, if they can do so without losing a request.
+    /// Asks a connection's handlers to make the client reconnect, if they can do so without losing a request.
     package struct RetireEvent: Sendable {}
 
     package let address: SocketAddress?

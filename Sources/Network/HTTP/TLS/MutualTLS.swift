@@ -146,7 +146,7 @@ extension MutualTLS {
 }
 
 extension NIOSSLCertificate {
-    /// Nil unless it has exactly one URI, and that is a SPIFFE id (X509-SVID, section 2).
+    /// The certificate's SPIFFE ID; nil unless it has exactly one URI, which is such an ID (X509-SVID, section 2).
     var spiffeID: String? {
         let uris = _subjectAlternativeNames().filter { $0.nameType == .uri }
         guard uris.count == 1 else { return nil }

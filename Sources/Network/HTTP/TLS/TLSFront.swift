@@ -139,7 +139,7 @@ package final class TLSFront: Sendable {
         var configuration = TLSConfiguration.makePreSharedKeyConfiguration()
         configuration.minimumTLSVersion = tls.minimumVersion == .tls13 ? .tlsv13 : .tlsv12
         configuration.maximumTLSVersion = tls.maximumVersion == .tls13 ? .tlsv13 : .tlsv12
-        // HTTP/2 allows no others in TLS 1.2 (RFC 9113, 9.2.2).
+        // HTTP/2 allows no other cipher suites in TLS 1.2 (RFC 9113, 9.2.2).
         configuration.cipherSuites = "ECDHE+AESGCM:ECDHE+CHACHA20"
         switch tls.clientCertificates {
         case .none: configuration.trustRoots = .certificates([])

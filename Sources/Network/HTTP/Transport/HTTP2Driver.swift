@@ -187,8 +187,8 @@ open class HTTP2Driver: ChannelDuplexHandler {
             channel.close(mode: .output, promise: nil)
             channel.eventLoop.scheduleTask(in: Self.linger) { channel.close(promise: nil) }
         }
-        let patience = http2.configuration.limits.stalledOutputTimeout.nanoseconds
-        let late = loop.scheduleTask(in: .nanoseconds(patience)) { channel.close(promise: nil) }
+        let timeout = http2.configuration.limits.stalledOutputTimeout.nanoseconds
+        let late = loop.scheduleTask(in: .nanoseconds(timeout)) { channel.close(promise: nil) }
         channel.closeFuture.whenComplete { _ in late.cancel() }
         context.read()
     }
@@ -206,7 +206,7 @@ open class HTTP2Driver: ChannelDuplexHandler {
         wakes = next
         // Rounded up, because a loop that wakes too early would only wake again.
         let delay = TimeAmount.nanoseconds(max((next - now).nanoseconds, 0)) + .milliseconds(1)
-        // `end` cancels it. A weak reference would make each retain of the driver take the runtime's slow path.
+        // `end` cancels this timer. A weak reference would make each retain of the driver take the runtime's slow path.
         wake = loop.assumeIsolated().scheduleTask(in: delay) { self.woken() }
     }
 

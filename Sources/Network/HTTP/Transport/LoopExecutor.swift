@@ -1,6 +1,6 @@
 public import NIOCore
 
-/// Runs tasks on an event loop, so that a handler and its connection meet without a hop between threads.
+/// Runs tasks on an event loop, so that a handler reaches its connection without a thread hop.
 public final class LoopExecutor: TaskExecutor {
     private let loop: any EventLoop
 

@@ -13,7 +13,6 @@ public enum KeySetLocation: Hashable, Sendable {
     /// The path of a file.
     case file(String)
 
-    /// The maximum size of a key set or a metadata document.
     static let maxBytes = 1 << 20
     private static let timeout = TimeAmount.seconds(10)
 

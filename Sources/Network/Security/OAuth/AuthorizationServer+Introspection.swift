@@ -33,9 +33,9 @@ extension AuthorizationServer {
             guard caller.isResourceServer || caller.id == grant.clientID, try await !store.hasEnded(grant: grant.id),
                 try await client(grant.clientID) != nil
             else { return Introspection(isActive: false) }
-            var answer = active(grant, until: claims.expiresAt)
-            (answer.issuedAt, answer.audience, answer.tokenType) = (claims.issuedAt, audience, "Bearer")
-            return answer
+            var response = active(grant, until: claims.expiresAt)
+            (response.issuedAt, response.audience, response.tokenType) = (claims.issuedAt, audience, "Bearer")
+            return response
         }
         guard let (grant, expiresAt, isUsed) = try await store.refreshToken(Self.key(token, of: caller)), !isUsed,
             clock.milliseconds < expiresAt

@@ -1,4 +1,4 @@
-/// What the instances of an authorization server share. Every read must see every earlier write of every instance.
+/// The state that an authorization server's instances share. Every read must see all earlier writes of all instances.
 ///
 /// Codes and refresh tokens are stored under a `key`, from which they cannot be recovered.
 public protocol AuthorizationStore: Sendable {

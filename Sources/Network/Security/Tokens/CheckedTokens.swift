@@ -24,7 +24,7 @@ package struct CheckedTokens<Entry: Sendable>: Sendable {
         }
     }
 
-    /// As plain words, which are compared and hashed much faster than a `SHA256Digest`.
+    /// Returns the digest as four integers, which are compared and hashed much faster than a `SHA256Digest`.
     private static func digest(_ token: String) -> SIMD4<UInt64> {
         Secrets.sha256(token).withUnsafeBytes { $0.loadUnaligned(as: SIMD4<UInt64>.self) }
     }

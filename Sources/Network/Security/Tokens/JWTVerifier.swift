@@ -6,10 +6,9 @@ public struct JWTVerifier: Sendable {
     static let clockSkewSeconds: Int64 = 5
     /// How many keys are tried for a token that names none.
     static let maxCandidates = 8
-    /// The maximum total length of the cached tokens.
     static let maxCheckedBytes = 8 << 20
 
-    /// A class, so that a look-up retains one object instead of twenty strings.
+    /// A class, so that a lookup retains one object instead of twenty strings.
     private final class Checked: Sendable {
         let header: JSONWebToken.Header
         let key: JSONWebKeySet.Key
