@@ -5,7 +5,7 @@ import NIOCore
 import TestSupport
 import Testing
 
-/// Attackers on real sockets. Each is answered as it must be, while another connection's calls are answered in time.
+/// Attacks over real sockets. Each gets the required response, while calls on another connection succeed in time.
 @Suite struct AttackTests {
     static let service = GRPCService("test.Echo") { service in
         service.onLoop(raw: "Echo") { request, _ in request }
@@ -15,7 +15,7 @@ import Testing
         }
     }
 
-    /// Runs `attack` while a client calls the same server; every call of it has ten seconds, and some come after the attack's end.
+    /// Runs `attack` while a client calls the same server. Each call has ten seconds, and some follow the attack.
     private func withBystander(
         settings: GRPCServerSettings = GRPCServerSettings(), middleware: [any GRPCServerMiddleware] = [],
         _ attack: @Sendable (RawConnection, _ port: Int, GRPCServer) async throws -> Void, reads: Bool = true
@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    /// What ends the whole connection, with the code of its GOAWAY.
+    /// The floods that end the whole connection, each with the code of its GOAWAY.
     private static let fatal: [(name: String, code: UInt32)] = [
         ("rapid reset", 11), ("made to reset", 11), ("settings", 11), ("settings acks", 11), ("ping", 11),
         ("empty data", 11), ("padding", 11), ("continuation", 11), ("hpack bomb", 11), ("tiny windows", 11),
@@ -58,7 +58,7 @@ import Testing
     func `a flood ends its connection and harms no other`(kind: String) async throws {
         let code = Self.fatal.first { $0.name == kind }!.code
         try await withBystander { raw, _, _ in
-            // The other side may end the connection in the middle of it.
+            // The server may close the connection during the flood.
             try? await raw.send(Self.flood(kind))
             try await raw.waitUntilClosed(within: .seconds(30))
             let goAway = try #require(RawFrames.parse(raw.received).last { $0.type == 7 }, "\(kind)")
@@ -110,15 +110,15 @@ import Testing
         }
     }
 
-    /// What costs its stream only: the connection, and its next call, go on.
+    /// These errors reset only their stream; the connection serves the next call.
     @Test(
         .timeLimit(.minutes(1)),
         arguments: [("stream window", 3), ("long list", 11), ("beyond its window", 3)] as [(String, UInt32)])
-    func `what breaks one stream leaves its connection`(kind: String, code: UInt32) async throws {
+    func `a stream error leaves the connection open`(kind: String, code: UInt32) async throws {
         var settings = GRPCServerSettings()
         settings.http2.streamWindow = 70_000
         try await withBystander(settings: settings) { raw, _, _ in
-            // So that the endless answer does not take what the last call needs.
+            // Open the connection window, so that the endless response does not starve the last call.
             try await raw.send(RawFrames.window(0, 1 << 30))
             let open = RawFrames.headers("/test.Echo/Endless", stream: 1)
             switch kind {
@@ -126,7 +126,7 @@ import Testing
             case "long list":
                 let fields = (0..<200).flatMap { _ in RawFrames.field("x-long", String(repeating: "y", count: 100)) }
                 let block = RawFrames.headers("/test.Echo/Echo", stream: 1, more: fields)
-                // In two frames: it is longer than one may be.
+                // Split the block into two frames, because it exceeds the maximum frame size.
                 let payload = Array(block[9...])
                 try await raw.send(
                     RawFrames.frame(1, stream: 1, Array(payload[..<16_000]))
@@ -149,8 +149,8 @@ import Testing
         }
     }
 
-    /// Zero windows: what was answered waits, and comes whole when they open.
-    @Test(.timeLimit(.minutes(1))) func `windows of zero hold up nobody else, and open again`() async throws {
+    /// A response waits behind a zero window, and arrives complete when the window opens.
+    @Test(.timeLimit(.minutes(1))) func `zero windows block no other client, and can reopen`() async throws {
         try await withBystander { raw, _, _ in
             try await raw.send(RawFrames.frame(4, [0, 4] + RawFrames.integer(0)))
             let streams = (0..<20).map { UInt32($0 * 2 + 1) }
@@ -168,8 +168,8 @@ import Testing
         }
     }
 
-    /// It takes nothing from its socket while a stream and unary answers wait for it: in the end it is cut off.
-    @Test(.timeLimit(.minutes(1))) func `a peer that never reads is cut off`() async throws {
+    /// The peer never reads its socket while streaming and unary responses wait for it, so it is disconnected.
+    @Test(.timeLimit(.minutes(1))) func `a peer that never reads is disconnected`() async throws {
         final class Watch: GRPCServerMiddleware {
             let hasBegun = Locked(false)
 
@@ -189,7 +189,7 @@ import Testing
                     RawFrames.window(0, 0x7000_0000) + RawFrames.frame(4, [0, 4] + RawFrames.integer(0x7FFF_FFFF))
                 try await raw.send(huge + RawFrames.headers("/test.Echo/Endless", stream: 1))
                 try await eventually { watch.hasBegun.withLock { $0 } }
-                // The bystander's stays.
+                // Only the bystander's connection remains.
                 try await eventually { server.connectionCount == 1 }
             }, reads: false)
     }

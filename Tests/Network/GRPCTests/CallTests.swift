@@ -32,7 +32,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [GRPCServerSettings.Handlers.shared, .eventLoop])
-    func `a deadline cancels the handler, and so do a caller that goes and a server that stops`(
+    func `a deadline, a cancelled caller and a stopping server each cancel the handler`(
         handlers: GRPCServerSettings.Handlers
     ) async throws {
         let states = Locked((begun: 0, cancelled: 0))
@@ -100,7 +100,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `errors carry details, trailers and push-back; strangers' errors give nothing away`() async throws {
+    func `errors carry details, trailers and push-back; foreign errors reveal nothing`() async throws {
         struct Secret: Error {}
         let service = GRPCService("test.Errors") { service in
             service.onLoop(raw: "Rich") { _, _ in
@@ -130,7 +130,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `messages above a limit are refused, both ways and both sides`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `messages above a limit are rejected, both ways and both sides`() async throws {
         let service = GRPCService("test.Size") { service in
             service.onLoop(raw: "Echo") { request, _ in request }
             service.onLoop(raw: "Make") { request, _ in
@@ -159,7 +159,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `middleware sees each call once, and may refuse`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `middleware sees each call once, and may reject it`() async throws {
         final class Recorder: GRPCServerMiddleware {
             let seen = Locked<[String]>([])
             func began(_ head: inout GRPCRequestHead) throws {

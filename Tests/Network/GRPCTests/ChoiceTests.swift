@@ -11,7 +11,7 @@ import Testing
 @Suite struct ChoiceTests {
     private final class Counts: Sendable {
         private let counts = Locked<[String: Int]>([:])
-        /// Once it is set, the slow server also takes as long as all that happened since then.
+        /// Once this is set, the slow server also waits for as long as has elapsed since this time.
         let slowSince = Locked<MonotonicTime?>(nil)
 
         subscript(_ name: String) -> Int { counts.withLock { $0[name] ?? 0 } }
@@ -87,7 +87,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `round robin gives each the same`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `round robin spreads calls evenly`() async throws {
         try await run({ $0.balancing = .roundRobin }) { client, counts in
             try await call(client, times: 40)
             for name in ["one", "two", "slow", "far"] { #expect(counts[name] == 10, "\(name)") }
@@ -102,7 +102,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `least request spares who is busy`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `least request avoids a busy server`() async throws {
         try await run({ $0.balancer = .leastRequest }) { client, counts in
             try await withThrowingTaskGroup(of: Void.self) { callers in
                 for _ in 0..<8 { callers.addTask { try await call(client, times: 40) } }
@@ -112,17 +112,17 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `lowest latency leaves the slow one`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `lowest latency avoids the slow server`() async throws {
         let start = TimeSource.continuous.now()
         try await run({ $0.balancer = .lowestLatency }) { client, counts in
-            // So that it stays the slowest when a call to another one stalls.
+            // Keep the slow server the slowest, even if a call to another server stalls.
             counts.slowSince.withLock { $0 = start }
             try await call(client, times: 200)
             #expect(counts["slow"] < 20)
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `with a consistent hash a key stays where it is`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `with a consistent hash a key stays on its server`() async throws {
         try await run({ $0.balancer = .consistentHash }) { client, counts in
             for key in ["ann", "bob", "cid"] {
                 counts.reset()

@@ -6,7 +6,7 @@ import NIOPosix
 import TestSupport
 import Testing
 
-/// Servers that come and go by a seed, while a client calls them.
+/// Servers start and stop in a seeded random order, while a client calls them.
 @Suite struct ClientChaosTests {
     private static let echo = GRPCService("test.Echo") { service in
         service.onLoop(raw: "Echo") { request, _ in request }
@@ -42,7 +42,7 @@ import Testing
                         for _ in 0..<20 { await self.callAtRandom(client, &random) }
                     }
                 }
-                // The callers, in whatever order.
+                // Wait for the four callers.
                 for _ in 0..<4 { try await group.next() }
                 isOver.withLock { $0 = true }
                 try await group.waitForAll()
@@ -61,13 +61,13 @@ import Testing
         }
     }
 
-    /// A server for a while: one that is well, that is always too old, or that breaks off.
+    /// Runs a server for a while. Kind 1 expires its connections immediately, and kind 2 pings constantly.
     private func serve(_ port: Int, _ kind: Int, for time: Duration) async {
         var settings = GRPCServerSettings()
         settings.port = port
         if kind == 1 { settings.maxAge = .milliseconds(1) }
         if kind == 2 { settings.keepaliveInterval = .milliseconds(1) }
-        // Somebody else may have the port for a moment.
+        // Another process may briefly hold the port.
         _ = try? await withServer([Self.echo], settings: settings) { _, _ in
             try await TimeSource.continuous.sleep(for: time)
         }

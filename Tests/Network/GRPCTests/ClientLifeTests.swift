@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusGRPC
 
-/// A client whose servers come, go and are silent.
+/// A client whose servers start, stop and go silent.
 @Suite struct ClientLifeTests {
     private let patient = GRPCCallOptions(timeout: .seconds(20))
 
@@ -56,7 +56,7 @@ import Testing
                 }
                 @Sendable func spread(over wanted: Set<Int>) async throws {
                     counts.withLock { $0 = [0, 0, 0] }
-                    // Once the client knows, calls go round, one each.
+                    // Once the client has noticed, calls rotate evenly over the servers.
                     try await eventually {
                         counts.withLock { $0 = [0, 0, 0] }
                         for _ in 0..<12 { guard await call() else { return false } }
@@ -82,7 +82,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [GRPCBalancing.pickFirst, .roundRobin])
-    func `lists that change while calls run cost no call`(balancing: GRPCBalancing) async throws {
+    func `changing the server list fails no running call`(balancing: GRPCBalancing) async throws {
         let counts = Locked([0, 0, 0])
         try await withCounted(counts, 0) { first in
             try await withCounted(counts, 1) { second in
@@ -140,7 +140,7 @@ import Testing
             let client = try GRPCClient(resolver: resolver, settings: Self.quick())
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask { try await client.run() }
-                // Made before there is any list.
+                // This call is made before the resolver has returned a list.
                 _ = try await client.unary(raw: "test.Echo/Echo", ByteBuffer(), options: patient)
                 try await eventually { starts.withLock { $0 } == 5 }
                 _ = try await client.unary(raw: "test.Echo/Echo", ByteBuffer(), options: patient)
@@ -149,7 +149,7 @@ import Testing
         }
     }
 
-    /// A name that means 127.0.0.1 and ::1.
+    /// Resolves a name to both 127.0.0.1 and ::1.
     private struct BothAddresses: Resolver {
         func initiateAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> { answer("127.0.0.1", port) }
         func initiateAAAAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> { answer("::1", port) }
@@ -165,7 +165,7 @@ import Testing
     func `a name with two addresses, of which one listens, is reached`(listening: String) async throws {
         var settings = GRPCServerSettings()
         settings.host = listening
-        // Nobody else has it at the other address.
+        // Use a port that no other process has on the other address.
         settings.port = try await freePorts(1)[0]
         try await withServer([Self.echo], settings: settings) { port, server in
             var own = Self.quick()
@@ -179,7 +179,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a server that falls silent is found out by pings`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `pings detect a silent server`() async throws {
         let fake = try await FakeServer.start(answer: [], closes: false)
         var settings = Self.quick()
         settings.keepaliveInterval = .milliseconds(30)
@@ -193,10 +193,10 @@ import Testing
             #expect(error?.mayRepeat == false)
         }
         await fake.stop()
-        // One that answers keeps its call.
+        // A server that responds to pings keeps its call.
         var generous = GRPCServerSettings()
         generous.minimumPingInterval = .zero
-        // However slow the machine is.
+        // A long timeout, so that a slow machine does not fail the test.
         settings.keepaliveTimeout = .seconds(60)
         try await withServer([Self.echo], settings: generous) { [settings] port, server in
             let proxy = try await CountingProxy.start(to: port)
@@ -214,7 +214,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a client that pings too often for its server does it less often then`()
+    @Test(.timeLimit(.minutes(1))) func `a client pings less often after its server reports too many pings`()
         async throws
     {
         var settings = Self.quick()
@@ -233,7 +233,7 @@ import Testing
         }
     }
 
-    /// A connection that took longer to make than it may idle was ready and gone at once, and stayed so.
+    /// A connection that took longer to open than `maxIdle` must not be closed as soon as it is ready.
     @Test(.timeLimit(.minutes(1))) func `a connection does not idle before it is ready`() async throws {
         let fake = try await FakeServer.start(
             answer: RawFrames.reset(1, code: 8), closes: false, greetsAfter: .milliseconds(60))
@@ -248,9 +248,9 @@ import Testing
         await fake.stop()
     }
 
-    /// A server that accepts and says nothing, with and without TLS: the client's stop does not wait for it.
+    /// Stopping the client does not wait for a server that accepts and stays silent, with or without TLS.
     @Test(.timeLimit(.minutes(1)), arguments: [false, true])
-    func `a client that is still connecting stops at once`(usesTLS: Bool) async throws {
+    func `a client that is still connecting stops immediately`(usesTLS: Bool) async throws {
         let accepted = Locked(0)
         let silent = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .childChannelInitializer { channel in
@@ -283,16 +283,16 @@ import Testing
             let core = try ClientCore(settings: Self.quick(), group: MultiThreadedEventLoopGroup.singleton)
             core.update([GRPCBackend(.host("127.0.0.1", port: port))])
             let head = GRPCCallHead(path: "x.Y/Z", metadata: [:], deadline: nil, waitForReady: false, compresses: false)
-            let door = try await core.waitForConnection(for: head)
+            let handle = try await core.waitForConnection(for: head)
             core.close()
             await core.waitUntilEmpty()
             let error = await #expect(throws: GRPCError.self) {
                 try await withCheckedThrowingContinuation {
                     (continuation: CheckedContinuation<ClientStream.Answer, any Error>) in
                     let call = ClientStream(
-                        head: head, previousAttempts: 0, place: ClientPlace(door), limit: 1000, hasStreams: false)
+                        head: head, previousAttempts: 0, place: ClientPlace(handle), limit: 1000, hasStreams: false)
                     call.form = .unary(ByteBuffer(), continuation)
-                    door.start(call)
+                    handle.start(call)
                 }
             }
             #expect(error?.reach == .notSent)

@@ -5,8 +5,8 @@ import Testing
 
 /// Random histories of a client's pure parts against naive models of them.
 @Suite struct ClientModelTests {
-    /// What gRPC says, in the fewest words: pick-first stays where it is and else takes the first that is ready; round robin takes
-    /// the next that is ready after the last one taken.
+    /// A minimal model of gRPC's rules. Pick-first keeps its endpoint, or else takes the first ready one; round robin
+    /// takes the next ready one after the last pick.
     private struct NaiveBalancer {
         let policy: GRPCBalancing
         var states: [Balancer.State]
@@ -42,7 +42,7 @@ import Testing
             var balancer = PlainBalancer(policy: policy, count: count, seed: seed)
             var naive = NaiveBalancer(policy: policy, states: Array(repeating: .idle, count: count))
             for step in 0..<50 {
-                // Late news of an endpoint that is not in the list is no news.
+                // A late state change of an endpoint that is no longer listed is ignored.
                 let index = random.below(7)
                 let new = [Balancer.State.idle, .connecting, .ready, .transientFailure].randomElement(using: &random)!
                 balancer.set(index, new)
@@ -51,7 +51,7 @@ import Testing
                 #expect(balancer.toConnect() == naive.toConnect, "seed \(seed), step \(step)")
                 for _ in 0..<random.below(4) {
                     let pick = balancer.pick()
-                    // Clients begin anywhere, so that not all begin at the first.
+                    // Clients start at a random endpoint, so that they do not all start at the first.
                     if policy == .roundRobin, naive.taken == nil, case .endpoint(let first) = pick {
                         #expect(naive.states[first] == .ready)
                         naive.taken = first
@@ -103,7 +103,7 @@ import Testing
         }
     }
 
-    @Test func `retries go as a naive reading of A6 has them`() {
+    @Test func `retries match a naive model of A6`() {
         for seed in 1...5000 as ClosedRange<UInt64> {
             var random = SeededRandom(seed: seed)
             let policy = GRPCRetryPolicy(
@@ -152,7 +152,7 @@ import Testing
                     tenths = min(most * 10, tenths + ratio)
                 }
                 #expect(abs(budget.tokens * 10 - Double(tenths)) < 1e-6, "seed \(seed)")
-                // At the very half a sum of tenths may be a hair off.
+                // At exactly half, a floating-point sum of tenths may be slightly off.
                 if tenths != most * 5 { #expect(budget.mayRetry == (tenths > most * 5), "seed \(seed)") }
             }
         }

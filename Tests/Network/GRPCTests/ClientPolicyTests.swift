@@ -17,7 +17,7 @@ import Testing
 
     private let unavailable = GRPCError(.unavailable, "x")
 
-    @Test func `retries wait longer each time, within the spread, and end with the attempts`() {
+    @Test func `the backoff grows within its jitter, until the attempts are used up`() {
         var random = SeededRandom(seed: 3)
         var state = RetryState(
             policy: GRPCRetryPolicy(
@@ -36,7 +36,7 @@ import Testing
         #expect(end == .giveUp)
     }
 
-    @Test func `a committed call, another code, an empty budget and a negative push-back end it`() {
+    @Test func `a commit, another code, an empty budget or a negative push-back stops retries`() {
         var random = SeededRandom(seed: 3)
         var never = unavailable
         never.retryPushback = .milliseconds(-1)
@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    @Test func `a push-back is waited out exactly, and starts the waits again`() {
+    @Test func `a push-back sets the exact delay, and resets the backoff`() {
         var random = SeededRandom(seed: 3)
         var state = RetryState(
             policy: GRPCRetryPolicy(maxAttempts: 5, initialBackoff: .seconds(1), maxBackoff: .seconds(100)))
@@ -67,7 +67,7 @@ import Testing
         #expect(delay < .seconds(1.3))
     }
 
-    @Test func `what no application saw is made again once at once, without a policy`() {
+    @Test func `an unprocessed call is retried once immediately, without a policy`() {
         var random = SeededRandom(seed: 3)
         for reach in [GRPCError.Reach.refused] {
             var state = RetryState(policy: .none)
@@ -98,7 +98,7 @@ import Testing
         #expect(budget.tokens == 10)
     }
 
-    @Test func `connecting backs off to the maximum, spread`() {
+    @Test func `connecting backs off to the maximum, with jitter`() {
         var random = SeededRandom(seed: 5)
         let backoff = ConnectionBackoff(initial: .seconds(1), multiplier: 2, jitter: 0.1, maximum: .seconds(8))
         for (failures, delay) in [(1, 1.0), (2, 2), (3, 4), (4, 8), (50, 8)] {
@@ -126,7 +126,7 @@ import Testing
         #expect(box.balancer.toConnect() == [0])
     }
 
-    @Test func `round robin goes over what is ready, and fails when all have`() {
+    @Test func `round robin rotates over ready endpoints, and fails when all have failed`() {
         let box = Box(policy: .roundRobin, count: 3)
         #expect(box.balancer.toConnect() == [0, 1, 2])
         box.balancer.set(0, .ready)
@@ -159,7 +159,7 @@ import Testing
                 case .fail: #expect(states.allSatisfy { $0 == .transientFailure }, "seed \(seed)")
                 case .wait:
                     #expect(!states.contains(.ready), "seed \(seed)")
-                    // Somebody is on the way, or is to be asked, or the next is.
+                    // While calls wait, some endpoint must be connecting or due to connect.
                     #expect(!balancer.toConnect().isEmpty || states.contains(.connecting), "seed \(seed)")
                 }
             }

@@ -17,7 +17,7 @@ import Testing
         return clock
     }
 
-    @Test func `a silent client is pinged, and closed when it does not answer`() {
+    @Test func `a silent client is pinged, and closed when it does not respond`() {
         var clock = server {
             $0.keepaliveInterval = .seconds(10)
             $0.keepaliveTimeout = .seconds(5)
@@ -53,7 +53,7 @@ import Testing
         #expect(moments == [.nothing, .shutDown, .nothing, .close("the connection has reached its maximum age")])
     }
 
-    @Test func `the third ping that comes too early is one too many, and what is sent forgives`() {
+    @Test func `the third early ping is too many, and sending data resets the count`() {
         var clock = server { $0.minimumPingInterval = .seconds(10) }
         let pings = [0, 1, 2, 3].map { clock.pinged(at: after($0), hasCalls: true, hasSent: false) }
         #expect(pings == [false, false, false, true])
@@ -70,7 +70,7 @@ import Testing
         #expect(withoutCalls.last == true)
     }
 
-    @Test func `a client that never says its settings is closed`() {
+    @Test func `a client that never sends its settings is closed`() {
         var settings = GRPCServerSettings()
         settings.handshakeTimeout = .seconds(3)
         var clock = ServerClock(settings: settings, now: start)
@@ -79,7 +79,7 @@ import Testing
         #expect(action == .close("no SETTINGS within 3 s"))
     }
 
-    @Test func `a client pings only when it may, and goes when idle`() {
+    @Test func `a client pings only when allowed, and shuts down when idle`() {
         var settings = GRPCClientSettings()
         settings.keepaliveInterval = .seconds(10)
         settings.keepaliveTimeout = .seconds(5)

@@ -28,7 +28,7 @@ import Testing
     }
 
     @Test(arguments: ["", "n", "123", "123456789n", "1x", "-1n", "+1S", "1 S", "１S", "1.5S"])
-    func `what is not a timeout is refused`(text: String) {
+    func `a malformed timeout is rejected`(text: String) {
         #expect(GRPCTimeout.decode(Array(text.utf8)) == nil)
     }
 
@@ -51,12 +51,12 @@ import Testing
         #expect(PercentCoding.decode(Array("%FFx".utf8)) == "\u{FFFD}x")
     }
 
-    @Test func `a message that is too long is cut between characters`() {
+    @Test func `a message that is too long is truncated between characters`() {
         #expect(PercentCoding.encode("aa☺", limit: 4) == Array("aa".utf8))
         #expect(PercentCoding.encode("aa☺", limit: 5).count == 2 + 9)
     }
 
-    @Test func `base64 comes back, padded or not`() {
+    @Test func `base64 round-trips, padded or not`() {
         var random = SeededRandom(seed: 11)
         for count in 0..<100 {
             let bytes = (0..<count).map { _ in UInt8.random(in: 0...255, using: &random) }
@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    @Test func `metadata that may not be sent is refused`() {
+    @Test func `metadata that may not be sent is rejected`() {
         func refused(_ name: String, _ text: String) -> Bool {
             (try? GRPCMetadata(dictionaryLiteral: (name, text)).check(limitBytes: 1000)) == nil
         }
@@ -100,13 +100,13 @@ import Testing
         #expect(throws: Never.self, "all of it can be sent back") { try metadata.check(limitBytes: 1000) }
     }
 
-    @Test func `blanks around a value stay behind`() {
+    @Test func `spaces around a value are trimmed`() {
         var fields = HTTP2Headers()
         fields.append(["a": "  x y ", "b": " "] as GRPCMetadata)
         #expect(fields.value(at: 0) == "x y" && fields.value(at: 1) == "")
     }
 
-    @Test func `a status with details comes back whole`() throws {
+    @Test func `a status with details round-trips`() throws {
         var error = GRPCError(.notFound, "no ☺", metadata: ["k": "v"])
         error.retryPushback = .milliseconds(1500)
         try error.add(detail: Google_Protobuf_Duration(seconds: 3, nanos: 0))
@@ -135,7 +135,7 @@ import Testing
     }
 
     @Test(arguments: ["", "a", "a:", ":1", "a:0", "a:65536", "::1", "http://a:80", "unix:", "a:x"])
-    func `what is no endpoint is refused`(text: String) {
+    func `a malformed endpoint is rejected`(text: String) {
         #expect(GRPCEndpoint(text) == nil)
     }
 }

@@ -7,7 +7,7 @@ import SwiftProtobuf
 import TestSupport
 import Testing
 
-/// Connections that come, go away and come again.
+/// Connections that open, close and reopen.
 @Suite struct ConnectionTests {
     private let patient = GRPCCallOptions(timeout: .seconds(20))
 
@@ -18,7 +18,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a client comes back after idling, whichever side closed`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `a client reconnects after idling, whichever side closed`() async throws {
         for isServer in [true, false] {
             var settings = GRPCServerSettings()
             var own = GRPCClientSettings()
@@ -61,8 +61,8 @@ import Testing
         }
     }
 
-    /// A server that never looks at a call says so by the last stream of its GOAWAY; the call is made again, on a new connection.
-    @Test(.timeLimit(.minutes(1))) func `a refused call is made again, a lost one is not`() async throws {
+    /// The last stream ID of a GOAWAY shows that a call was not processed, so it is retried on a new connection.
+    @Test(.timeLimit(.minutes(1))) func `an unprocessed call is retried, a lost one is not`() async throws {
         for (frames, closes, reach) in [
             (RawFrames.goAway(last: 0), false, GRPCError.Reach.refused),
             (RawFrames.reset(1, code: 7), false, .refused),
@@ -79,7 +79,7 @@ import Testing
             }
             #expect(error?.reach == reach, "\(frames)")
             #expect(error?.mayRepeat == (reach == .refused))
-            // One transparent attempt more (A6), and none for what may have run.
+            // One transparent retry (A6), and none for a call that may have run.
             #expect(fake.calls == (reach == .refused ? 2 : 1), "\(frames)")
             await fake.stop()
         }
@@ -114,7 +114,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `round robin uses every server, and goes on when one goes`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `round robin uses every server, and continues when one stops`() async throws {
         let counts = Locked([0, 0])
         @Sendable func service(_ index: Int) -> GRPCService {
             GRPCService("test.Count") { service in
@@ -139,7 +139,7 @@ import Testing
             }
             let before = counts.withLock { $0[0] }
             for _ in 0..<20 {
-                // One that is lost with its connection is not repeated.
+                // A call that is lost with its connection is not retried.
                 _ = try? await client.unary(raw: "test.Count/Call", ByteBuffer(), options: patient)
             }
             #expect(counts.withLock { $0[0] } >= before + 18)
@@ -147,7 +147,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a retry policy makes failed calls again, and says so to the server`()
+    @Test(.timeLimit(.minutes(1))) func `a retry policy retries failed calls, and sends the attempt count`()
         async throws
     {
         let attempts = Locked<[Int]>([])
@@ -169,7 +169,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `more calls than streams wait their turn`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `calls beyond the stream limit are queued`() async throws {
         var settings = GRPCServerSettings()
         settings.http2.maxConcurrentStreams = 3
         try await withClient(settings: settings) { client in
@@ -187,7 +187,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `health tells, watches and lists`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `health supports Check, Watch and List`() async throws {
         let health = GRPCHealth()
         health.set("shop.Cart", isServing: true)
         try await withClient([health.service]) { client in
@@ -231,7 +231,7 @@ import Testing
                     var seen: [Int32] = []
                     for isServing in [true, false] {
                         seen.append(try #require(try await replies.next()).status)
-                        // A change of another service is no news.
+                        // A change of another service sends no update.
                         health.set("shop.Other", isServing: isServing)
                         health.set("shop.Later", isServing: isServing)
                     }

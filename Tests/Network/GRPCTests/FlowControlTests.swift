@@ -10,8 +10,8 @@ import Testing
     private static let size = 10_000
     private let message = ByteBuffer(repeating: 1, count: size)
 
-    /// What may be under way on a stream whose reader stopped: the window, the codec's queue, the pipe's high water, messages in
-    /// hand, and 64 KiB for what is not aligned.
+    /// Returns the maximum bytes in flight on a stream whose reader has stopped: the window, the codec's queue, the
+    /// pipe's high-water mark, the messages being processed, and 64 KiB for misalignment.
     private func bound(_ http2: HTTP2Configuration) -> Int {
         (http2.streamWindow + http2.streamQueueBytes + 128 * 1024) / Self.size + 4
     }
@@ -35,7 +35,7 @@ import Testing
                 // Another call on the same connection goes through.
                 let echo = try await client.unary(raw: "test.Flow/Echo", message)
                 #expect(echo.readableBytes == Self.size)
-                // And the writer goes on when somebody reads.
+                // The writer resumes when the client reads.
                 for _ in 0..<count + 50 { _ = try await call.replies.next() }
                 try await eventually { sent.withLock { $0 } >= count + 50 }
             }
@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    /// Each further writer makes the connection look at the stream again, while its queue is still full.
+    /// Each further writer makes the connection check the stream again, while its queue is still full.
     @Test(.timeLimit(.minutes(1))) func `further writers do not release a waiting writer`() async throws {
         let service = GRPCService("test.Flow") { service in
             service.stream(raw: "Sink") { _, _, _ in try await Signal<Void>().value }
@@ -105,7 +105,7 @@ import Testing
         }
     }
 
-    /// Messages larger than the window come through, because a reader that waits lets them.
+    /// Messages larger than the window arrive, because a waiting reader returns the credit of a partial message.
     @Test(.timeLimit(.minutes(1)), arguments: [1, 1000, 70_000, 1_000_000])
     func `a small window carries large messages`(window: Int) async throws {
         var settings = GRPCServerSettings()
@@ -127,7 +127,7 @@ import Testing
                     try await call.requests.send(message)
                     #expect(try await call.replies.next() == message)
                 }
-                // Several at once, unread for a while.
+                // Send several messages before reading any.
                 for _ in 0..<3 { try await call.requests.send(ByteBuffer(repeating: 6, count: min(size, 10_000))) }
                 call.finishSending()
                 var count = 0
@@ -137,7 +137,7 @@ import Testing
         }
     }
 
-    /// Unary: a client that takes nothing from its socket is not read either; what its calls made waits for it, bounded.
+    /// The server stops reading from a client that does not read its socket, which bounds the queued unary responses.
     @Test(.timeLimit(.minutes(1))) func `a client that does not read its socket is not served further`() async throws {
         let answered = Locked(0)
         let service = GRPCService("test.Flow") { service in
@@ -156,15 +156,15 @@ import Testing
             }
             try await raw.send(bytes)
             let count = try await settled { answered.withLock { $0 } }
-            // 65,535 bytes fit the connection's window, the streams that are open wait for it, and the rest was refused.
+            // 65,535 bytes fit the connection's window, the open streams wait for it, and the rest were rejected.
             #expect(count <= 51)
             await raw.close()
         }
     }
 
-    /// Requests that never end are held up to a bound for the connection; the call that passes it fails, and others go on.
+    /// Unfinished requests are buffered up to the connection's limit. The call that exceeds it fails; others continue.
     @Test(.timeLimit(.minutes(1)), arguments: [false, true])
-    func `requests that do not end are held up to a bound`(isWhole: Bool) async throws {
+    func `unfinished requests are buffered up to a limit`(isWhole: Bool) async throws {
         let service = GRPCService("test.Flow") { service in
             service.onLoop(raw: "Echo") { request, _ in request }
         }
@@ -191,8 +191,8 @@ import Testing
         }
     }
 
-    /// Answers behind a closed window are held up to a bound for the connection; calls beyond it are told so.
-    @Test(.timeLimit(.minutes(1))) func `answers that nobody takes are held up to a bound`() async throws {
+    /// Responses behind a closed window are buffered up to the connection's limit; further calls fail.
+    @Test(.timeLimit(.minutes(1))) func `unread responses are buffered up to a limit`() async throws {
         let service = GRPCService("test.Flow") { service in
             service.onLoop(raw: "Large") { _, _ in ByteBuffer(repeating: 0, count: 100_000) }
             service.onLoop(raw: "Empty") { _, _ in ByteBuffer() }
@@ -208,15 +208,15 @@ import Testing
                 try await raw.send(
                     RawFrames.call("/test.Flow/Large", stream: number * 2 + 1, body: [0, 0, 0, 0, 0]))
             }
-            // Five answers are more than the bound: the sixth call is the first that is refused.
+            // Five responses exceed the limit, so the sixth call is the first to be rejected.
             try await eventually { raw.streams(ended: true) == [11, 13, 15] }
             #expect(raw.streams(ended: false).isSuperset(of: [1, 3, 5, 7, 9]))
             await raw.close()
         }
     }
 
-    /// Unary, the other way: a server that gives no window gets what RFC 9113 allows at first, and not a byte of what waits behind it,
-    /// however many calls there are; when their time is over, nothing of them is sent any more.
+    /// A server that never opens its window gets only the initial window of RFC 9113, however many unary calls wait.
+    /// Nothing more of a call is sent after its deadline.
     @Test(.timeLimit(.minutes(1))) func `a server that gives no window stops its client's calls`() async throws {
         let fake = try await FakeServer.start(answer: [], closes: false)
         var settings = GRPCClientSettings()
@@ -248,7 +248,7 @@ import Testing
 }
 
 extension RawConnection {
-    /// The streams of which HEADERS have come, those with END_STREAM or those without.
+    /// Returns the streams whose HEADERS have arrived, either those with END_STREAM or those without.
     fileprivate func streams(ended: Bool) -> Set<UInt32> {
         Set(RawFrames.parse(received).filter { $0.type == 1 && ($0.flags & 1 == 1) == ended }.map(\.stream))
     }

@@ -25,8 +25,8 @@ import Testing
     }
 
     private func say(_ arguments: [String]) async throws -> (status: Int32, output: String) {
-        let folder = try TemporaryDirectory()
-        let path = folder.file("out")
+        let directory = try TemporaryDirectory()
+        let path = directory.file("out")
         try Data().write(to: URL(filePath: path))
         let process = try greeter(arguments, into: try #require(FileHandle(forWritingAtPath: path)))
         try await eventually { !process.isRunning }

@@ -6,7 +6,7 @@ import NIOCore
 import TestSupport
 import Testing
 
-/// What travels from a caller through one server to the next: deadlines, traces, cancellation.
+/// The propagation of deadlines, traces and cancellation from a caller through one server to the next.
 @Suite struct HopTests {
     /// Runs `body` with a client of a first server, whose handler calls a second one.
     private func withTwoHops(
@@ -18,7 +18,7 @@ import Testing
             let next = try GRPCClient([.host("127.0.0.1", port: port)], interceptors: [GRPCTracing()])
             let middle = GRPCService("test.First") { service in
                 service.unary(raw: "Call") { request, call in
-                    // What this hop saw comes before what the next one did.
+                    // The response lists this hop's context before the next hop's.
                     let own = Self.seen()
                     let further = try await next.unary(raw: "test.Last/Call", request)
                     return ByteBuffer(string: own + " " + String(buffer: further))
@@ -53,14 +53,14 @@ import Testing
             #expect(traces.allSatisfy { $0.traceID == trace.traceID })
             #expect(Set(traces.map(\.spanID) + [trace.spanID]).count == 3)
 
-            // Without them nothing is made up.
+            // A call without a deadline or trace gets neither.
             let bare = try await client.unary(raw: "test.First/Call", ByteBuffer())
             #expect(String(buffer: bare).hasPrefix("-1 "))
         }
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [true, false])
-    func `a caller that goes, or whose time is over, cancels both hops`(isCancelled: Bool) async throws {
+    func `a caller's cancellation or deadline cancels both hops`(isCancelled: Bool) async throws {
         let states = Locked((begun: 0, cancelled: 0))
         try await withTwoHops({ _, _ in
             states.withLock { $0.begun += 1 }
@@ -83,7 +83,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a deadline that has passed on the way is answered without the handler`()
+    @Test(.timeLimit(.minutes(1))) func `a call that expires in transit fails without running the handler`()
         async throws
     {
         let calls = Locked(0)

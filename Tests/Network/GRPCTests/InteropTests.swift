@@ -45,10 +45,10 @@ import Testing
         }
     }
 
-    /// The messages of these cases are zeros: some 300 KB or 75 KB that gzip makes a few hundred bytes of. What goes the other way, and
-    /// what belongs to HTTP/2, is a few kilobytes.
+    /// The messages of these cases are about 300 KB or 75 KB of zeros, which gzip reduces to a few hundred bytes. The
+    /// other direction and the HTTP/2 framing add a few kilobytes.
     @Test(.tags(.system), .timeLimit(.minutes(2)), arguments: Peer.Kind.allCases)
-    func `what is to be compressed is small on the wire, both ways`(kind: Peer.Kind) async throws {
+    func `compressed messages are small on the wire, both ways`(kind: Peer.Kind) async throws {
         @Sendable func expectSmall(_ proxy: CountingProxy, _ name: String, _ isRequest: Bool) {
             let counts = proxy.takeCounts()
             let bytes = isRequest ? counts.toServer : counts.toClient

@@ -7,8 +7,8 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// What attackers and slow readers can make a server hold, as the system counts it: the resident memory of this process, which runs
-/// this suite alone (the tag `heavy`). Without the bounds each of these would take hundreds of megabytes.
+/// Measures the resident memory that attackers and slow readers can make a server hold. The tag `heavy` runs this suite
+/// alone in its process. Without the limits, each case would take hundreds of megabytes.
 @Suite(.tags(.heavy), .serialized) struct MemoryTests {
     private static let mebibyte = 1 << 20
 
@@ -53,7 +53,7 @@ import Testing
             try await settled { sent.withLock { $0 } }
             let held = try residentBytes() - before
             #expect(held < 64 * Self.mebibyte, "\(held / Self.mebibyte) MiB")
-            // What was made altogether is what they hold: the queues, and a message in each hand.
+            // Everything that was produced is still buffered: the queues, and one message in each handler.
             #expect(sent.withLock { $0 } * 10_000 < 5 * 8 * Self.mebibyte + 100 * 160 * 1024)
             for peer in peers { await peer.close() }
         }
@@ -80,7 +80,7 @@ import Testing
                     }
                 }
                 try await settled { written.withLock { $0 } }
-                // The window at the server; the queue, the pipe, what is kept for another attempt, and a message at the client.
+                // The server's window, and the client's queue, pipe, retry buffer and one message.
                 let bound = 40 * (256 + 64 + 64 + 256 + 32) * 1024
                 #expect(written.withLock { $0 } < bound)
                 let held = try residentBytes() - before
@@ -90,7 +90,7 @@ import Testing
         }
     }
 
-    /// Floods, one connection after the other: what they made is gone with them.
+    /// Floods on consecutive connections; their memory is freed when each connection closes.
     @Test(.timeLimit(.minutes(2)), arguments: ["rapid reset", "continuation", "hpack bomb", "tiny windows", "ping"])
     func `floods leave nothing behind`(kind: String) async throws {
         try await withServer([AttackTests.service]) { port, server in

@@ -12,7 +12,7 @@ import Testing
         return buffer
     }
 
-    @Test func `messages come back however they are cut`() throws {
+    @Test func `messages are decoded however they are split`() throws {
         for seed in 1...200 as ClosedRange<UInt64> {
             var random = SeededRandom(seed: seed)
             var all = ByteBuffer()
@@ -41,7 +41,7 @@ import Testing
         }
     }
 
-    @Test func `a message above the limit is refused by its length, before its bytes come`() {
+    @Test func `a message above the limit is rejected by its length, before its bytes come`() {
         var decoder = MessageDecoder(limit: 10)
         var prefix = wire([UInt8](repeating: 0, count: 11))
         decoder.append(prefix.readSlice(length: 5)!)
@@ -51,7 +51,7 @@ import Testing
         #expect(throws: Never.self) { try decoder.next() }
     }
 
-    @Test func `bytes that grow beyond the limit are not made`() throws {
+    @Test func `decompression stops at the limit`() throws {
         let bomb = try Gzip.compress(ByteBuffer(repeating: 0, count: 10_000_000))
         let error = #expect(throws: GRPCError.self) { try Gzip.decompress(bomb, limit: 1000) }
         #expect(error?.code == .resourceExhausted)
@@ -61,7 +61,7 @@ import Testing
         #expect(try Gzip.decompress(Gzip.compress(ByteBuffer()), limit: 1000).readableBytes == 0)
     }
 
-    @Test func `what is not gzip, has a bad flag, or no encoding is refused`() {
+    @Test func `invalid gzip, a bad flag and a missing encoding are rejected`() {
         for (bytes, flag, encoding) in [
             ([1, 2, 3], 1, MessageEncoding.gzip), ([], 1, .gzip), ([1], 2, .identity), ([1], 1, .identity),
         ] as [([UInt8], UInt8, MessageEncoding)] {
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `a cut or lengthened gzip is refused`() throws {
+    @Test func `truncated or extended gzip is rejected`() throws {
         let good = Array(try Gzip.compress(ByteBuffer(repeating: 3, count: 500)).readableBytesView)
         for count in 0..<good.count {
             #expect(throws: GRPCError.self) { try Gzip.decompress(ByteBuffer(bytes: good.prefix(count)), limit: 1000) }

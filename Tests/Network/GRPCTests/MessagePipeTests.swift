@@ -5,8 +5,8 @@ import Testing
 
 @testable import ApusGRPC
 
-/// A pipe between a peer that keeps to its window and a reader: nothing is lost, and the peer is never left without a window while
-/// the reader is left without a message.
+/// A pipe between a reader and a peer that respects its window. No message is lost, and the two never deadlock, with
+/// the peer waiting for credit and the reader for a message.
 @Suite struct MessagePipeTests {
     private final class Port: MessagePort {
         private let consumed = Locked(0)
@@ -53,7 +53,7 @@ import Testing
         return (messages, window)
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a reader that comes when it likes gets every message`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `a reader that reads at random times gets every message`() async throws {
         for seed in 1...300 as ClosedRange<UInt64> {
             var random = SeededRandom(seed: seed)
             let (messages, window) = history(&random)
@@ -92,7 +92,7 @@ import Testing
             var sender = Sender(messages, window: window)
             while sender.sent < sender.wire.count {
                 sender.window += port.take()
-                // The reader has a thread of its own, and gives back in its own time.
+                // The reader runs on its own thread, and returns credit at its own pace.
                 if sender.maySend { try sender.send(to: pipe, &random) } else { await Task.yield() }
             }
             pipe.receivedEnd(.success(()))
@@ -101,8 +101,8 @@ import Testing
         }
     }
 
-    /// What waits is a slice of what was read: a small one must not keep a large buffer alive, nor many each a buffer of their own.
-    @Test func `messages that wait hold little more than themselves`() throws {
+    /// A queued message is a slice of a read buffer. Small ones must neither retain a large buffer nor each get one.
+    @Test func `queued messages retain little extra memory`() throws {
         for (size, piece) in [
             (0, 5), (1, 6), (10, 100), (100, 105), (1000, 16_384), (16_000, 16_384), (50_000, 16_384),
         ] {
@@ -112,7 +112,7 @@ import Testing
                 [0] + RawFrames.integer(UInt32(size)) + [UInt8](repeating: 1, count: size)
             }
             for start in stride(from: 0, to: wire.count, by: piece) {
-                // As a channel reads: more room than bytes.
+                // Like a channel's read buffer, this has more capacity than bytes.
                 var read = ByteBuffer()
                 read.reserveCapacity(65_536)
                 read.writeBytes(wire[start..<min(start + piece, wire.count)])
@@ -121,7 +121,7 @@ import Testing
             }
             let waiting = pipe.state.withLock { $0.incoming.map(\.message) }
             #expect(waiting.count > 3)
-            // At worst a piece, each of whose messages is counted here as if its storage were its own, has sixteen times its size.
+            // Each message counts here as if it owned its storage. At worst, a chunk retains sixteen times its size.
             let perPiece = max(1, piece / (size + 5))
             let held = waiting.reduce(0) { $0 + $1.storageCapacity } / perPiece
             #expect(held <= MessagePipe.storageRatio * wire.count, "\(size) in pieces of \(piece): \(held)")
@@ -129,7 +129,7 @@ import Testing
         }
     }
 
-    /// Writers that wait are let go in turn, by room, by the end or by their own cancellation, and each exactly once.
+    /// Each waiting writer is resumed exactly once: by free space, the end of the stream, or its own cancellation.
     @Test(.timeLimit(.minutes(1))) func `writers wait while there is no room`() async throws {
         let pipe = MessagePipe(port: Port(), window: 1000)
         let half = ByteBuffer(repeating: 1, count: MessagePipe.highWaterBytes / 2)
@@ -141,7 +141,7 @@ import Testing
                     done.withLock { $0 += 1 }
                 }
             }
-            // The second passes the mark; those after it wait as well.
+            // The second writer exceeds the high-water mark; the later ones wait as well.
             try await eventually { pipe.state.withLock { $0.writers.count } == 5 }
             try await eventually { done.withLock { $0 } > 0 }
             #expect(pipe.takeOutgoing().count == 6)

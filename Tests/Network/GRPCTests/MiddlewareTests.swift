@@ -52,7 +52,7 @@ import Testing
         for side in ["server", "client"] {
             for (method, status, count) in [
                 ("Echo", "OK", 2), ("Stream", "OK", 1), ("Fail", "DATA_LOSS", 1), ("Refuse", "NOT_FOUND", 1),
-                // A name that a stranger made up is not a label of the server's.
+                // A method name that a client made up must not become a label at the server.
                 (side == "server" ? "unknown" : "Missing", "UNIMPLEMENTED", 1),
             ] {
                 let found = lines.filter {
@@ -65,7 +65,7 @@ import Testing
         #expect(lines.count == 10)
     }
 
-    @Test(.timeLimit(.minutes(1))) func `what the server did wrong is logged as a warning, the rest for debugging`()
+    @Test(.timeLimit(.minutes(1))) func `server faults are logged as warnings, the rest at debug level`()
         async throws
     {
         let log = Log()
@@ -84,7 +84,7 @@ import Testing
         #expect(log.lines.withLock { $0 } == ["warning test.Echo/Fail DATA_LOSS"])
     }
 
-    @Test(.timeLimit(.minutes(1))) func `one call above the limit is refused, and there is room again after it`()
+    @Test(.timeLimit(.minutes(1))) func `one call above the limit is rejected, and there is room again after it`()
         async throws
     {
         let limit = GRPCConcurrencyLimit(2)
@@ -109,7 +109,8 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `deadlines are given where there are none, and cut where they are too long`()
+    @Test(.timeLimit(.minutes(1)))
+    func `deadlines are given where there are none, and shortened where they are too long`()
         async throws
     {
         let left = GRPCService("test.Deadline") { service in

@@ -9,7 +9,7 @@ import Testing
 /// The reflection service against grpcio's client of it, and by hand for both of its versions.
 @Suite struct ReflectionTests {
     private static let descriptors: [UInt8] = {
-        // What protoc makes of two files, of which one imports the other and extends it.
+        // The descriptors that protoc generates for two files, one of which imports and extends the other.
         let base = Google_Protobuf_FileDescriptorProto.with { file in
             file.name = "base.proto"
             file.package = "test.base"
@@ -104,7 +104,7 @@ import Testing
 
     /// The requests of both versions have one form: 3 a file's name, 4 a symbol, 5 an extension, 6 all extensions, 7 the list.
     @Test(.timeLimit(.minutes(1)), arguments: ["v1", "v1alpha"])
-    func `both versions answer many questions on one stream`(version: String) async throws {
+    func `both versions serve many requests on one stream`(version: String) async throws {
         @Sendable func question(_ field: UInt8, _ text: String) -> ByteBuffer {
             ByteBuffer(bytes: [field << 3 | 2, UInt8(text.utf8.count)] + text.utf8)
         }
@@ -139,7 +139,7 @@ import Testing
         }
     }
 
-    @Test func `bytes that are no descriptors are refused`() {
+    @Test func `bytes that are no descriptors are rejected`() {
         #expect(throws: (any Error).self) { try GRPCReflection(services: [], descriptors: [[1, 2, 3]]) }
     }
 }

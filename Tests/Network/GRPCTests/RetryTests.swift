@@ -6,14 +6,14 @@ import Testing
 
 @testable import ApusGRPC
 
-/// Calls that are made again (gRPC's A6), over sockets.
+/// Retries of calls (gRPC proposal A6), over sockets.
 @Suite struct RetryTests {
     private static let quick = GRPCRetryPolicy(initialBackoff: .milliseconds(1), maxBackoff: .milliseconds(2))
     private let options = GRPCCallOptions(timeout: .seconds(20), retry: quick)
 
     /// Reads some messages of each attempt, and fails the first ones.
     private final class Flaky: Sendable {
-        /// What the attempts were told of those before them.
+        /// The number of previous attempts that each attempt reported.
         let attempts = Locked<[Int]>([])
         let failures: Int
         let reads: Int
@@ -62,7 +62,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [0, 1, 3, 20])
-    func `a stream that fails before its response is made again, with all that was sent`(reads: Int) async throws {
+    func `a stream that fails before its response is retried, with all that was sent`(reads: Int) async throws {
         let flaky = Flaky(failures: 2, reads: reads)
         try await withClient([flaky.service]) { client in
             let seen = try await exchange(client, 20, options)
@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a stream whose response has begun is not made again`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `a stream whose response has begun is not retried`() async throws {
         let flaky = Flaky(failures: 1, answersFirst: true)
         try await withClient([flaky.service]) { client in
             let error = await #expect(throws: GRPCError.self) { try await exchange(client, 3, options) }
@@ -94,7 +94,7 @@ import Testing
         #expect(flaky.attempts.withLock { $0 } == [0])
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a stream that has sent more than is kept is not made again`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `a stream that has sent more than is kept is not retried`() async throws {
         var settings = GRPCClientSettings()
         // Each message has five bytes more.
         settings.retryBufferBytes = 10 * (8 + 5)
@@ -109,7 +109,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `a push-back is waited out, a negative one is the end, and so is one beyond the deadline`() async throws {
+    func `a push-back delays the retry, or stops it if negative or beyond the deadline`() async throws {
         for (pushback, attempts) in [(Duration.milliseconds(5), 2), (.milliseconds(-1), 1), (.seconds(3600), 1)] {
             let flaky = Flaky(failures: 1, pushback: pushback)
             try await withClient([flaky.service]) { client in
@@ -120,7 +120,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a refused stream is made again once, without a policy`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `a rejected stream is retried once, without a policy`() async throws {
         for (code, calls) in [(7, 2), (8, 1)] as [(UInt32, Int)] {
             let fake = try await FakeServer.start(answer: RawFrames.reset(1, code: code), closes: false)
             var settings = GRPCClientSettings()

@@ -10,7 +10,7 @@ import SwiftProtobuf
 import TestSupport
 import Testing
 
-/// A server that stops, ages, and is asked too much.
+/// A server's shutdown, connection aging and limits.
 @Suite struct ServerLifeTests {
     private let patient = GRPCCallOptions(timeout: .seconds(20))
 
@@ -45,7 +45,7 @@ import Testing
                     try await call.requests.send(ByteBuffer(string: "a"))
                     _ = try await call.replies.next()
                     await group.triggerGracefulShutdown()
-                    // The connection goes away, and nobody listens.
+                    // The connection closes, and the server no longer listens.
                     try await eventually {
                         do {
                             _ = try await client.unary(raw: "test.Echo/Echo", ByteBuffer(), options: patient)
@@ -110,7 +110,7 @@ import Testing
     }
 
     /// Connections are replaced all the time, and no call notices.
-    @Test(.timeLimit(.minutes(1))) func `connections that age cost no call`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `replacing old connections fails no call`() async throws {
         var settings = GRPCServerSettings()
         settings.maxAge = .milliseconds(20)
         try await withClient([Self.service], settings: settings) { client in
@@ -136,7 +136,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a client that does not answer pings is closed, one that does is not`()
+    @Test(.timeLimit(.minutes(1))) func `a client that does not acknowledge pings is closed, one that does is not`()
         async throws
     {
         var settings = GRPCServerSettings()
@@ -149,7 +149,7 @@ import Testing
             #expect(RawFrames.parse(raw.received).contains { $0.type == 6 && $0.flags == 0 })
             await raw.close()
         }
-        // However slow the machine is.
+        // A long timeout, so that a slow machine does not fail the test.
         settings.keepaliveTimeout = .seconds(60)
         try await withServer([Self.service], settings: settings) { port, server in
             let proxy = try await CountingProxy.start(to: port)
@@ -168,7 +168,9 @@ import Testing
     }
 
     /// A megabyte of zeros is a kilobyte of gzip.
-    @Test(.timeLimit(.minutes(1))) func `what gzip makes too large is refused, both ways`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `a message that decompresses beyond the limit is rejected, both ways`()
+        async throws
+    {
         let service = GRPCService("test.Bomb") { service in
             service.onLoop(raw: "Take") { _, _ in ByteBuffer() }
             service.onLoop(raw: "Make") { _, _ in ByteBuffer(repeating: 0, count: 1 << 20) }
@@ -208,7 +210,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `metadata that is too long costs its call, and its connection nothing`()
+    @Test(.timeLimit(.minutes(1))) func `oversized metadata fails its call, but not its connection`()
         async throws
     {
         let service = GRPCService("test.Long") { service in
@@ -249,7 +251,7 @@ import Testing
                     #expect(await code("Echo", ["x-long": String(repeating: "y", count: 17_000)]) == .resourceExhausted)
                     #expect(await code("Initial") == .resourceExhausted)
                     #expect(await code("Trailing") == .resourceExhausted)
-                    // The status arrives without what is too much.
+                    // The status arrives without the oversized parts.
                     #expect(await code("Details") == .aborted)
                     #expect(await code("Metadata") == .aborted)
                     #expect(await code("Echo") == .ok)

@@ -36,7 +36,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [false, true])
-    func `a port speaks gRPC and HTTP/1.1, and each caller gets his own`(tls: Bool) async throws {
+    func `a port speaks gRPC and HTTP/1.1, and each caller gets its protocol`(tls: Bool) async throws {
         var settings = GRPCServerSettings()
         if tls { settings.tls = try TestCertificates.forServer(asksClients: false) }
         let own = try client(tls: tls)
@@ -46,7 +46,7 @@ import Testing
                 let first = try await client.unary(raw: "test.Echo/Echo", text, options: patient)
                 #expect(first == text)
                 #expect(try await curl(["--http1.1"], tls: tls, port: port) == "GET /hello 1.1")
-                // By its own choice, which with TLS is h2 before http/1.1.
+                // Here curl chooses the protocol itself, and with TLS it prefers h2 to http/1.1.
                 #expect(try await curl([], tls: tls, port: port) == "GET /hello 1.1")
                 if tls { #expect(try await curl(["--no-alpn"], tls: tls, port: port) == "GET /hello 1.1") }
                 let body = String(repeating: "b", count: 100_000)
@@ -58,7 +58,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a preface that comes in pieces is one`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `a preface that arrives in chunks is recognized`() async throws {
         try await withServer([echo], otherwise: Self.http) { port, _ in
             let raw = try await RawConnection.connect(port: port)
             for byte in RawFrames.preface { try await raw.send([byte]) }
@@ -70,17 +70,17 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [false, true])
-    func `who says nothing, or stops within the preface, is closed`(tls: Bool) async throws {
+    func `a client that is silent, or stops within the preface, is closed`(tls: Bool) async throws {
         var hasty = GRPCServerSettings()
         hasty.handshakeTimeout = .milliseconds(50)
         if tls { hasty.tls = try TestCertificates.forServer(asksClients: false) }
         try await withServer([echo], settings: hasty, otherwise: Self.http) { port, server in
             let silent = try await RawConnection.connect(port: port)
             let slow = try await RawConnection.connect(port: port)
-            // Of a preface, and of a TLS record.
+            // Send only the start of a preface or of a TLS record.
             try await slow.send(tls ? [0x16, 3, 1, 2, 0, 1] : Array(RawFrames.preface.prefix(20)))
             let whole = try await RawConnection.connect(port: port)
-            // Of the settings that follow a preface.
+            // Send a whole preface, but not the SETTINGS that must follow.
             if !tls { try await whole.send(RawFrames.preface) }
             for connection in [silent, slow, whole] { try await connection.waitUntilClosed() }
             try await eventually { server.connectionCount == 0 }
@@ -88,7 +88,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [false, true])
-    func `random bytes end their connection and harm nobody`(tls: Bool) async throws {
+    func `random bytes end their connection and harm no other`(tls: Bool) async throws {
         var settings = GRPCServerSettings()
         if tls { settings.tls = try TestCertificates.forServer(asksClients: false) }
         let own = try client(tls: tls)
@@ -127,7 +127,7 @@ import Testing
             let fourth = try await RawConnection.connect(port: port)
             try await fourth.waitUntilClosed()
             for connection in [undecided, http, calls] { #expect(!connection.isClosed) }
-            // Who goes makes room.
+            // A closed connection frees its slot.
             await http.close()
             try await eventually { server.connectionCount == 2 }
             let fifth = try await RawConnection.connect(port: port)
@@ -160,7 +160,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `an owner without a pipeline costs its connection`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `a connection is closed if its handlers cannot be set up`() async throws {
         struct No: Error {}
         try await withServer([echo], otherwise: { _ in throw No() }) { port, server in
             let raw = try await RawConnection.connect(port: port)
@@ -174,7 +174,7 @@ import Testing
     }
 }
 
-/// Answers with the request's method and path.
+/// Responds with the request's method and path.
 private final class Hello: ChannelInboundHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart

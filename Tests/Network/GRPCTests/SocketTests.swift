@@ -29,7 +29,7 @@ import Testing
 
     private static let fields = ["-H", "content-type: application/grpc", "-H", "te: trailers"]
 
-    /// Every error code that it prints is none.
+    /// Checks that the output has no error code other than NO_ERROR.
     private func expectClean(_ text: String) {
         let codes = text.components(separatedBy: "error_code=").dropFirst()
         #expect(codes.allSatisfy { $0.hasPrefix("NO_ERROR") }, "\(text)")
@@ -37,7 +37,7 @@ import Testing
     }
 
     @Test(.tags(.system), .timeLimit(.minutes(1)), arguments: [false, true])
-    func `nghttp gets gRPC's answer, and HTTP's to what is not gRPC`(tls: Bool) async throws {
+    func `nghttp gets a gRPC response, and an HTTP error for other requests`(tls: Bool) async throws {
         try await withTarget(tls: tls) { url, message in
             let plain = try await Peer.run("nghttp", ["-v", url])
             #expect(plain.contains(":status: 405"))
@@ -53,7 +53,8 @@ import Testing
     }
 
     /// gRPC's document on compression, "Compression Method Asymmetry Between Peers".
-    @Test(.tags(.system), .timeLimit(.minutes(1))) func `every answer says which encodings are accepted`() async throws
+    @Test(.tags(.system), .timeLimit(.minutes(1))) func `every response says which encodings are accepted`()
+        async throws
     {
         try await withTarget(tls: false) { url, message in
             func call(_ encoding: String) async throws -> String {
@@ -72,7 +73,7 @@ import Testing
     @Test(
         .tags(.system), .timeLimit(.minutes(1)), arguments: [false, true],
         [["-m", "32"], ["-m", "8", "-w", "12", "-W", "16"]])
-    func `h2load's calls are all answered`(tls: Bool, more: [String]) async throws {
+    func `h2load's calls all succeed`(tls: Bool, more: [String]) async throws {
         try await withTarget(tls: tls) { url, message in
             let text = try await Peer.run(
                 "h2load", ["-n", "1000", "-c", "4", "-d", message] + more + Self.fields + [url])
@@ -82,7 +83,7 @@ import Testing
     }
 
     /// One ping in a burst is fine, many while nothing is sent are "too_many_pings" (gRPC's A8).
-    @Test(.timeLimit(.minutes(1))) func `a client that pings too often is told so`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `a client that pings too often gets too_many_pings`() async throws {
         try await withServer([echo]) { port, _ in
             let raw = try await RawConnection.connect(port: port)
             try await raw.send(RawFrames.preface + RawFrames.settings + RawFrames.settingsAck)

@@ -35,7 +35,7 @@ import Testing
         #expect(answer == "")
     }
 
-    @Test(.timeLimit(.minutes(1))) func `mutual TLS tells the handler who calls`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `mutual TLS gives the handler the caller's certificate`() async throws {
         let own = (TestCertificates.client, TestCertificates.clientKey)
         let answer = try await call(
             TestCertificates.forClient(own: own), server: TestCertificates.forServer(asksClients: true),
@@ -43,7 +43,7 @@ import Testing
         #expect(answer == "client")
     }
 
-    @Test(.timeLimit(.minutes(1))) func `no certificate, another authority's, and a server of another are refused`()
+    @Test(.timeLimit(.minutes(1))) func `missing and untrusted certificates are rejected`()
         async throws
     {
         let server = try TestCertificates.forServer(asksClients: true)
@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func `another name and cleartext are refused`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `another name and cleartext are rejected`() async throws {
         let server = try TestCertificates.forServer(asksClients: false)
         for (client, name) in [(try TestCertificates.forClient(), "elsewhere"), (nil, "localhost")]
             as [(TLSConfiguration?, String)]

@@ -3,7 +3,7 @@ import NIOCore
 import Testing
 
 @Suite struct RequestReaderTests {
-    /// What comes out of `text` when it arrives in pieces of `size` bytes.
+    /// Returns the parts that the reader yields for `text` when it arrives in chunks of `size` bytes.
     private func transcript(_ text: String, size: Int) -> String {
         var reader = RequestReader(maxTargetBytes: 8, maxHeaderBytes: 40, maxBodyBytes: 5)
         var input = ByteBuffer(string: text)

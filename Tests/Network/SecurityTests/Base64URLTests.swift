@@ -18,7 +18,7 @@ import Testing
     }
 
     @Test(arguments: ["A", "AB=", "AB==", "A+BC", "A/BC", "AB C", "AB", "AAB"])
-    func `refuses what it would not write`(text: String) {
+    func `non-canonical text is rejected`(text: String) {
         #expect(Base64URL.decode(text.utf8) == nil)
     }
 }

@@ -68,7 +68,7 @@ struct JWTVerifierTests {
         await #expect(throws: TokenRefusal.malformed) { try await verifier.verify(long) }
     }
 
-    @Test func `a copy with stricter rules refuses what the original has accepted`() async throws {
+    @Test func `a copy with stricter rules rejects what the original has accepted`() async throws {
         let (token, original) = (try token(), verifier { set })
         _ = try await original.verify(token)
         var copies = [original, original, original, original]

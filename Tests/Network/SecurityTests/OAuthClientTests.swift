@@ -35,7 +35,7 @@ struct OAuthClientTests {
             try !RedirectURI.isRegistered("http://127.0.0.1:1/cb", for: client("http://127.0.0.1/cb", isPublic: false)))
     }
 
-    @Test func `a client that could do nothing, or too much, is refused`() {
+    @Test func `a client that could do nothing, or too much, is rejected`() {
         for scopes in [[], ["a b"], ["\""], (0...OAuthClient.maxEntries).map { "\($0)" }] {
             #expect(throws: SecurityError.self) {
                 try OAuthClient.register(name: "a", scopes: scopes, actsAsItself: true)

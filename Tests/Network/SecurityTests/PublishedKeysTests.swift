@@ -11,24 +11,24 @@ import Testing
     let key = P256.Signing.PrivateKey()
 
     final class Publisher: Sendable {
-        let state = Locked((ids: ["k1"], calls: 0, isAway: false))
+        let state = Locked((ids: ["k1"], calls: 0, isUnavailable: false))
         let key: P256.Signing.PublicKey
 
         init(key: P256.Signing.PublicKey) { self.key = key }
 
         func ask() throws -> JSONWebKeySet {
-            let (ids, isAway) = state.withLock { state in
+            let (ids, isUnavailable) = state.withLock { state in
                 state.calls += 1
-                return (state.ids, state.isAway)
+                return (state.ids, state.isUnavailable)
             }
-            if isAway { throw SecurityError("away") }
+            if isUnavailable { throw SecurityError("away") }
             return JSONWebKeySet(keys: ids.map { JSONWebKeySet.Key(key, keyID: $0) })
         }
 
         var calls: Int { state.withLock { $0.calls } }
     }
 
-    @Test func `asks once for many, and made-up identifiers cost little`() async throws {
+    @Test func `concurrent callers share one fetch, and made-up key IDs cause few more`() async throws {
         let publisher = Publisher(key: key.publicKey)
         let keys = PublishedKeys(time: time.source) { try publisher.ask() }
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -54,7 +54,7 @@ import Testing
         #expect(try await keys.keys("k1").first == nil)
     }
 
-    @Test func `keeps keys no longer than it may, and asks before they are due`() async throws {
+    @Test func `keys are refreshed early, and not kept beyond their maximum age`() async throws {
         let publisher = Publisher(key: key.publicKey)
         let keys = PublishedKeys(time: time.source) { try publisher.ask() }
         #expect(try await keys.keys("k1").first != nil)
@@ -67,22 +67,22 @@ import Testing
         time.advance(by: .seconds(JSONWebKeySet.maxAgeSeconds))
         #expect(try await keys.keys("k2").first == nil)
         #expect(try await keys.keys("k3").first != nil)
-        // A key that may be new is not refused for being unknown.
-        publisher.state.withLock { $0.isAway = true }
+        // A key that may be new is not rejected as unknown.
+        publisher.state.withLock { $0.isUnavailable = true }
         time.advance(by: .seconds(JSONWebKeySet.maxAgeSeconds))
         await #expect(throws: PublishedKeys.Unavailable.self) { try await keys.keys("k4").first }
         #expect(try await keys.keys("k3").first != nil)
     }
 
-    @Test func `goes on with the last good keys, and says when there never were any`() async throws {
+    @Test func `the last good keys stay in use, and having none is an error`() async throws {
         let publisher = Publisher(key: key.publicKey)
         let keys = PublishedKeys(time: time.source) { try publisher.ask() }
-        publisher.state.withLock { $0.isAway = true }
+        publisher.state.withLock { $0.isUnavailable = true }
         await #expect(throws: PublishedKeys.Unavailable.self) { try await keys.keys("k1").first }
-        publisher.state.withLock { $0.isAway = false }
+        publisher.state.withLock { $0.isUnavailable = false }
         time.advance(by: .milliseconds(200))
         #expect(try await keys.keys("k1").first != nil)
-        publisher.state.withLock { $0.isAway = true }
+        publisher.state.withLock { $0.isUnavailable = true }
         time.advance(by: .seconds(3600))
         #expect(try await keys.keys("k1").first != nil)
     }

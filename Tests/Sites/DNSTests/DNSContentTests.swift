@@ -64,7 +64,7 @@ struct DNSContentTests {
         #expect(response.code == .success && response.answers.isEmpty && response.authorities.map(\.timeToLive) == [3])
     }
 
-    @Test func `aliases lead across zones up to their bound, and a parent answers for DS`() throws {
+    @Test func `aliases lead across zones up to their bound, and the parent zone serves DS`() throws {
         let chain =
             (0..<20).map { "a\($0) CNAME a\($0 + 1)\n" }.joined() + "a20 CNAME child\nchild NS b.\nchild DS 1 2 3 00"
         let child = DNSFixture.start.replacing("example", with: "child.example") + "@ A 192.0.2.9"
@@ -110,10 +110,10 @@ struct DNSContentTests {
         #expect(error?.description.contains(message) == true)
     }
 
-    @Test func `a file that is too large is refused`() throws {
-        let folder = try TemporaryDirectory()
-        try Data(count: WatchedFiles.maximumBytes + 1).write(to: folder.url.appending(path: "z"))
-        let error = #expect(throws: PolicyError.self) { try WatchedFiles().text(at: folder.file("z")) }
+    @Test func `a file that is too large is rejected`() throws {
+        let directory = try TemporaryDirectory()
+        try Data(count: WatchedFiles.maximumBytes + 1).write(to: directory.url.appending(path: "z"))
+        let error = #expect(throws: PolicyError.self) { try WatchedFiles().text(at: directory.file("z")) }
         #expect(error?.description.hasSuffix("the file has more than 64 MiB") == true)
     }
 }

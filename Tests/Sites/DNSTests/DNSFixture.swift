@@ -7,7 +7,7 @@ import TestSupport
 
 @testable import ApusDNS
 
-/// Files in a folder of their own, read as `apus dns` reads them.
+/// Files in their own directory, read as `apus dns` reads them.
 struct DNSFixture {
     static let sites = [
         SteeredSite(name: "lisbon", addresses: ["192.0.2.1", "2001:db8::1"], location: (38.7, -9.1)),
@@ -25,19 +25,19 @@ struct DNSFixture {
             contentsOf: ForeignProgram.tests.appending(path: "Sites/Peers/DNS/\(name)"), encoding: .utf8)
     }
 
-    /// - Throws: `PolicyError`, without the folder in its paths.
+    /// - Throws: `PolicyError`, without the directory in its paths.
     static func content(_ configuration: String, files: [String: String] = [:]) throws -> DNSContent {
-        let folder = try TemporaryDirectory()
-        defer { withExtendedLifetime(folder) {} }
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
         for (name, text) in files.merging(["dns.yaml": configuration], uniquingKeysWith: { $1 }) {
-            try Data(text.utf8).write(to: folder.url.appending(path: name))
+            try Data(text.utf8).write(to: directory.url.appending(path: name))
         }
         var options = DNSOptions { _ in sites }
-        options.configuration = folder.file("dns.yaml")
+        options.configuration = directory.file("dns.yaml")
         do {
             return try DNSContent(options)
         } catch let error as PolicyError {
-            throw PolicyError(problems: error.problems.map { $0.replacing(folder.path, with: "") })
+            throw PolicyError(problems: error.problems.map { $0.replacing(directory.path, with: "") })
         }
     }
 

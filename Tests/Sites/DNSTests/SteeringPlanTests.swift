@@ -9,7 +9,7 @@ struct SteeringPlanTests {
     private static let methods: [SteeredName.Method] = [.distance, .latency, .weight, .load, .failover]
     private static let conditions: [SiteCondition] = [.up, .unknown, .draining, .minority, .starting, .down]
 
-    /// Site number n is called "n", has the address 10.0.0.n, and answers probes unless it is down or unknown.
+    /// Site number n is called "n", has the address 10.0.0.n, and responds to probes unless it is down or unknown.
     private func plan(
         _ conditions: [SiteCondition], loads: [Double] = [], weights: [Int] = [], hasMajority: Bool = true,
         configure: (inout SteeredName) -> Void = { _ in }
@@ -27,7 +27,7 @@ struct SteeringPlanTests {
         return SteeringPlan(name, local: "0", view: SiteView(sites: statuses, hasMajority: hasMajority))
     }
 
-    /// In how many of 100 answers each site is, with chances that are evenly spread.
+    /// Returns how many of 100 responses contain each site, for evenly spread random numbers.
     private func percentages(_ plan: SteeringPlan, region: NetworkTable.Region? = nil) -> [Int] {
         var counts = plan.name.sites.map { _ in 0 }
         for step in 0..<UInt64(100) {
@@ -38,7 +38,7 @@ struct SteeringPlanTests {
         return counts
     }
 
-    @Test func `an address type that only an ailing site has is not answered while another site is up`() {
+    @Test func `an address type that only an unhealthy site has is omitted while another site is up`() {
         let sites = [
             SteeredSite(name: "0", addresses: ["10.0.0.0"], weight: 100),
             SteeredSite(name: "1", addresses: ["2001:db8::1"], weight: 100),
@@ -77,10 +77,10 @@ struct SteeringPlanTests {
             if hasMajority, conditions.contains(where: { $0 != .down }) {
                 #expect(answered.allSatisfy { conditions[$0] != .down })
             }
-            let told = plan.explain(.ipv4, client: .unspecified, region: region).dropFirst().compactMap {
+            let explained = plan.explain(.ipv4, client: .unspecified, region: region).dropFirst().compactMap {
                 Int($0.split(separator: " ")[2].dropLast())
             }
-            #expect(told.count == counts.count && zip(told, counts).allSatisfy { abs($0 - $1) <= 1 })
+            #expect(explained.count == counts.count && zip(explained, counts).allSatisfy { abs($0 - $1) <= 1 })
         }
     }
 
@@ -106,13 +106,13 @@ struct SteeringPlanTests {
         }
     }
 
-    @Test func `before the first view, and when all are down, all are answered`() {
+    @Test func `before the first view, and when all are down, all are returned`() {
         #expect(percentages(SteeringPlan(plan([.up, .up]).name, local: "0", view: SiteView())) == [100, 100])
         #expect(percentages(plan([.unknown, .unknown, .unknown], hasMajority: false)) == [100, 100, 100])
         #expect(percentages(plan([.down, .down, .down])) == [100, 100, 100])
     }
 
-    @Test func `a site that is cut off points to those that may have the majority`() {
+    @Test func `a partitioned site points to those that may have the majority`() {
         func cut(_ conditions: [SiteCondition], _ answer: SteeredName.CutOffAnswer = .others) -> [Int] {
             percentages(plan(conditions, hasMajority: false) { $0.whenCutOff = answer })
         }

@@ -33,10 +33,10 @@ struct ZoneFileTests {
         ] {
             #expect(try records(sample.replacing(old, with: new)) == records(sample))
         }
-        let folder = try TemporaryDirectory()
+        let directory = try TemporaryDirectory()
         for encoding in [String.Encoding.utf8, .utf16LittleEndian, .utf16BigEndian] {
-            try ("\u{FEFF}" + sample).data(using: encoding)?.write(to: folder.url.appending(path: "z"))
-            let found = try ZoneFile(at: folder.file("z"), origin: nil, read: WatchedFiles().bytes).lines
+            try ("\u{FEFF}" + sample).data(using: encoding)?.write(to: directory.url.appending(path: "z"))
+            let found = try ZoneFile(at: directory.file("z"), origin: nil, read: WatchedFiles().bytes).lines
             #expect(try found.map { $0.record.named($0.owner) } == records(sample))
         }
     }
@@ -156,7 +156,7 @@ struct ZoneFileTests {
     }
 
     @Test(arguments: Search.seeds(1, of: 1...100))
-    func `a damaged file is read or refused with its name`(seed: UInt64) throws {
+    func `a damaged file is read or rejected with its name`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let text = try DNSFixture.sample() + DNSFixture.sample("types.zone")
         let sample = text.split(separator: "\n").dropFirst(7).map { Array($0.utf8) }

@@ -6,13 +6,13 @@ import HeapModule
 final class HealthSimulation {
     struct Process {
         var site: Int
-        /// Nil for one that only looks.
+        /// The index of the process's endpoint; nil for a process that only observes.
         var door: Int? = 0
         var dead: [Range<Double>] = []
         var state = DoorState(isReady: true)
     }
 
-    /// The connections that one site makes to another pass nothing.
+    /// A one-way partition: the connections that one site opens to another deliver nothing.
     struct Cut {
         var from, to: Int
         var time: Range<Double>
@@ -34,14 +34,14 @@ final class HealthSimulation {
 
     private final class Connection {
         let opened: Double
-        /// Of the last segment in each direction.
+        /// The arrival time of the last segment in each direction.
         var arrivals = [0.0, 0.0]
         var isClosed = false
 
         init(at time: Double) { opened = time }
     }
 
-    /// One life of a process.
+    /// The state of a process from one start until it dies.
     private final class Life {
         var health: SiteHealth
         var schedules: [Int: ProbeSchedule] = [:]
@@ -120,8 +120,8 @@ final class HealthSimulation {
         let seen = Seen(conditions: life.health.view.sites.map(\.condition), hasMajority: life.health.view.hasMajority)
         if traces[process]?.last?.seen != seen { traces[process, default: []].append((now, seen)) }
         for target in processes.indices where target != process {
-            guard let door = door(target) else { continue }
-            let latency = life.health.latency(of: door)
+            guard let endpoint = door(target) else { continue }
+            let latency = life.health.latency(of: endpoint)
             for action in life.schedules[target, default: ProbeSchedule()].tick(at: life.clock(now), latency: latency) {
                 switch action {
                 case .close(let number): life.connections.removeValue(forKey: [target, number])?.isClosed = true
@@ -139,7 +139,7 @@ final class HealthSimulation {
         let sites = (0..<siteCount).map { site in ("s\(site)", processes.count { $0.site == site && $0.door != nil }) }
         let life = Life(
             SiteHealth(sites: sites, local: "s\(processes[process].site)", at: time), born: now, origin: origin)
-        if let door = door(process) { life.health.announce(processes[process].state, door: door, at: time) }
+        if let endpoint = door(process) { life.health.announce(processes[process].state, door: endpoint, at: time) }
         lives[process] = life
         return life
     }
@@ -161,7 +161,7 @@ final class HealthSimulation {
             // The time of day of each site is an hour ahead of that of the one before.
             let clock = now + 3600 * Double(ends.1 - ends.0)
             at(arrival(on: connection, 1, ends)) { [self] in
-                guard !connection.isClosed, self.life(process) === life, let door = door(target) else { return }
+                guard !connection.isClosed, self.life(process) === life, let endpoint = door(target) else { return }
                 guard other != nil else {
                     life.connections.removeValue(forKey: [target, number])?.isClosed = true
                     life.schedules[target]?.failed(connection: number)
@@ -172,13 +172,14 @@ final class HealthSimulation {
                 }
                 life.schedules[target]?.answered(connection: number, at: life.clock(now))
                 life.health.answered(
-                    by: door, with: records, clockOffset: .seconds(clock - (asked + now) / 2), asked: life.clock(asked),
+                    by: endpoint, with: records, clockOffset: .seconds(clock - (asked + now) / 2),
+                    asked: life.clock(asked),
                     at: life.clock(now))
             }
         }
     }
 
-    /// Without fast retransmission, which makes it worse than Linux.
+    /// Returns a segment's arrival time. The model has no fast retransmission, so it is worse than Linux.
     private func arrival(on connection: Connection, _ direction: Int, _ ends: (Int, Int)) -> Double {
         guard ends.0 != ends.1 else { return now + 0.001 }
         var (time, timeout) = (now, 0.2 + 2.6 * delay)

@@ -41,7 +41,7 @@ struct SiteHealthTests {
         }
     }
 
-    @Test func `the smaller side of a cut knows it, calls nobody down, and is back soon after the cut`() {
+    @Test func `the minority side of a partition detects it, marks no site down, and recovers soon after`() {
         for seed in Self.seeds {
             let world = HealthSimulation(sites: 5, seed: seed)
             world.isolate(0, 1, during: 3..<17)
@@ -57,7 +57,7 @@ struct SiteHealthTests {
         }
     }
 
-    @Test func `links are back within two seconds of the end of a cut`() {
+    @Test func `links are back within two seconds of the end of a partition`() {
         for seed in Self.seeds {
             let world = HealthSimulation(sites: 2, seed: seed)
             world.cut(0, 1, 2..<30)
@@ -78,7 +78,7 @@ struct SiteHealthTests {
         }
     }
 
-    @Test(arguments: [false, true]) func `a site that is cut off in one direction knows that it has no majority`(
+    @Test(arguments: [false, true]) func `a site that is partitioned in one direction knows that it has no majority`(
         isHeard: Bool
     ) {
         for seed in Self.seeds {
@@ -104,7 +104,7 @@ struct SiteHealthTests {
         }
     }
 
-    @Test func `a flapping site is held for longer after each fall, and is forgiven`() {
+    @Test func `a flapping site is held for longer after each failure, until its hold is reset`() {
         for seed in Self.seeds {
             let world = HealthSimulation(sites: 3, seed: seed)
             for start in stride(from: 3.0, to: 45, by: 9) { world.isolate(2, during: start..<start + 5) }
@@ -127,7 +127,7 @@ struct SiteHealthTests {
         #expect(world.view(of: 0)?["s1"]?.load == 0.25)
     }
 
-    @Test func `a site lives while one door does, and a process without a door is no sign of life`() {
+    @Test func `a site is alive while one endpoint is, and a process without one sends no heartbeat`() {
         for seed in Self.seeds {
             let world = HealthSimulation(sites: 3, seed: seed)
             world.processes += [.init(site: 0, door: 1, dead: [10..<99]), .init(site: 0, door: nil, dead: [0..<2])]

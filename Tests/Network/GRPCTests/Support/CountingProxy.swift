@@ -3,7 +3,7 @@ import NIOCore
 import NIOPosix
 import TestSupport
 
-/// Passes bytes on, and counts them: what was really compressed shows on the wire only.
+/// Forwards bytes and counts them, because only the wire shows whether messages were really compressed.
 final class CountingProxy: Sendable {
     struct Counts: Sendable {
         var toServer = 0
@@ -57,7 +57,7 @@ final class CountingProxy: Sendable {
 }
 
 extension CountingProxy {
-    /// Waits until so many pings, of 17 bytes each, have gone either way, or pongs; nothing else may be under way.
+    /// Waits until `count` pings or pongs of 17 bytes each have passed. There must be no other traffic.
     func waitForPings(_ count: Int) async throws {
         _ = takeCounts()
         var seen = Counts()

@@ -3,7 +3,7 @@ import NIOCore
 import NIOPosix
 import TestSupport
 
-/// A server that says its settings, and gives every call the same answer: frames, or the end of the connection.
+/// A server that sends its SETTINGS, and then responds to every call with the same frames or by disconnecting.
 final class FakeServer: Sendable {
     private let channel: any Channel
     struct Counts: Sendable {
@@ -28,7 +28,7 @@ final class FakeServer: Sendable {
         try? await channel.close()
     }
 
-    /// - Parameter greetsAfter: how long it takes to say its settings.
+    /// - Parameter greetsAfter: the delay before it sends its SETTINGS.
     static func start(
         answer: [UInt8], closes: Bool, greetsAfter delay: TimeAmount = .zero
     ) async throws -> FakeServer {

@@ -5,7 +5,7 @@ import TestSupport
 enum Peer {
     enum Kind: String, CaseIterable, Sendable { case go, python }
 
-    /// What both sides of a test speak.
+    /// The transport security that both sides of a test use.
     enum Security: String, CaseIterable, Sendable { case plain, tls, mutual }
 
     private static let goProgram = Result {
@@ -15,15 +15,15 @@ enum Peer {
 
     /// The certificates as files, for other programs.
     private static let certificates: Result<TemporaryDirectory, any Error> = Result {
-        let folder = try TemporaryDirectory()
+        let directory = try TemporaryDirectory()
         for (name, text) in [
             ("ca.pem", TestCertificates.authority), ("server.pem", TestCertificates.server),
             ("server.key", TestCertificates.serverKey), ("client.pem", TestCertificates.client),
             ("client.key", TestCertificates.clientKey),
         ] {
-            try text.write(toFile: folder.file(name), atomically: true, encoding: .utf8)
+            try text.write(toFile: directory.file(name), atomically: true, encoding: .utf8)
         }
-        return folder
+        return directory
     }
 
     private static func program(

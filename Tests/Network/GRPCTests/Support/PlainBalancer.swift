@@ -3,7 +3,7 @@ import ApusPrimitives
 
 @testable import ApusGRPC
 
-/// A balancer of so many endpoints, for calls that end at once.
+/// A balancer with a given number of endpoints, for calls that end immediately.
 struct PlainBalancer {
     enum Pick: Hashable {
         case endpoint(Int)

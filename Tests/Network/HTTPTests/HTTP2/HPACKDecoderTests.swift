@@ -4,7 +4,7 @@ import Testing
 @testable import ApusHTTP
 
 struct HPACKDecoderTests {
-    /// What h2spec's cases for RFC 7541 send, and more of the kind.
+    /// The invalid blocks of h2spec's cases for RFC 7541, and similar ones.
     @Test(
         arguments: [
             ("2.3.3 an index beyond both tables", "be"), ("2.3.3 a name index beyond both tables", "7f01 01 61"),
@@ -16,7 +16,7 @@ struct HPACKDecoderTests {
             ("5.2 a padding of zeros", "00 01 61 81 18"), ("5.2 EOS in a string", "00 01 61 84 ff ff ff ff"),
             ("6.3 a table size above the limit", "3f e2 1f"), ("4.2 a table size update after a field", "82 20"),
         ])
-    func refuses(_ what: String, _ hex: String) {
+    func rejects(_ what: String, _ hex: String) {
         #expect(throws: HPACKDecoder.Failure.self, "\(what)") { _ = try TestDecoder().decode(hex: hex) }
     }
 
@@ -49,7 +49,7 @@ struct HPACKDecoderTests {
         #expect(try decoder.decode(hex: "82") == [":method: GET"])
     }
 
-    @Test func listsAreCutAtTheirLimits() throws {
+    @Test func listsAreTruncatedAtTheirLimits() throws {
         let decoder = TestDecoder()
         decoder.maxListBytes = 200
         let field = [UInt8](hex: "00 01 61 01 62")

@@ -4,7 +4,7 @@ import Testing
 @testable import ApusHTTP
 
 struct HPACKEncoderTests {
-    @Test func whatIsIndexedTakesAByteTheSecondTime() throws {
+    @Test func anIndexedFieldTakesOneByteTheSecondTime() throws {
         var encoder = HPACKEncoder()
         let decoder = TestDecoder()
         #expect(try decoder.decode(encoder.block(.request)) == HTTP2Headers.request.list)
@@ -15,7 +15,7 @@ struct HPACKEncoderTests {
         #expect(encoder.generation == generation)
     }
 
-    @Test("7.1: secrets are never indexed, by anybody")
+    @Test("7.1: secrets are never indexed, even by intermediaries")
     func neverIndexed() throws {
         var encoder = HPACKEncoder()
         let decoder = TestDecoder()
@@ -39,7 +39,7 @@ struct HPACKEncoderTests {
         #expect(encoder.block(.request).count == 2 + 5 * 2)
     }
 
-    @Test("4.2: a peer that lowers and raises its table between blocks is told both sizes")
+    @Test("4.2: a peer that lowers and raises its table between blocks is sent both sizes")
     func tableSizeUpdates() throws {
         var encoder = HPACKEncoder()
         let decoder = TestDecoder()

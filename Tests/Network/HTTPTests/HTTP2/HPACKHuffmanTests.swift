@@ -73,7 +73,7 @@ struct HPACKHuffmanTests {
     }
 
     @Test("5.2: a padding longer than 7 bits, not of ones, and EOS are errors")
-    func refusesBadPadding() {
+    func rejectsBadPadding() {
         #expect(Self.decode([0xFF]) == nil)
         #expect(Self.decode(Self.encode(Array("a".utf8)) + [0xFF]) == nil)
         // "a" is 00011, followed by zeros instead of ones.

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ApusHTTP
 
-/// What a client makes of a server's frames.
+/// How a client handles a server's frames.
 struct HTTP2ClientTests {
     private static let answer = Wire.headers(1, Wire.response, end: false)
 
@@ -90,7 +90,7 @@ struct HTTP2ClientTests {
         fatal("5.1: DATA on an idle stream", [Wire.data(3, 1)]),
     ]
 
-    @Test(arguments: cases) func hears(_ example: Case) throws {
+    @Test(arguments: cases) func handles(_ example: Case) throws {
         let client = try Self.client()
         client.send(example.frames)
         #expect(client.takeLines() == example.lines)
@@ -118,7 +118,7 @@ struct HTTP2ClientTests {
         #expect(unlimited.side.openStreams == 500)
     }
 
-    @Test("6.8: GOAWAY ends the streams that the server never looked at, and those only")
+    @Test("6.8: GOAWAY ends the streams that the server never processed, and those only")
     func goAway() throws {
         let client = try Self.client(open: 3)
         client.send(Wire.goAway(3, 0, "bye"))
@@ -132,13 +132,13 @@ struct HTTP2ClientTests {
         #expect(client.takeEvents() == ["going away 1 NO_ERROR ", "closed 3 refused", "drained"])
     }
 
-    @Test func debugDataIsCut() throws {
+    @Test func debugDataIsTruncated() throws {
         let client = try Self.client()
         client.send(Wire.goAway(1, 0, String(repeating: "x", count: 9_000)))
         #expect(client.takeEvents() == ["going away 1 NO_ERROR " + String(repeating: "x", count: 1_024)])
     }
 
-    @Test func whatCrossesAResetOnTheWireIsIgnored() throws {
+    @Test func framesInFlightDuringAResetAreIgnored() throws {
         let client = try Self.client(open: 2)
         client.side.connection.reset(HTTP2Stream(id: 1, slot: 0), .cancel)
         #expect(client.takeLines() == ["RST_STREAM 1 CANCEL"])

@@ -4,12 +4,12 @@ import Testing
 
 @testable import ApusHTTP
 
-/// Each flood runs into its bound, neither before nor long after it; what is honest does not.
+/// Each flood hits its limit, neither early nor much later; legitimate traffic does not.
 struct HTTP2FloodTests {
     struct Flood: Sendable, CustomTestStringConvertible {
         let name: String
         let limit: any WritableKeyPath<HTTP2Limits, HTTP2Limits.Rate> & Sendable
-        /// What is sent the n-th time, on streams from `base` on; the first time, it may open one for all.
+        /// Returns the frames of the n-th repetition, on streams from `base` on. The first may open a stream for all.
         let frames: @Sendable (_ number: Int, _ base: UInt32) -> [UInt8]
 
         init(
@@ -54,10 +54,10 @@ struct HTTP2FloodTests {
         configuration.limits[keyPath: flood.limit] = .init(burst: 50, perSecond: 10)
         let server = ScriptedSide(.server, configuration)
         var now = MonotonicTime.zero
-        // The preface took some of it.
+        // The preface has already used some tokens.
         for number in 0..<40 { server.send(flood.frames(number, 1), now: now) }
         #expect(!server.takeLines().contains { $0.hasPrefix("GOAWAY") }, "within the bound")
-        // Ten a second are let through for as long as one likes.
+        // Ten per second are allowed indefinitely.
         for number in 40..<80 {
             now = now + .milliseconds(101)
             server.send(flood.frames(number, 1), now: now)
@@ -120,7 +120,7 @@ struct HTTP2FloodTests {
         #expect(server.takeLines() == ["GOAWAY 0 ENHANCE_YOUR_CALM"])
     }
 
-    @Test("5.1.2: streams beyond the limit are refused, and the others go on")
+    @Test("5.1.2: streams beyond the limit are rejected, and the others go on")
     func tooManyStreams() {
         var configuration = HTTP2Configuration()
         configuration.maxConcurrentStreams = 10
@@ -145,7 +145,7 @@ struct HTTP2FloodTests {
         #expect(!server.side.hasEnded)
     }
 
-    @Test func whoReadsAStreamMayMeasureTheBandwidth() {
+    @Test func aReaderMayPingToMeasureTheBandwidth() {
         let server = ScriptedSide()
         server.answers = false
         server.send(Wire.headers(1))

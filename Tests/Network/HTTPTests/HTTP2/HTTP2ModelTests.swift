@@ -5,8 +5,8 @@ import Testing
 
 @testable import ApusHTTP
 
-/// A client and a server on a wire that cuts and delays, against a naive model: every byte arrives once and in order, no
-/// window is passed, every stream closes once, and in the end everything does.
+/// Checks a client and a server against a naive model, on a wire that splits and delays bytes. Every byte arrives once
+/// and in order, no window is exceeded, and every stream closes exactly once.
 struct HTTP2ModelTests {
     @Test(arguments: Search.seeds(8, of: 0...59)) func everythingArrives(_ seed: UInt64) throws {
         let model = HTTP2Model(seed: seed)
@@ -29,7 +29,7 @@ private struct NaiveWire {
     private var delivered: [UInt8] = []
     private var prefaceLeft: Int
     private var prefaceLeftDelivered: Int
-    /// Told by frames that the other direction delivered: what the writer of this one may send.
+    /// The bytes that this direction's writer may send, according to the frames that the other direction delivered.
     var connectionWindow = 65_535
     var initialWindow = 65_535
     var windows: [UInt32: Int] = [:]
@@ -60,7 +60,7 @@ private struct NaiveWire {
         return (piece, Self.frames(&delivered, &prefaceLeftDelivered))
     }
 
-    /// What the reader's frames allow the writer of this direction.
+    /// Applies the credit that the reader's frames grant to the writer of this direction.
     mutating func allow(_ frames: [(HTTP2FrameHeader, [UInt8])]) {
         for (header, payload) in frames {
             func number(_ at: Int) -> Int { payload[at..<at + 4].reduce(0) { $0 << 8 | Int($1) } }
@@ -160,7 +160,7 @@ private final class HTTP2Model {
         if fault == nil { fault = what }
     }
 
-    // MARK: What happens
+    // MARK: Steps
 
     func act() {
         switch random.below(100) {
@@ -172,7 +172,7 @@ private final class HTTP2Model {
         }
     }
 
-    /// No faults any more: everybody reads and ends what they began.
+    /// Stops injecting faults; both sides read everything and end their streams.
     func settle() {
         settling = true
         for _ in 0..<20_000 where !unfinished.isEmpty && fault == nil {
@@ -209,7 +209,7 @@ private final class HTTP2Model {
             let count = random.below(random.chance(10) ? largest : 500)
             let result = server.connection.sendData(
                 Self.bytes(id, from: streams[index].down.sent, count: count), on: stream)
-            // The server ends only what the client has ended, so that nothing is cut off.
+            // The server ends only streams that the client has ended, so that no request is truncated.
             let end = streams[index].up.endSeen && (settling || random.chance(30))
             note(result, count, end, &streams[index].down)
             if end, result != .closed, !server.finish(on: stream) { broken("no trailers on \(id)") }

@@ -24,7 +24,7 @@ struct HTTP2NameTests {
         #expect(kind == .malformed)
     }
 
-    @Test func listsAnswerWithoutStrings() {
+    @Test func listsAreQueriedWithoutStrings() {
         var headers = HTTP2Headers.request
         headers.append(.grpcStatus, "13")
         headers.append(.contentLength, "x1")

@@ -3,7 +3,7 @@ import NIOCore
 
 @testable import ApusHTTP
 
-/// One side of a connection under test, and the events that it told.
+/// One side of a connection under test, and the events that it reported.
 final class HTTP2Side {
     var connection: HTTP2Connection
     var events: [HTTP2Event] = []
@@ -27,7 +27,7 @@ final class HTTP2Side {
         return events
     }
 
-    // A value that cannot be copied cannot stand in an expectation: what those look at is passed on here.
+    // A noncopyable value cannot appear in an expectation, so these members forward to the connection.
 
     func template(_ fields: HTTP2Headers) -> HTTP2Template { connection.template(fields)! }
 

@@ -7,7 +7,7 @@ import Testing
 struct HTTP2ShutdownTests {
     private static func seconds(_ count: Int64) -> MonotonicTime { MonotonicTime(nanoseconds: count * 1_000_000_000) }
 
-    @Test("6.8: a server announces twice, so that requests on their way are answered")
+    @Test("6.8: a server announces twice, so that requests in flight are served")
     func twoSteps() throws {
         let pair = HTTP2Pair()
         let first = try pair.client.open(endStream: true)
@@ -33,7 +33,7 @@ struct HTTP2ShutdownTests {
         #expect(events.last == "drained")
     }
 
-    @Test func aClientThatDoesNotAnswerThePingIsNotWaitedForForever() {
+    @Test func anUnacknowledgedDrainPingTimesOut() {
         let server = ScriptedSide()
         server.answers = false
         server.send(Wire.headers(1))
@@ -42,7 +42,7 @@ struct HTTP2ShutdownTests {
         #expect(server.side.deadline == Self.seconds(5))
         server.side.connection.tick(now: Self.seconds(5))
         #expect(server.takeLines() == ["GOAWAY 1 NO_ERROR"])
-        // From here on new streams are not looked at; their fields still count for the table.
+        // From here on, new streams are ignored, but their fields still update the HPACK table.
         server.send(Wire.headers(3, [0x40, 1, 0x78, 1, 0x79] + Wire.request))
         server.send(
             Wire.headers(5, end: false) + Wire.data(5, 9) + Wire.windowUpdate(5, 1) + Wire.headers(5, Wire.trailers))
@@ -93,7 +93,7 @@ struct HTTP2ShutdownTests {
         #expect(client.takeEvents() == [] && client.takeLines() == [])
     }
 
-    @Test func closingAtOnceSaysWhy() {
+    @Test func closingImmediatelySendsTheReason() {
         let server = ScriptedSide()
         server.answers = false
         server.send(Wire.headers(1))
@@ -102,8 +102,8 @@ struct HTTP2ShutdownTests {
         #expect(server.takeEvents().suffix(2) == ["closed 1 connectionLost", "failed ENHANCE_YOUR_CALM"])
     }
 
-    @Test("8.1: a server that has answered wants no more of the request")
-    func earlyAnswer() {
+    @Test("8.1: a server that has responded wants no more of the request")
+    func earlyResponse() {
         let server = ScriptedSide()
         server.answers = false
         server.send(Wire.headers(1, end: false) + Wire.data(1, 10))

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ApusHTTP
 
-/// What a server answers to what RFC 9113 and RFC 7541 forbid or allow: the cases that h2spec checks, by section.
+/// A server's responses to what RFC 9113 and RFC 7541 forbid or allow: the cases that h2spec checks, by section.
 struct HTTP2SpecTests {
     enum Outcome: Sendable {
         case goAway(HTTP2ErrorCode)

@@ -3,16 +3,16 @@ import NIOCore
 
 @testable import ApusHTTP
 
-/// A server that answers, driven by frames that a seed chose; without the texts of `ScriptedSide`, because it takes a
-/// million of them.
+/// A responding server that is driven by seeded random frames. Unlike `ScriptedSide` it builds no transcript, because
+/// it handles a million frames.
 final class GeneratedTraffic {
-    /// What a stream is allowed to be told, checked on every event.
+    /// The state of a stream, against which every event is checked.
     private enum Life { case open, ended, closed }
 
     private var connection: HTTP2Connection
     private var lives: [UInt32: Life] = [:]
     private(set) var failure: HTTP2Failure?
-    /// The first broken promise of the state machine.
+    /// The first invariant that the state machine violated.
     private(set) var fault: String?
     private(set) var resets: [HTTP2ErrorCode] = []
     private(set) var goAways: [HTTP2ErrorCode] = []
@@ -34,7 +34,7 @@ final class GeneratedTraffic {
     var hasEnded: Bool { connection.hasEnded }
     var openStreams: Int { connection.openStreams }
 
-    /// Hands `bytes` in, in one piece or cut somewhere.
+    /// Delivers `bytes`, whole or split at a random position.
     func send(_ bytes: [UInt8], _ count: Int) {
         frames += count
         if bytes.count > 1, random.chance(20) {
@@ -153,7 +153,7 @@ final class GeneratedTraffic {
         }
     }
 
-    /// `frames` were written for streams 1, 3, … of a fresh connection: as frames for streams that come next here.
+    /// Renumbers `frames`, which were written for streams 1, 3, … of a new connection, to this one's next streams.
     func shift(_ frames: [[UInt8]]) -> [[UInt8]] {
         let base = nextID - 1
         nextID += 8
@@ -164,7 +164,7 @@ final class GeneratedTraffic {
         }
     }
 
-    /// A frame of which everything is left to chance, but for its length, so that the stream of frames goes on.
+    /// Returns a random frame whose length is correct, so that later frames can still be parsed.
     func garbageFrame() -> [UInt8] {
         let type = UInt8(random.chance(95) ? random.below(10) : random.below(256))
         let id = random.chance(20) ? 0 : UInt32(random.below(Int(nextID) + 6))

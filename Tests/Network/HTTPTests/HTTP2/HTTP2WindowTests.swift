@@ -61,10 +61,10 @@ struct HTTP2WindowTests {
         #expect(server.takeLines() == ["RST_STREAM 1 FLOW_CONTROL_ERROR"])
     }
 
-    @Test func whatWaitsInPiecesIsSentWhole() throws {
+    @Test func queuedChunksAreSentCompletely() throws {
         let client = ScriptedSide(.client)
         let stream = try client.side.open()
-        // The window is used up, and then opened over pieces of all kinds: kept, copied together, in messages.
+        // Exhaust the window, then reopen it over all kinds of queued chunks: retained, coalesced and messages.
         client.side.connection.sendData(ByteBuffer(repeating: 0, count: 70_000), on: stream)
         for count in [1, 5_000, 3, 9_000, 4_096] {
             client.side.connection.sendData(ByteBuffer(repeating: 1, count: count), on: stream)
@@ -78,7 +78,7 @@ struct HTTP2WindowTests {
         #expect(sent == queued)
     }
 
-    @Test func paddingIsGivenBackAtOnce() {
+    @Test func creditForPaddingIsReturnedImmediately() {
         let server = ScriptedSide(.server, Self.small(1_000))
         server.answers = false
         server.send(Wire.headers(1, end: false))
@@ -92,7 +92,7 @@ struct HTTP2WindowTests {
         server.answers = false
         server.send(Wire.headers(1, end: false))
         for _ in 0..<6 { server.send(Wire.data(1, 10_000)) }
-        // Nobody reads stream 1, and the connection's window is there for the others all the same.
+        // Stream 1 is never read, but the other streams can still use the connection's window.
         var granted = 65_535 - 60_000
         for id in stride(from: UInt32(3), to: 23, by: 2) {
             server.send(Wire.headers(id, end: false))
@@ -121,7 +121,7 @@ struct HTTP2WindowTests {
             }
         }
         #expect(sent + granted <= 100_000)
-        // Streams that are read, or go away, make room again.
+        // Streams that are read or reset make room again.
         for slot in 0..<Int32(sent / 10_000) {
             let stream = HTTP2Stream(id: UInt32(2 * slot + 1), slot: slot)
             if slot % 2 == 0 {
@@ -145,7 +145,7 @@ struct HTTP2WindowTests {
         #expect(server.takeLines() == ["GOAWAY 1 FLOW_CONTROL_ERROR"])
     }
 
-    @Test func aWriterIsToldToStopAndToGoOn() throws {
+    @Test func aWriterIsSignalledToStopAndToResume() throws {
         let pair = HTTP2Pair(server: Self.small(1_000))
         let stream = try pair.client.open()
         let piece = String(repeating: "x", count: 30_000)
@@ -166,7 +166,7 @@ struct HTTP2WindowTests {
         #expect(events.map(\.line) == ["writable 1"])
     }
 
-    @Test func streamsTakeTurns() throws {
+    @Test func streamsAreServedRoundRobin() throws {
         let client = ScriptedSide(.client)
         client.send(Wire.settings([(4, 1 << 20)]))
         let streams = try (0..<3).map { _ in try client.side.open() }
@@ -196,7 +196,7 @@ struct HTTP2WindowTests {
         #expect(client.takeLines().filter { $0.hasPrefix("DATA") }.count == 64)
     }
 
-    @Test func whatAPeerCausesWithoutReadingStopsTheInput() {
+    @Test func unreadOutputStopsTheInput() {
         var configuration = HTTP2Configuration()
         configuration.limits.pings = .init(burst: 1_000_000, perSecond: 0)
         let server = ScriptedSide(.server, configuration)

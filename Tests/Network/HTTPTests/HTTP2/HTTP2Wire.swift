@@ -88,7 +88,7 @@ enum Wire {
     static func request(with fields: [(String, String)]) -> [UInt8] { block(requestFields + fields) }
 }
 
-/// What a side wrote, a line for each frame.
+/// Renders a side's output, with one line for each frame.
 struct WireReader {
     private var decoder = TestDecoder()
     private var rest = ByteBuffer()
@@ -134,7 +134,7 @@ struct WireReader {
     }
 }
 
-/// A side under test whose peer is written by hand. A server answers every request with `hello`.
+/// A side under test whose peer is scripted. A server responds to every request with `hello`.
 final class ScriptedSide {
     let side: HTTP2Side
     private var reader = WireReader()

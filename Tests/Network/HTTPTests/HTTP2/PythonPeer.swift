@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// `Tests/Network/Peers/GRPC/python/http2_codec.py` as a process that answers each line with a line.
+/// Runs `Tests/Network/Peers/GRPC/python/http2_codec.py` as a process that responds to each line with a line.
 final class PythonPeer {
     struct Gone: Error {}
 
@@ -20,7 +20,7 @@ final class PythonPeer {
         try process.run()
     }
 
-    /// The answer to a line; `Gone` when the peer has failed (its reason is on standard error).
+    /// Returns the response to a line. Throws `Gone` if the peer has failed; its reason is on standard error.
     func ask(_ line: String) throws -> String {
         try input.fileHandleForWriting.write(contentsOf: Data((line + "\n").utf8))
         while true {

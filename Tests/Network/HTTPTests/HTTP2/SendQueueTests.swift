@@ -6,7 +6,7 @@ import Testing
 @testable import ApusHTTP
 
 @Suite struct SendQueueTests {
-    /// What is moved out is what was put in, wherever pieces and frames end; a frame may take all that there is.
+    /// The output equals the input, wherever chunks and frames end; a frame may drain the whole queue.
     @Test func `bytes leave in the order in which they came, and none is lost`() {
         for seed in 1...200 as ClosedRange<UInt64> {
             var random = SeededRandom(seed: seed)
