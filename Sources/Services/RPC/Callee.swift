@@ -6,7 +6,7 @@ import Logging
 
 /// A client's resilience policy and metrics for one service.
 final class Callee: Sendable {
-    /// An edge of the service graph.
+    /// An edge of the service graph: the timer for one calling service and one outcome.
     private struct Edge {
         let caller: String?
         let hasFailed: Bool

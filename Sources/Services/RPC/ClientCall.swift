@@ -26,7 +26,7 @@ final class ClientCall: @unchecked Sendable {
     }
 
     struct Tries {
-        /// Kept apart from the others, so that a call with one attempt allocates no array.
+        /// The first instance tried. It is not in `others`, so that a call with one attempt allocates no array.
         private var first: EndpointTable.ID?
         private var others: [EndpointTable.ID] = []
         var failure: Attempt.Failure?
@@ -34,7 +34,7 @@ final class ClientCall: @unchecked Sendable {
         /// The breaker of the service has counted this call as failed.
         var isCounted = false
 
-        /// Includes instances whose responses are still awaited, so that a hedged attempt goes elsewhere.
+        /// The instances tried so far, including those yet to respond, so that a hedged attempt goes elsewhere.
         var tried: [EndpointTable.ID] { first.map { [$0] + others } ?? [] }
 
         mutating func add(_ id: EndpointTable.ID) {
@@ -52,7 +52,7 @@ final class ClientCall: @unchecked Sendable {
     let name: String
     /// The path and query of a call by HTTP.
     let path: String?
-    /// The protocol of a call that is not made by HTTP. Its exchange throws the `Problem` that an instance responds with.
+    /// The protocol, or nil for HTTP. With a protocol, the `Exchange` throws an instance's error as a `Problem`.
     let wire: RPCWire?
     let isRepeatable: Bool
     let routing: Routing

@@ -37,12 +37,12 @@ struct ClientEndpoints {
 
     private final class Service {
         let balancer: Balancer
-        /// The latest listing. The table is updated only when it changes.
+        /// The latest list of instances. The table is updated only when this list changes.
         var instances: [ServiceInstance] = []
         var targets: [Target] = []
         /// The positions of the instances in this process, if they are to be preferred to the others.
         var preferred: [Int] = []
-        /// Each partition has its own table, by its number.
+        /// The state of each partition, by partition number.
         var partitions: [Int: Service] = [:]
 
         init(table: EndpointTable) { balancer = Balancer(table) }
@@ -111,7 +111,7 @@ struct ClientEndpoints {
         lease.target.balancer.table.finish(lease.endpoint, outcome, at: now)
     }
 
-    /// Applies a listing and returns its service, or nil if the listing is empty.
+    /// Updates the table from a list of instances, and returns their service; nil if the list is empty.
     private mutating func update(_ instances: [ServiceInstance], of partition: Int?) -> Service? {
         guard !instances.isEmpty else { return nil }
         guard var service = services[instances[0].service] else {
@@ -135,7 +135,8 @@ struct ClientEndpoints {
         return service
     }
 
-    /// Prefers none if another balancer, or unequal weights as in a canary rollout, prescribe the distribution.
+    /// Returns the indices of the in-process instances to prefer. The result is empty if the balancing strategy or
+    /// unequal weights (as in a canary rollout) dictate the distribution.
     private func preferred(among targets: [Target]) -> [Int] {
         let weight = targets[0].instance.weight
         guard configuration.balancing == .leastRequest, targets.allSatisfy({ $0.instance.weight == weight }) else {

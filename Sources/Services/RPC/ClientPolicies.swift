@@ -3,7 +3,7 @@ import Logging
 
 /// The policies of a client, one for each service.
 struct ClientPolicies {
-    /// Further services share one policy, so that arbitrary names cannot exhaust memory.
+    /// The maximum number of policies. Further services share one, so that arbitrary names cannot exhaust memory.
     static let maxServices = 1_024
 
     private var configuration: ResiliencePolicy.Configuration

@@ -84,7 +84,7 @@ extension ServiceClient {
 
     @inline(never)
     private func finish(_ call: ClientCall, on lease: ClientEndpoints.Lease, after error: any Error) throws -> Attempt {
-        // It takes the form of a REST response, so that the policies treat all protocols alike.
+        // Convert the problem to a REST response, so that the policies treat all protocols alike.
         if let wire = call.wire, let problem = error as? Problem {
             return finish(call, on: lease, with: .response(ServiceResponse(problem, from: lease.instance.id, by: wire)))
         }

@@ -91,7 +91,7 @@ extension ServiceClient {
         return withTries(of: call) { Swift.exchange(&$0.isCounted, with: true) } ? .ignored : .failure
     }
 
-    /// The policy gave up waiting for an attempt, which may have been carried out.
+    /// Returns whether the policy timed out an attempt, which the instance may still have executed.
     private static func isTimeout(_ error: any Error) -> Bool {
         (error as? ResilienceError)?.code == .attemptTimedOut
     }

@@ -21,8 +21,8 @@ extension ServiceClient {
     /// Whether calls need `choosePartition`.
     var mayCallPartitions: Bool { settings.partition != nil || directory.hasPartitions }
 
-    /// Returns the `ServiceResponse.failedServiceHeader` for the failure of another partition. It differs from the name of
-    /// the service, so that callers do not blame the instance of that service which passes the failure on.
+    /// Returns the `ServiceResponse.failedServiceHeader` value for a failure in another partition. It differs from the
+    /// service's name, so that callers do not blame the instance of the same service that only relays the failure.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
     /// Sets the partition of a call, and returns the callee that has the policy for it. Waits during a handover.
@@ -38,13 +38,13 @@ extension ServiceClient {
         return isOwn ? callee : callee.partition(number, on: time, logger)
     }
 
-    /// Waits before an attempt if the owner has left since the call began.
+    /// Waits before a retry if the partition has lost its owner since the call began.
     @inline(never)
     func waitForOwner(of call: ClientCall) async throws {
         do {
             try await wait(for: call, timeout: nil) { try hasOwner(call) }
         } catch is Problem {
-            // The attempt finds no instance, and reports whether an earlier one may have been carried out.
+            // Continue: the attempt finds no instance, and its error says whether an earlier one may have run.
         }
     }
 
@@ -80,14 +80,14 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// A partition knows its own slots sooner than the registry does.
+    /// Returns the partition that owns a slot. For the client's own slots, local state is newer than the registry.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)
         return number == settings.partition?.number ? nil : number
     }
 
-    /// - Throws: `Problem` 503 if the client's own partition is stopping, which a wait would only delay.
+    /// - Throws: `Problem` 503 if the client's own partition is stopping, because waiting would delay its shutdown.
     private func hasOwner(_ call: ClientCall) throws -> Bool {
         guard instances(for: call).isEmpty else { return true }
         if let own = settings.partition, own.number == call.partition, case .stopped = own.host(of: call.service) {

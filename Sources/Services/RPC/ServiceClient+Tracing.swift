@@ -19,7 +19,7 @@ extension ServiceClient {
             var attributes: [TelemetryAttribute] = [
                 .init("peer.service", call.service), .init("peer.instance", lease.instance.id),
             ]
-            // Without the query, which often holds secrets.
+            // Omit the query, which often holds secrets.
             if let path = call.path { attributes.append(.init("url.path", String(path.prefix { $0 != "?" }))) }
             return SpanFacts(call.name, .client, attributes)
         }

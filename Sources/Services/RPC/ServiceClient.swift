@@ -29,7 +29,7 @@ public final class ServiceClient: Sendable {
     let connections: WireConnections
     let partitionCalls: PartitionCallCounters?
     let meshClients = MeshHTTPClients()
-    /// Whether a call has seen that the directory has read the registry; it saves later calls the directory's lock.
+    /// Set once the directory is known to have read the registry, so that later calls need not take its lock.
     let isDirectoryRead: Atomic<Bool> = Atomic(false)
 
     /// - Parameter http: nil uses one shared by all clients of the process, with a connect timeout of one second. Your
@@ -53,7 +53,7 @@ public final class ServiceClient: Sendable {
             maxAnswerBytes: settings.maxResponseBytes, time: time, mutualTLS: settings.mutualTLS)
     }
 
-    /// Never shut down: it lives as long as the process.
+    /// The default HTTP client. It lives as long as the process, and is never shut down.
     private static let shared = HTTPClient.make(from: .betweenServices)
 
     /// Sends a request and returns the response, whatever its status.

@@ -28,7 +28,7 @@ public struct ServiceClientSettings: Sendable {
     public var zone: ZonePreference?
     /// The settings of each instance's circuit breaker.
     public var breaker = CircuitBreaker.Configuration()
-    /// When an instance that performs worse than the others of its service is ejected, and when it returns.
+    /// The settings for ejecting an instance that performs worse than its peers, and for readmitting it.
     public var outliers = OutlierConfiguration()
     /// A missed deadline counts against an instance only if it had at least this long to respond, so that callers with
     /// little time left do not open its breaker.
@@ -36,7 +36,7 @@ public struct ServiceClientSettings: Sendable {
     /// The partition that the client belongs to. Without a `PartitionRoute.current`, calls to a partitioned service go
     /// only to this partition and epoch; with nil, they go to partition 1.
     public var partition: PartitionAnnouncement?
-    /// For calls to instances that are in the mesh.
+    /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?
 
     public init() {}

@@ -2,7 +2,7 @@ import Foundation
 
 /// A request to another service, for `ServiceClient.send`.
 public struct ServiceRequest: Sendable {
-    /// In upper case.
+    /// The HTTP method, in upper case.
     public var method: String
     /// Path and query, starting with "/". Pass user input through `pathSegment`. Escapes are sent unchanged; characters
     /// that a URL cannot contain are escaped.
@@ -57,7 +57,7 @@ public struct ServiceRequest: Sendable {
         return nil
     }
 
-    /// RFC 9110, section 5.6.2.
+    /// Returns whether the text is an HTTP token (RFC 9110, section 5.6.2).
     private static func isToken(_ text: String) -> Bool {
         !text.isEmpty
             && text.utf8.allSatisfy { byte in
@@ -68,7 +68,7 @@ public struct ServiceRequest: Sendable {
             }
     }
 
-    /// The path with illegal characters escaped. Given any of those, the HTTP client would escape existing escapes too.
+    /// The path with illegal characters escaped. If any remained, the HTTP client would double-escape the whole path.
     package var target: String {
         var target = ""
         var rest = path.utf8[...]

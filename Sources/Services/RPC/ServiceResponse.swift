@@ -10,13 +10,13 @@ public struct ServiceResponse: Sendable {
     /// The status does not show whether the instance is at fault, so it does not count against the instance.
     var isVague = false
 
-    /// On a 503: the instance has not started the request, so it can be retried whatever its method. It is a header,
-    /// not a member of the problem, so that a service that passes on another's problem does not pass this on.
+    /// Marks a 503 for a request that the instance has not started, so it can be retried whatever its method. It is a
+    /// header instead of a member of the problem, so that it is dropped when a service relays another's problem.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
-    /// On a 5xx: the downstream service that failed. The caller then neither counts the failure against the instance
-    /// that responded nor retries on another one, since retries at every level multiply the load on the failing
-    /// service. A service that could not reach the other one at all does not send it, as that may be its own fault.
+    /// Names the downstream service that caused a 5xx. The caller then neither counts the failure against the
+    /// responding instance nor retries on another, since retries at every level multiply the load on the failing
+    /// service. A service omits it if it could not reach the downstream service at all, as that may be its own fault.
     public static let failedServiceHeader = "apus-failed-service"
 
     /// The first header of that name, case-insensitively.

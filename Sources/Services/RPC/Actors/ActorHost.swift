@@ -7,7 +7,7 @@ import Foundation
 import Logging
 public import ServiceLifecycle
 
-/// Hosts distributed actors: each is created at its first call, and dropped when it is idle or its key moves away.
+/// Hosts distributed actors. Each is created at its first call, and dropped when idle or when its key changes owner.
 ///
 ///     let actors = ActorHost(system, instance: id, kinds: [ActorKind(Cart.self) { _ in Cart(actorSystem: system) }])
 ///     let host = ServiceHost("carts", id: id, store: store, services: [actors], rpc: [actors.rpc])
@@ -26,7 +26,7 @@ public final class ActorHost: Service {
         var calls = 0
         /// No call has begun or ended since the last sweep.
         var isIdle = false
-        /// The key has moved away. The actor is dropped after its last call, and cannot be recreated here until then.
+        /// The key has a new owner. The actor is dropped after its last call, and cannot be recreated here until then.
         var isRetired = false
     }
 
@@ -101,7 +101,7 @@ public final class ActorHost: Service {
             throw problem
         }
         do {
-            // The actor, and any task that it starts when it is created, serves later callers too.
+            // Run without the caller's identity, because the actor and any task that it starts serve later callers too.
             if isFirst { try await Caller.anonymously { try await activate(address, kind, signal) } }
             return ActorCall.Reply(value: try await execute(call, on: try await signal.value))
         } catch let problem as Problem where problem.headers[ServiceResponse.unprocessedHeader] != nil {

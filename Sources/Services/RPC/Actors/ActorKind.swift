@@ -20,10 +20,10 @@ public struct ActorKind: Sendable {
         self.make = { try await make($0) }
     }
 
-    /// Checks that `target` is a method of this type. The runtime would run another type's method on this actor.
+    /// Checks that `target` is a method of this type. Otherwise the runtime would run another type's method on it.
     func hasMethod(_ target: String) -> Bool {
         guard target.utf8.starts(with: prefix.utf8) else { return false }
-        // An actor type nested in this one has the same prefix; the readable name ends with type and method.
+        // A nested actor type has the same prefix, so also compare the type in the demangled name ("….Type.method").
         let owner = RemoteCallTarget(target).description.split(separator: ".").dropLast().last
         return owner == nil || owner == name.split(separator: ".").last
     }

@@ -1,4 +1,4 @@
-/// The unverified credentials of the current task. The direction keeps a handler from sending on what it has received.
+/// The unverified credentials of the current task. The two cases keep a handler from forwarding a received token.
 enum CallCredentials: Sendable {
     /// The token for the calls that the task makes.
     case outgoing(BearerToken)

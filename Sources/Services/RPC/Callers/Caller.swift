@@ -15,7 +15,7 @@ public struct Caller: Sendable, Hashable, CustomStringConvertible {
     public let subject: String?
     /// The scopes that the token is limited to; nil if it names none, or if the caller is anonymous.
     public let scopes: [String]?
-    /// Further statements of the token, such as a tenant or a role.
+    /// The other claims of the token, such as a tenant or a role.
     public let claims: [String: String]
     /// The token that the host has verified, kept for `ServiceClientSettings.forwardsCaller`.
     var token: BearerToken?

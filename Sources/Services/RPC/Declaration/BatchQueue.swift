@@ -3,9 +3,9 @@ import ApusObservability
 import ApusPrimitives
 import ApusResilience
 
-/// Keeps calls in one batch while they arrive.
+/// Delays a batch, so that calls that arrive together end up in the same one.
 package protocol BatchHolding: Sendable {
-    /// Schedules no batch until `release`, which must follow without a suspension.
+    /// Stops scheduling batches until `release` is called, which must happen without a suspension in between.
     func hold()
     func release()
 }
@@ -35,7 +35,7 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     private final class Batch: @unchecked Sendable {
         var entries: [Entry] = []
         var task: Task<Void, Never>?
-        /// The calls that still wait.
+        /// The number of calls that are still waiting for a result.
         var callers = 0
     }
 

@@ -3,7 +3,7 @@ package struct CallPath: Sendable {
     /// Throws if the rules deny a call with these paths.
     package typealias Check = @Sendable ([CallPath]) async throws -> Void
 
-    /// Optimised code of Swift 6.3 crashes when it binds a task-local value of this function type without a wrapper.
+    /// Wraps the check, because optimized Swift 6.3 code crashes when it binds this function type as a task-local.
     private struct Binding: Sendable {
         let check: Check
     }
@@ -14,12 +14,12 @@ package struct CallPath: Sendable {
     package static var check: Check? { binding?.check }
 
     package let method: String
-    /// Percent-encoded.
+    /// The percent-encoded path.
     package let path: String
     /// False for a path derived from the method's name.
     package let isREST: Bool
 
-    /// Runs a handler. The calls that it makes within the process are its own, so the caller's rules end here.
+    /// Runs a handler without the caller's rules, which must not apply to the handler's own in-process calls.
     static func unchecked<Value>(_ body: () async throws -> Value) async rethrows -> Value {
         try await $binding.withValue(nil) { try await GatewayRules.$current.withValue(nil) { try await body() } }
     }
@@ -39,7 +39,7 @@ package struct CallPath: Sendable {
 extension RPCSignature {
     /// Returns the paths of a call.
     ///
-    /// - Parameter input: fills the members of the REST path; nil if it has none.
+    /// - Parameter input: supplies the parameters of the REST path; nil if the path has none.
     func paths(for input: (any Encodable)?) -> [CallPath] {
         // If REST cannot express the input, the rules apply to the path template.
         let target = input.flatMap { try? RESTCall.request(self, $0).path.prefix { $0 != "?" } }.map(String.init)
@@ -51,7 +51,7 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// The service restricted to other services: a gateway's rules for `/internal` apply to its methods.
+    /// This service, restricted to calls from other services: a gateway's rules for `/internal` apply to its methods.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

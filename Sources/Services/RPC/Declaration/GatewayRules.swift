@@ -1,17 +1,17 @@
 import ApusHTTP
 import ApusPatterns
 
-/// The paths that a gateway hides or guards from one request, which it lists in a header.
+/// The rules by which a gateway allows or denies paths for one request. The gateway sends them in a header.
 ///
-/// Only the host knows which REST path belongs to a method, so it applies them to calls by other protocols. A call must
-/// pass every value of the header: a value that the client adds can only restrict it further.
+/// The host applies them to calls by other protocols, because only it knows the REST path of each method. A call must
+/// satisfy every value of the header, so a value that the client adds can only restrict the call further.
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 
     /// The rules of the current call.
     @TaskLocal static var current: GatewayRules?
 
-    /// Whether the request came through a route that takes every path.
+    /// Whether the request came through a gateway route that matches every path.
     package let isCatchAll: Bool
     private var lists: [[(rule: Rule, regex: LinearRegex?)]] = []
 

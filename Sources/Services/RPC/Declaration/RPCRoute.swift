@@ -7,7 +7,7 @@ struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
         case member(String)
     }
 
-    /// In upper case.
+    /// The HTTP method, in upper case.
     let method: String
     let segments: [Segment]
 

@@ -1,6 +1,6 @@
 /// The name, streaming mode and retry safety of a method, which all protocols share.
 public struct RPCSignature: Hashable, Sendable {
-    /// What happens when a call is made twice.
+    /// The effect of making a call twice.
     public enum Effect: Hashable, Sendable {
         /// The call changes nothing, so it may be retried and cached.
         case safe

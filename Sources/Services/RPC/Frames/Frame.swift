@@ -33,9 +33,9 @@ struct Frame: Equatable, Sendable {
     static let preface = Array("\0APUS/1\n".utf8)
     /// Length of the payload (4), kind (1), call (8).
     static let headerBytes = 13
-    /// The feature bit of `hello` that says that the server reads bearer tokens in the heads of calls.
+    /// The `hello` feature bit of a server that accepts bearer tokens in call heads.
     static let tokensFeature: UInt8 = 1
-    /// The feature bit of `hello` that says that fingerprints follow, and that the server reads values by name.
+    /// The `hello` feature bit of a server that sends its fingerprints and can decode values by field name.
     static let schemasFeature: UInt8 = 2
 
     let kind: Kind

@@ -6,7 +6,7 @@ import NIOCore
 
 /// The method, deadline, priority, trace and bearer token of a call.
 struct FrameCallHead: Equatable, Sendable {
-    /// The bit in the priority byte that says that a token follows.
+    /// The bit of the priority byte that is set if a token follows.
     private static let tokenFlag: UInt8 = 0x80
 
     let method: String
@@ -117,7 +117,7 @@ struct FrameCallHead: Equatable, Sendable {
 }
 
 extension ByteBuffer {
-    /// Reads a string that follows its length of two bytes.
+    /// Reads a string with a two-byte length prefix.
     mutating func readFrameText(_ field: String) throws(Problem) -> String {
         guard let length = readInteger(as: UInt16.self), let text = readString(length: Int(length)) else {
             throw .truncatedCall(in: field)

@@ -16,7 +16,7 @@ public final class FrameClient: Sendable {
         package let reason: String
     }
 
-    /// A task that prefers it runs on the connection's event loop, which saves two hops between threads for each call.
+    /// An executor for the connection's event loop. A task that prefers it saves two thread hops per call.
     public let taskExecutor: any TaskExecutor
     private let handler: FrameClientHandler
     private let loop: any EventLoop
@@ -130,7 +130,7 @@ public final class FrameClient: Sendable {
         carriesContext ? FrameCallHead(method, on: .continuous) : FrameCallHead(withoutContext: method)
     }
 
-    /// Sends `input`, or the result of `byName` if the server's greeting shows other schemas.
+    /// Sends `input`. If the server's greeting lists different schemas, sends the result of `byName` instead.
     private func begin(
         _ kind: Frame.Kind, _ head: FrameCallHead, _ input: ByteBuffer, of schemas: SchemaFingerprint,
         mayShareFrame: Bool, byName: () throws -> ByteBuffer

@@ -56,7 +56,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private(set) var inbox: LoopInbox<Post>!
     /// The error for new calls, once the connection stops accepting them.
     let refusal = Locked<WireFailure?>(nil)
-    /// Settled by the server's greeting, or by the end of the connection before it.
+    /// Succeeds when the server's greeting arrives, and fails if the connection ends first.
     let connected = Signal<Void>()
     private var parser: FrameParser
     private var output = ByteBuffer(bytes: Frame.preface)

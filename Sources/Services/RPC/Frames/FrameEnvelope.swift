@@ -2,7 +2,7 @@ import NIOCore
 
 /// The payload of a frame that begins several calls of one method; docs/internals/frames.md has the format.
 ///
-/// A server announces the longest envelope that it accepts in its greeting. Earlier releases announce none and get none.
+/// A server's greeting has the maximum envelope size. Servers of earlier releases send no size, and get no envelopes.
 struct FrameEnvelope {
     static let maxCalls = 256
     /// The longest payload. Larger inputs gain nothing from sharing a frame, and would delay the calls beside them.

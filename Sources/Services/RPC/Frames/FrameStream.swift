@@ -94,7 +94,7 @@ final class FrameStream: RPCStreamPayload {
         }
     }
 
-    /// Ends both directions; what has arrived can still be read.
+    /// Ends both directions. Values that have already arrived can still be read.
     func end(throwing error: (any Error)?) {
         if let error { received.close(throwing: error) } else { received.close() }
         granted.close()

@@ -4,7 +4,7 @@ import NIOCore
 
 /// A value in a frame: a format byte, then raw bytes, protobuf, or JSON if protobuf cannot represent the type.
 ///
-/// A caller whose schemas differ from the server's sets `byNameFlag` there, and both use JSON instead of positions.
+/// If a caller's schemas differ from the server's, it sets `byNameFlag` in the format byte, and both sides use JSON.
 struct FrameValue: RPCPayload {
     private enum Format: UInt8 {
         case bytes, protobuf, json

@@ -4,7 +4,7 @@ import ApusResilience
 import NIOCore
 
 extension GRPCClient {
-    /// How long requests include field names after a server asks for them. Then a call tries positions again.
+    /// How long requests include field names after a server asks for them. After that, calls try field numbers again.
     private static let mismatchLifetime: Duration = .seconds(60)
     /// Longer stream messages omit the names, so that they stay within the server's limit.
     private static let maxNamedStreamBytes: Int = 64 * 1024
@@ -12,7 +12,7 @@ extension GRPCClient {
     /// message with names.
     private static let mismatches: Locked<[UInt64: MonotonicTime]> = Locked([:])
 
-    /// Makes a call by position, and again with names if the server rejects that before its handler runs.
+    /// Calls with field numbers only. If the server rejects that before its handler runs, retries with field names.
     ///
     /// - Throws: as `unary(raw:_:options:)`; `EncodingError`.
     func reply<Input, Output>(
@@ -32,7 +32,7 @@ extension GRPCClient {
         return try await unary(raw: method.signature.path, named, options: options)
     }
 
-    /// Encodes a value with both names and positions, because a stream cannot be sent again.
+    /// Encodes a value with both field names and field numbers, because a stream cannot be retried.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let positions: ByteBuffer = try coding.encode(value)
         guard case .shaped = coding, positions.readableBytes <= maxNamedStreamBytes else { return positions }

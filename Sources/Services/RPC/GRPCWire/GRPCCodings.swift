@@ -3,7 +3,7 @@ import NIOCore
 
 /// Decodes a method's requests and encodes its replies, by position unless the caller announces different schemas.
 struct GRPCCodings: Sendable {
-    /// The metadata key of the caller's fingerprints. An error carries it if the request lacked the names.
+    /// The metadata key of the caller's fingerprints. It is also set on the error for a request that needs field names.
     static let metadataName: String = "apus-schema"
 
     private let input: MessageCoding

@@ -3,7 +3,7 @@ import NIOCore
 
 /// A field at the start of a gRPC message that holds the value as JSON, for a reader with another schema.
 ///
-/// No `.proto` can use its number, so other programs and earlier releases skip it and read the positions after it.
+/// Its number is reserved in protobuf, so other programs and earlier releases skip it and read the regular fields.
 enum NamedField: UInt32 {
     /// The tags of the fields 19,000 and 19,001. They differ because a server may echo the fields that it does not know.
     case request = 0xC2_A309

@@ -31,7 +31,7 @@ struct GobCursor {
         return value
     }
 
-    /// The lowest bit says whether the others are complemented.
+    /// Reads a signed integer. The lowest bit is set if the other bits are complemented.
     mutating func int() throws(GobMalformed) -> Int64 {
         let value = try uint()
         return value & 1 == 0 ? Int64(value >> 1) : ~Int64(value >> 1)

@@ -152,10 +152,10 @@ struct GobOutput {
     private var defined: Set<Int> = []
     /// The types that contain an interface, whose values may hold any registered type.
     private var withInterfaces: Set<Int> = []
-    /// How many of the types registered for interfaces are defined.
+    /// The number of types in `GoInterface.registry` that this stream has already defined.
     private var registered = 0
 
-    /// - Parameter value: what `GobWriter` wrote.
+    /// - Parameter value: the output of `GobWriter`.
     mutating func append(_ value: ByteBuffer, to output: inout ByteBuffer) {
         let id = value.withCursor { (cursor) throws(GobMalformed) in try cursor.typeID() }
         if case .success(let id) = id, id >= GobTypes.firstID {

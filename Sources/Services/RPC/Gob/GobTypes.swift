@@ -42,7 +42,7 @@ struct GobTypes: Sendable {
     /// The limits on the number of types that a stream defines, and on the total size of their definitions.
     static let maxCount = 4096
     static let maxBytes = 1 << 20
-    /// Bounds the search for interfaces, which a peer can cause again with every small message.
+    /// The limit of the search in `containsInterface`, which a peer can trigger with every small message.
     private static let maxSearchedTypes = 256
 
     static let (bool, int, uint, float, bytes, string, complex, interface) = (1, 2, 3, 4, 5, 6, 7, 8)

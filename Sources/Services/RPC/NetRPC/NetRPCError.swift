@@ -17,7 +17,7 @@ struct NetRPCError: Error, Equatable {
         }
     }
 
-    /// Expected errors are not logged.
+    /// Returns whether the error is an expected one, which is not logged.
     static func isExpected(_ error: any Error) -> Bool {
         error is Problem || error is CancellationError || error is ResilienceError
     }

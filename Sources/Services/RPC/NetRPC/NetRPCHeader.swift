@@ -16,7 +16,7 @@ struct NetRPCHeader: Equatable {
     private static let requestDefinition = definition(requestID, "Request", [("ServiceMethod", text), number])
     private static let responseDefinition = definition(
         responseID, "Response", [("ServiceMethod", text), number, ("Error", text)])
-    /// The type of a request with a token. A client never sends a response, so that type's number is free.
+    /// The type ID of a request with a token. A client never sends responses, so it can reuse their ID.
     private static let authorizedRequestID: Int = responseID
     static let authorizedRequestDefinition: [UInt8] = definition(
         authorizedRequestID, "Request", [("ServiceMethod", text), number, ("Authorization", text)])

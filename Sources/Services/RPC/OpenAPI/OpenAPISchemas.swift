@@ -2,7 +2,7 @@
 struct OpenAPISchemas {
     private(set) var components: [String: JSONValue] = [:]
     private var keys: [TypeSchema: String] = [:]
-    /// The modules that openapi-python-client generates import classes with all but the first of these names.
+    /// Reserves "problem" for our own schema, and the names of classes that openapi-python-client's code imports.
     private var names: UniqueNames = UniqueNames(taken: ["problem", "client", "file", "response", "unset"])
     /// The enclosing structures, for resolving recursive references.
     var around: [TypeSchema.Structure] = []
@@ -84,7 +84,7 @@ struct OpenAPISchemas {
     }
 }
 
-/// Numbers the names that a generator would confuse with earlier ones, since it changes case and drops punctuation.
+/// Appends a number to a name that differs from an earlier one only in case or punctuation, which generators ignore.
 struct UniqueNames {
     var taken: Set<String> = []
 

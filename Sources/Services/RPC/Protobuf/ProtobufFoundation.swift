@@ -23,7 +23,7 @@ extension ProtobufWriter {
 /// Encoded as google.protobuf.Timestamp: seconds since 1970, and nanoseconds.
 extension Date: ProtobufScalar {
     private static let secondsTo2001: Int64 = 978_307_200
-    /// From the year 1 to the year 9999.
+    /// The valid range, from the year 1 to the year 9999.
     private static let seconds: ClosedRange<Int64> = -62_135_596_800...253_402_300_799
 
     func write(_ field: ProtobufField.Pointer, to writer: ProtobufWriter) throws {

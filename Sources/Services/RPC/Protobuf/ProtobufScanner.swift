@@ -36,7 +36,7 @@ struct ProtobufScanner {
         let start: UnsafeRawPointer
     }
 
-    /// Where the next field begins.
+    /// The start of the next field.
     private(set) var at: UnsafeRawPointer
     let end: UnsafeRawPointer
 

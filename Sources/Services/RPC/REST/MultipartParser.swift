@@ -20,9 +20,10 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// Its first two bytes are never content. They stand for the line break that a delimiter at the very start lacks.
+    /// The unparsed input. It begins with two bytes that are not content: at first, the CRLF that a delimiter at the
+    /// very start lacks.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
-    /// The number of bytes in `buffer` at which no match begins.
+    /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0
 
     /// - Throws: `Problem` 415 for another type, and 400 without a boundary of 1 to 200 bytes.

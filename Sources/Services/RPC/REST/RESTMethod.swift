@@ -42,7 +42,7 @@ package struct RESTMethod: Sendable {
         }
     }
 
-    /// In upper case.
+    /// The HTTP method, in upper case.
     package var method: String { route.method }
 
     package var hasBody: Bool { !route.usesQuery }
@@ -115,7 +115,7 @@ package struct RESTMethod: Sendable {
     private func members(_ pairs: [(name: String, value: String)]) throws -> [(name: String, value: JSONFragment)] {
         var (names, values): ([String], [String: [String]]) = ([], [:])
         for (name, value) in pairs {
-            // An unknown parameter may be repeated.
+            // Only unknown parameters may occur twice without being lists, so skip their repetitions.
             if values[name] != nil, schema != nil, field(name) == nil { continue }
             if values[name] == nil { names.append(name) }
             values[name, default: []].append(value)

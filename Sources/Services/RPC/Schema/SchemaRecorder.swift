@@ -23,7 +23,7 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether enums have their cases even if they are not `CaseIterable`. Such a schema would change their form in protobuf.
+    /// Whether to list the cases of enums that are not `CaseIterable`. Off for protobuf, whose types it would change.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` decodes only value types; false if that cannot be determined.

@@ -1,12 +1,12 @@
 import Foundation
 
 extension TypeSchema {
-    /// Returns what `decode` returns. If that fails for a value which an enum does not have, its `Problem` lists the valid ones.
+    /// Runs `decode`. If it fails on an invalid enum value, the `Problem` that is thrown lists the valid values.
     package static func listingCases<Value: Decodable>(_ decode: () throws -> Value) throws -> Value {
         do {
             return try decode()
         } catch var problem as Problem where problem.detail?.contains("Cannot initialize") == true {
-            // The standard library's error does not have the type, so the path of the field leads to it.
+            // The standard library's error does not include the enum's type, so find it by the field's path.
             let field: String = problem.extensions["field"]?.stringValue ?? ""
             var outer: [String: TypeSchema] = [:]
             var schema: TypeSchema? = TypeSchema.withAllCases(Value.self)

@@ -37,7 +37,7 @@ public indirect enum TypeSchema: Hashable, Sendable {
 
     public struct Structure: Hashable, Sendable {
         public let name: String
-        /// In the order in which the type decodes them.
+        /// The fields, in the order in which the type decodes them.
         public let fields: [Field]
 
         /// Returns the field whose coding key has this name.

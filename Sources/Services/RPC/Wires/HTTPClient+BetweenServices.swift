@@ -3,7 +3,7 @@ import AsyncHTTPClient
 import NIOCore
 
 extension HTTPClient.Configuration {
-    /// For the calls of a `ServiceClient`.
+    /// The configuration for the calls of a `ServiceClient`.
     static var betweenServices: Self {
         var configuration = standard
         configuration.httpVersion = .http1Only

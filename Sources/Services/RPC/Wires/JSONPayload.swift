@@ -3,12 +3,12 @@ import NIOCore
 /// The payload of a REST or JSON-RPC call.
 struct JSONPayload: RPCPayload {
     var input: JSONFragment
-    /// The name that errors give an input without members, such as the path parameter "id".
+    /// The field name in errors about an input without members, such as the path parameter "id".
     var name: String?
     var isStrict: Bool = true
     /// Members that were empty in a query. They are absent if their type rejects an empty string, as `UUID` does.
     var emptyMembers: Set<String> = []
-    /// It stays 0 for REST, where the host limits the body.
+    /// The size of the input. It stays 0 for REST, where the host limits the body.
     var byteCount: Int = 0
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {

@@ -11,7 +11,7 @@ package final class LocalEndpoint: Sendable {
 
     private static let all = Locked<[String: LocalEndpoint]>([:])
 
-    /// Random, since a host in another process may have the same name and address.
+    /// The endpoint's ID. It is random, because a host in another process may have the same name and address.
     package let token = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }.joined()
     /// Closing releases the methods, because their handlers may hold a client that holds this endpoint.
     private let state: Locked<(methods: LocalMethods?, calls: Int)>
@@ -34,12 +34,12 @@ package final class LocalEndpoint: Sendable {
         withExtendedLifetime(state.withLock { $0.methods }) { update { $0.methods = nil } }
     }
 
-    /// Returns when it is closed and the last call has ended.
+    /// Returns once the endpoint is closed and its last call has ended.
     ///
     /// - Throws: `CancellationError`.
     package func waitUntilDrained() async throws { try await drained.value }
 
-    /// - Returns: nil when it is closed.
+    /// - Returns: nil if the endpoint is closed.
     /// - Throws: the `Problem` of the handler, `CancellationError`.
     @inline(__always)
     func call<Input: Encodable, Output>(_ name: String, _ input: Input, returning output: Output.Type) async throws -> (
@@ -120,7 +120,7 @@ private final class LocalMethods: Sendable {
         return values
     }
 
-    /// Runs a call so that the callee learns only what a socket would carry: the outgoing token.
+    /// Runs a call with only the outgoing token, as over a socket. The caller's identity and partition are hidden.
     @inline(never)
     func runIsolated<Output>(
         _ name: String, _ input: some Encodable, returning output: Output.Type
@@ -155,7 +155,7 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
         hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
     }
 
-    /// A function of its own, so that reading the input does not look up the layout of `Output?`.
+    /// Kept separate, so that decoding the input does not pay for a runtime lookup of the layout of `Output?`.
     @inline(never)
     private func decodeOutput<Value>() -> Value {
         unsafeBitCast(output!, to: Value.self)

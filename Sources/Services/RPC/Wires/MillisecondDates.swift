@@ -1,6 +1,6 @@
 import Foundation
 
-/// The JSON of responses whose dates have milliseconds. What is stored or compared keeps the encoding of `JSONCoding`.
+/// Encodes JSON responses with milliseconds in their dates. Stored or compared JSON keeps using `JSONCoding`.
 package enum MillisecondDates {
     @TaskLocal package static var isOn: Bool = false
 

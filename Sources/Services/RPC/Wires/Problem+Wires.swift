@@ -26,7 +26,7 @@ extension Problem {
         return problem.markedAsNotSent
     }
 
-    /// The same problem for a call that never reached an instance. Unlike `isBeforeWork`, it still counts for breakers.
+    /// A copy that is marked as never having reached an instance. Unlike `isBeforeWork`, breakers still count it.
     var markedAsNotSent: Problem {
         var problem = self
         problem.wasNotSent = true
@@ -36,7 +36,7 @@ extension Problem {
 
 /// A problem with its headers, which its own JSON leaves out.
 struct WholeProblem: Codable {
-    /// Names a problem in the reply of an actor. Released peers compare it, so it does not follow the module of the type.
+    /// The type name of a problem in an actor's reply. Released peers compare it, so it keeps the old module name.
     static let typeName: String = "ApusRPC.Problem"
 
     private let problem: Problem
