@@ -22,7 +22,7 @@ struct AllowedMethods: Sendable {
         responder = router.buildResponder()
     }
 
-    /// Empty when there is no such path.
+    /// Returns the methods of the request's path; empty if there is no such path.
     func methods(at request: Request, context: ServiceContext) async -> [String] {
         var head = request.head
         head.method = .get

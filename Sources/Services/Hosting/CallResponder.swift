@@ -9,7 +9,7 @@ import NIOCore
 
 /// Wraps every RPC call, like `ServiceResponder` for HTTP: tracing, deadline, admission, errors, metrics and logs.
 final class CallResponder: MethodMiddleware {
-    /// The `wire` of function calls.
+    /// The value of `wire` for in-process calls.
     static let inProcess = "local"
 
     private let method: RPCSignature
@@ -56,9 +56,9 @@ final class CallResponder: MethodMiddleware {
 
     @inline(never)
     private func newSpan() -> TraceContext {
-        // A protocol that propagates traces has begun the call's span. A function call is still in its caller's span.
+        // A protocol that propagates traces has already begun a span. An in-process call needs a new child span.
         var span = wire == Self.inProcess ? TraceContext.next() : TraceContext.current ?? .root()
-        // The current span of JSON-RPC covers a whole batch.
+        // For JSON-RPC the current span covers a whole batch, so each call starts its own trace.
         if wire == "json-rpc" { span = .root() }
         span.origin = metrics.origin
         return span
@@ -79,7 +79,7 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // A gRPC error is passed on for its detail, unless it says that no work began, which is untrue of this host.
+        // Rethrow a gRPC error to keep its details, unless it claims that no work began: this host did begin the call.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 
@@ -123,7 +123,7 @@ final class CallResponder: MethodMiddleware {
         let timeout = ownTimeout ?? settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
         let isHurried = left.map { $0 < min(ServiceResponder.fairTime, timeout) } ?? false
-        // The policy enforces the caller's deadline, so a later one of the host adds nothing.
+        // The policy enforces the caller's deadline, so the host's timeout is redundant if it expires later.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

@@ -30,8 +30,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. From this limit on, calls within the process do not count towards it,
-    /// because they belong to work that has begun.
+    /// The default of `maxConcurrentRequests` in an `App`. With this limit or a higher one, in-process calls are not
+    /// counted, because they are part of requests that were already admitted.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -102,8 +102,8 @@ extension HostSettings {
         let name: (String) -> String
         var complaints: [String] = []
 
-        /// Trimmed; nil if nothing is left. A port that Kubernetes sets for a service of the same name is ignored,
-        /// whatever the prefix of the variables.
+        /// Returns the trimmed value, or nil if it is empty. Also returns nil for a port that Kubernetes sets for a
+        /// service of the same name, whatever the prefix of the variables.
         func text(_ key: String) -> String? {
             let text = config.string(forKey: ConfigKey([key]))?.trimmingCharacters(in: .whitespacesAndNewlines)
             guard let text, !text.isEmpty else { return nil }

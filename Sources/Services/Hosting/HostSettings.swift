@@ -9,14 +9,14 @@ public import Logging
 public struct HostSettings: Sendable {
     /// The address to listen on.
     public var host = "127.0.0.1"
-    /// 0 takes any free port.
+    /// The port to listen on; 0 selects any free port.
     public var port = 0 {
         didSet { processVariables.providesPort = false }
     }
-    /// TLS for `port`, with HTTP/2 and HTTP/1.1 by ALPN; nil for cleartext, where HTTP/2 needs prior knowledge.
+    /// TLS for `port`, with HTTP/2 and HTTP/1.1 by ALPN; nil for plaintext, where HTTP/2 needs prior knowledge.
     public var tls: ServerTLS?
-    /// A second port, for declared services alone: frames, gRPC, net/rpc, and JSON-RPC over TCP. 0 takes any free port; nil: none.
-    /// Middleware of the routes, unlike `authenticate`, does not apply there.
+    /// A second port that serves only declared services, by frames, gRPC, net/rpc, and JSON-RPC over TCP. 0 selects any
+    /// free port, and nil disables it. `authenticate` applies to this port, but the router's middleware does not.
     public var rpcPort: Int?
     /// Whether calls on `rpcPort` begin on the event loop of their connection. That saves two hops between threads, but
     /// a handler that computes for long holds up other connections.
@@ -50,11 +50,11 @@ public struct HostSettings: Sendable {
     /// headers get 400. Health checks and metrics are exempt. With nil, tokens are ignored.
     public var authenticate: (@Sendable (_ bearerToken: String) async throws -> Caller)?
 
-    /// A longer body is rejected with 413, without reading the rest.
+    /// The maximum size of a request body. A longer one is rejected with 413, without reading the rest.
     public var maxBodyBytes = 1024 * 1024
-    /// Longer headers are rejected with 431.
+    /// The maximum total size of the headers. Longer ones are rejected with 431.
     public var maxHeaderBytes = 16 * 1024
-    /// A longer request target is rejected with 414.
+    /// The maximum size of a request target. A longer one is rejected with 414.
     public var maxTargetBytes = 8 * 1024
     /// The maximum number of concurrent requests, 1 to 100,000; further ones get 503 with Retry-After. Below it, the
     /// limit adapts to how many run without queueing for long, and the least important requests are rejected first.
@@ -64,22 +64,22 @@ public struct HostSettings: Sendable {
     public var minConcurrentRequests = 64
     /// How many requests may wait for the concurrency limit, 0 to 1,000,000, for as long as their deadlines allow.
     ///
-    /// With 0, none waits. Otherwise reads, writes, uploads and each method of `rpcPort` have a limit and a queue of their own,
-    /// clients take turns, and the limit grows while requests take less than 250 ms.
+    /// With 0, no request waits. Otherwise reads, writes, uploads and each method of `rpcPort` have their own limit and
+    /// queue, clients are served round-robin, and the limit grows while requests take less than 250 ms.
     public var maxWaitingRequests: Int = 0
-    /// Further requests get 429 with Retry-After; nil for no such limit.
+    /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?
     /// The maximum number of open connections; further ones wait in the listen backlog.
     public var maxConnections = 4096
 
-    /// The deadline of a request without one, and the longest that a caller can ask for.
+    /// The timeout of a request that has no deadline, and the upper bound for a caller's deadline.
     public var requestTimeout = Duration.seconds(10)
     /// How long a client may take to send its request, before a 408, and how long it may pause reading the response.
     /// Keep it shorter than `requestTimeout`: otherwise a client that does not complete its request gets 504.
     public var readTimeout = Duration.seconds(9)
     /// How long a connection may be idle.
     public var idleTimeout = Duration.seconds(60)
-    /// How long to accept requests after deregistering, until all callers know.
+    /// How long the host still accepts requests after deregistering, so that all callers can notice.
     public var deregistrationDelay = Duration.milliseconds(100)
     /// How long running requests have to complete at a graceful shutdown; then they are cancelled.
     public var drainTimeout = Duration.seconds(10)
@@ -87,25 +87,25 @@ public struct HostSettings: Sendable {
     public var leaseTTLSeconds: Int64 = 10
     /// The log level, with `runService`.
     public var logLevel = Logger.Level.info
-    /// Whether requests wait on purpose, so that none is kept as a span for being slow.
+    /// Whether requests are long polls, in which case a span is not kept just because it was slow.
     public var hasLongPolls = false
 
     /// The namespace of the service's settings in the config center.
     public var configNamespace = ConfigScope.standard
-    /// Their environment, such as `prod`.
+    /// The environment of the service's settings in the config center, such as `prod`.
     public var configEnvironment = ConfigScope.standard
     /// The tags for staged rollouts, the directory of the snapshot, and the keys of secrets.
     public var configOptions = ConfigCenter.Options()
-    /// A center with the service's own settings, in place of one made from the three above. The host runs it.
+    /// A config center to use instead of one built from the three settings above. The host runs it.
     public var configCenter: ConfigCenter?
 
-    /// Set by `join`, of `ApusMesh`.
+    /// The host's membership in the mesh, set by `join` in `ApusMesh`.
     package var mesh: HostMesh?
     /// The response to `GET /openapi.json`; nil describes the host's services.
     package var openAPIDocument: [UInt8]?
 
     /// A registry that the hosts of a process share, and that the caller runs. Replicas on other machines read its
-    /// store, so a registration with a loopback address also names its network.
+    /// store, so a registration with a loopback address also records which network that address is in.
     package var sharedRegistry: ServiceRegistry?
 
     /// Returns the CORS headers for an origin: none if it is not allowed, and nil if the router's middleware decides.
@@ -122,7 +122,7 @@ public struct HostSettings: Sendable {
     package var hasMillisecondDates: Bool = false
     /// The number of proxies in front of the host that append to `X-Forwarded-For`.
     package var trustedProxies: Int = 0
-    /// Whether `RequestRules` limits bodies in place of the connection, which knows neither routes nor origins.
+    /// Whether `RequestRules` limits body sizes instead of the connection, which knows neither routes nor origins.
     var limitsBodiesInRouter: Bool { !routeLimits.isEmpty || corsHeaders != nil }
     var needsRequestRules: Bool { hasMillisecondDates || limitsBodiesInRouter }
 

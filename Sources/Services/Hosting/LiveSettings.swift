@@ -6,7 +6,7 @@ import Logging
 
 /// The current settings of a host. Requests read them without a lock.
 final class LiveSettings: Sendable {
-    /// How long a host waits for its settings before it registers with those it has.
+    /// How long a host waits for the config center before it registers with its current settings.
     private static let patience = Duration.seconds(1)
 
     /// The metadata key from which Hummingbird reads `RequestContext.id`.
@@ -34,7 +34,7 @@ final class LiveSettings: Sendable {
 
     var logger: Logger { Logger(label: output.read { $0.label }) { _ in Handler(live: self, shared: metadata) } }
 
-    /// The process may choose its log backend after the host was created.
+    /// Recreates the logger, because the process may have chosen its log backend after the host was created.
     func beginLogging() {
         output.write(given ?? Logger(label: "apus.host").lateBound)
     }
@@ -53,7 +53,7 @@ final class LiveSettings: Sendable {
     private struct Handler: LogHandler {
         let live: LiveSettings
         var shared: Logger.Metadata
-        /// Kept apart, so that setting it for each request does not copy the dictionary.
+        /// Stored outside `shared`, so that setting it for each request does not copy the dictionary.
         var requestID: Logger.Metadata.Value?
         var metadataProvider: Logger.MetadataProvider?
         var ownLevel: Logger.Level?

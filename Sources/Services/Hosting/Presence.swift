@@ -44,7 +44,8 @@ struct Presence: Service {
         if partition == nil {
             try await registry.deregister(instance)
         } else {
-            // Not deleted, as self-preservation could mistake a handover for an outage. It expires with the lease.
+            // Mark the entry as draining, and let it expire with the lease. If it were deleted, the registry's
+            // self-preservation could mistake the handover for an outage.
             var draining: ServiceInstance = labelled(instance)
             draining.isDraining = true
             try await registry.register(draining)
@@ -84,7 +85,7 @@ struct Presence: Service {
         if !host.rpc.isEmpty {
             let rpcPort = try await host.boundRPCAddress?.port
             metadata.merge(RPCWire.metadata(port: address.port, rpcPort: rpcPort)) { own, _ in own }
-            // No function calls in the mesh: they have no identity, and would bypass the policy.
+            // Disable in-process calls in the mesh: they have no identity, and would bypass the policy.
             if mesh == nil { metadata[LocalEndpoint.metadataKey] = local?.token }
         }
         let advertised: String = host.settings.advertisedHost ?? reachable(address)
@@ -102,7 +103,7 @@ struct Presence: Service {
         return instance
     }
 
-    /// Replaces a wildcard address, to which nobody can connect, with the loopback address.
+    /// Replaces a wildcard address, which clients cannot connect to, with the loopback address.
     private func reachable(_ address: ServiceAddress) -> String {
         switch address.host {
         case "0.0.0.0": "127.0.0.1"

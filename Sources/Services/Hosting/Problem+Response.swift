@@ -37,8 +37,8 @@ extension Problem {
         }
     }
 
-    /// Creates the response to a request that `policy` did not admit; nil for another error. The request was not begun, so
-    /// it may be sent elsewhere whatever its method.
+    /// Creates the problem for a request that `policy` rejected; nil for any other error. The request has not started,
+    /// so it can be retried on another instance whatever its method.
     public init?(refusal error: ResilienceError, of policy: ResiliencePolicy) {
         guard error.cause == nil, error.policy.hasPrefix(policy.name + " ") else { return nil }
         switch error.code {

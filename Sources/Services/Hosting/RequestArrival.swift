@@ -9,7 +9,7 @@ struct RequestArrival: Sendable {
     let deadline: Deadline
     /// The caller gave the service hardly any time, so a missed deadline says nothing about the service's load.
     let isHurried: Bool
-    /// The request's task may be cancelled, and `RequestGate` sets the alarm for its deadline.
+    /// Whether the request bypasses Hummingbird's loop. `RequestGate` then cancels its task at the deadline.
     let isDirect: Bool
     let priority: RequestPriority
     var trace: TraceContext
@@ -37,7 +37,7 @@ struct RequestArrival: Sendable {
         isHurried = deadline.remaining(at: start) < min(ServiceResponder.fairTime, timeout)
         self.isDirect = isDirect
         self.priority = priority.flatMap { RequestPriority(headerValue: $0.lowercased()) } ?? .normal
-        // As `TraceContext.received`, without an array.
+        // Equivalent to `TraceContext.received`, but allocates no array.
         trace = (parents == 1 ? TraceContext(traceparent: parent, tracestate: states)?.child() : nil) ?? .root()
     }
 }

@@ -9,14 +9,14 @@ struct RequestMetrics: Sendable {
         let method: String
         let status: Int
 
-        /// Hashing the texts would cost more than comparing the few routes of one length.
+        /// Hashes only the lengths, because few routes share a length, and comparing them is cheaper than hashing.
         func hash(into hasher: inout Hasher) {
             hasher.combine(route.utf8.count << 16 | method.utf8.count << 10 | status)
         }
     }
 
     let inFlight: Meter
-    /// The origin of its spans.
+    /// The service and instance that the host's spans are attributed to.
     let origin: SharedOrigin
     private let service: String
     private let registry: PrometheusRegistry

@@ -12,10 +12,10 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
     static let forwardedFor: HTTPField.Name = HTTPField.Name("x-forwarded-for")!
 
     let settings: HostSettings
-    /// The other end of the one connection that it serves; nil for HTTP and gRPC, whose requests have it.
+    /// The peer of the connection that this middleware serves; nil for HTTP and gRPC, whose requests carry it.
     var peer: SocketAddress?
 
-    /// Returns the key of a route in `HostSettings.routeLimits`. It ignores the names of parameters, and takes HEAD for GET.
+    /// Returns a route's key in `HostSettings.routeLimits`. It ignores parameter names, and treats HEAD as GET.
     package static func key(_ method: String, _ path: String) -> String {
         let parts: [String] = RouterPath(path).components.map(\.description)
         let pattern: String = parts.map { $0.first == "{" && $0.last == "}" ? "*" : $0 }.joined(separator: "/")

@@ -52,7 +52,7 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
 public struct Identity: Hashable, Sendable {
     /// The identifier of the person or program.
     public let subject: String
-    /// What else the credentials say, such as roles.
+    /// The other attributes of the credentials, such as roles.
     public let attributes: [String: String]
 
     public init(subject: String, attributes: [String: String] = [:]) {

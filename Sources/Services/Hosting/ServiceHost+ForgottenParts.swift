@@ -2,9 +2,9 @@ import ApusObservability
 import ApusRuntime
 
 extension ServiceHost {
-    /// Makes the host unready while any part in the process is not run or lacks its migrations.
+    /// Makes the host unready while any monitored part in the process was never started or lacks its migrations.
     ///
-    /// Only a host that has the process to itself may call this, because the parts might belong to another host.
+    /// Call it only for the sole host of a process, because otherwise the parts might belong to another host.
     func watchForgottenParts() {
         watch { PartMonitor.all }
     }
@@ -16,7 +16,7 @@ extension ServiceHost {
     }
 
     private func watch(_ monitors: @escaping @Sendable () -> [PartMonitor]) {
-        // Hosts may share a health registry, so the check has the name of this one.
+        // Hosts may share a health registry, so the check's name includes the host's name.
         health.registerDiagnostic("\(name) setup") {
             var mistakes: Set<String> = []
             for monitor in monitors() {

@@ -8,7 +8,7 @@ import NIOCore
 public import ServiceLifecycle
 
 extension ServiceHost {
-    /// Serves declared services alone:
+    /// Creates a host that serves only declared services:
     ///
     ///     try await ServiceHost("arith", rpc: [arith]).runService()
     public init(
@@ -37,7 +37,7 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // A route that names the REST path is the operator's decision about it.
+                // Apply the rules only behind a catch-all route. An explicit gateway route already allows this path.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

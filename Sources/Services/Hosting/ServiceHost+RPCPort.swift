@@ -34,7 +34,7 @@ extension ServiceHost {
         let mesh = settings.mesh
         server.mutualTLS = mesh?.tls
         if settings.callsOnEventLoop { server.handlers = .eventLoop }
-        // Clients of net/rpc connect first and call later.
+        // Use the long idle timeout, because net/rpc clients may connect long before their first call.
         server.handshakeTimeout = settings.idleTimeout
 
         var limits = NetRPCSettings()
@@ -84,7 +84,7 @@ extension ServiceHost {
             wanted: ServiceAddress(host: settings.host, port: server.port), address: rpcAddress)
     }
 
-    /// Returns one server for all connections, or one for each if its calls depend on who is at the other end.
+    /// Returns a factory that shares one server, or creates one per connection if calls depend on the peer.
     private func perConnection<Server: Sendable>(
         _ services: [RPCService], _ make: @escaping @Sendable ([RPCService]) -> Server
     ) -> @Sendable (any NIOCore.Channel) throws -> Server {

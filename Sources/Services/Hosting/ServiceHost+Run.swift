@@ -19,8 +19,8 @@ public import ServiceLifecycle
 public import UnixSignals
 
 extension ServiceHost {
-    /// The connections that may wait to be accepted. The kernel drops further ones, and they are retried only after a second, by
-    /// when a gateway has timed out and regards the instance as down.
+    /// The maximum number of connections waiting to be accepted. The kernel drops further ones, and clients retry only
+    /// after a second. By then a gateway has timed out and regards the instance as down.
     private static let listenBacklog = 4_096
     /// With NIO's default of 4, a health check waits in the backlog while the event loop serves the burst before it.
     private static let maxAcceptsPerTurn: Int = 64
@@ -73,7 +73,7 @@ extension ServiceHost {
         all.append(presence)
         do {
             let group: ServiceGroup = ServiceGroup(configuration: .init(services: all.named, logger: logger))
-            // Handlers must not inherit a route. A binding is copied into their tasks, so it is made only if needed.
+            // Handlers must not inherit a partition route. Bind nil only if needed, as every task copies the binding.
             if PartitionRoute.current == nil {
                 try await group.run()
             } else {
@@ -88,17 +88,17 @@ extension ServiceHost {
 
     var origin: SharedOrigin { SharedOrigin(service: name, instance: id) }
 
-    /// Fails everybody who still waits for the host to become ready.
+    /// Fails all tasks that are still waiting for the host to become ready.
     private func neverReady(_ error: any Error) {
         address.fail(error)
         rpcAddress.fail(error)
         registered.fail(error)
     }
 
-    /// For a process with just this service: sets up logging, metrics and the export of telemetry that the `OTEL_…`
-    /// variables ask for, then serves until SIGTERM or SIGINT. SIGHUP calls the `ReloadHandler`s, as in `runServer`.
+    /// Runs the host as the only service of its process. Sets up logging, metrics and telemetry export (from the
+    /// `OTEL_…` variables), then serves until SIGTERM or SIGINT. SIGHUP calls the `ReloadHandler`s, as in `runServer`.
     ///
-    /// - Throws: as `run`. On Linux, an error that leaves `main` ends the process with one line and status 1.
+    /// - Throws: as `run`. On Linux, if `main` rethrows the error, the process prints one line and exits with status 1.
     public func runService(gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]) async throws {
         try await runService(beside: [], gracefulShutdownSignals: gracefulShutdownSignals)
     }
@@ -114,7 +114,7 @@ extension ServiceHost {
             services: TelemetryExporter.fromEnvironment() + others.map(watched) + [self],
             gracefulShutdownSignals: gracefulShutdownSignals,
             logger: Logger(label: "apus.host"))
-        // The drain has its own bound; this one is for a service that does not stop at all.
+        // Draining has its own timeout. This one ends a service that does not stop at all.
         configuration.maximumGracefulShutdownDuration =
             settings.deregistrationDelay + settings.drainTimeout + .seconds(10)
         let group = ServiceGroup(configuration: configuration)
@@ -128,7 +128,7 @@ extension ServiceHost {
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
-        // If they cannot be created, as when no file descriptors are left, requests take the default path.
+        // If `DirectBodies` cannot be created, as when no file descriptors are left, requests take the default path.
         let directBodies =
             settings.requestsOnEventLoop || directRoutes != nil ? await DirectBodies(logger: logger) : nil
         let channel = ServiceChannel(
@@ -138,7 +138,7 @@ extension ServiceHost {
         let inProcess =
             directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
-        // The limit of connections is checked only between turns.
+        // The connection limit is checked only between batches of accepts, so a low limit needs small batches.
         let accepts: Int = min(max(settings.maxConnections / 64, 4), Self.maxAcceptsPerTurn)
         let server = Server(
             childChannelSetup: channel,

@@ -14,7 +14,7 @@ public import ServiceLifecycle
 /// Adds settings, JSON logs with trace ids, metrics, health checks, registration, deadlines, request limits, one error
 /// format and a graceful shutdown. docs/guides/services/hosting.md has an example.
 ///
-/// `run` serves until graceful shutdown. Cancelling it is like killing the process: connections are cut, and the
+/// `run` serves until graceful shutdown. Cancelling it is like killing the process: connections are closed, and the
 /// registration expires with its lease.
 public struct ServiceHost: Service {
     /// The name under which the service registers.
@@ -74,9 +74,9 @@ public struct ServiceHost: Service {
             logger: logger, services: services, rpc: [], routes: routes)
     }
 
-    /// Serves declared services beside routes: each method by REST, all of them by JSON-RPC 2.0 (`POST /rpc`), and their description
-    /// (`GET /openapi.json`, OpenAPI 3.1). Middleware that `routes` adds is theirs, too. With `HostSettings.rpcPort` a second port serves
-    /// them by frames, gRPC, net/rpc, and JSON-RPC over TCP.
+    /// Creates a host with both routes and declared services. Methods are served by REST and JSON-RPC 2.0
+    /// (`POST /rpc`), behind the middleware that `routes` adds, and `GET /openapi.json` describes them in OpenAPI 3.1.
+    /// With `HostSettings.rpcPort`, a second port serves them by frames, gRPC, net/rpc, and JSON-RPC over TCP.
     ///
     ///     let host = ServiceHost("arith", rpc: [arith]) { router in router.get("/") { _, _ in "Arithmetic" } }
     ///
@@ -128,7 +128,7 @@ public struct ServiceHost: Service {
         watchOwnParts()
     }
 
-    /// `settings` with what the config center has changed.
+    /// The current settings: `settings` with the config center's changes applied.
     public var currentSettings: HostSettings { live.current }
 
     /// The host's logger. Like those of requests, it follows the log level of the config center.
@@ -183,7 +183,7 @@ public struct ServiceAddress: Hashable, Sendable, CustomStringConvertible {
     public let port: Int
     var isTLS = false
 
-    /// `http://127.0.0.1:8080`
+    /// The base URL, such as `http://127.0.0.1:8080`.
     public var url: String { "\(isTLS ? "https" : "http")://\(description)" }
 
     public var description: String { HostPort(host: host, port: port).description }

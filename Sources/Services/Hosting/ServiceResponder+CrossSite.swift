@@ -9,7 +9,7 @@ extension HostSettings {
 }
 
 extension Request {
-    /// Whether that gateway is the only proxy. `Via` begins with the client's version of HTTP.
+    /// Whether the development gateway is the only proxy. The `Via` value begins with the client's HTTP version.
     var isBehindOwnGateway: Bool {
         headers[.via]?.drop { $0 != " " }.dropFirst().elementsEqual(HostSettings.developmentGateway) == true
     }
@@ -28,7 +28,8 @@ extension ServiceResponder {
         }
     }
 
-    /// Lets a page read an error, whose response is made outside the middleware. `known` is from the cross-site check.
+    /// Adds CORS headers to an error response, which bypasses the middleware, so that the calling page can read it.
+    /// `known` holds the headers if the cross-site check has already determined them.
     func addCORSHeaders(_ known: HTTPFields?, to response: inout Response, of request: Request) {
         guard let origin = request.headers[.origin], !response.headers.contains(.accessControlAllowOrigin),
             let headers = known ?? settings.current.corsHeaders?(origin)
@@ -39,7 +40,7 @@ extension ServiceResponder {
         response.headers.append(HTTPField(name: .vary, value: "Origin"))
     }
 
-    /// Returns nil unless CORS allows the origin. If the settings leave that open, it asks the router as a preflight would.
+    /// Returns the CORS headers, or nil if the origin is not allowed. Unless the settings decide, it runs a preflight.
     func corsHeaders(for request: Request, _ context: ServiceContext) async -> HTTPFields? {
         guard let origin = request.headers[.origin] else { return nil }
         if let headers = settings.current.corsHeaders?(origin) { return headers.isEmpty ? nil : headers }

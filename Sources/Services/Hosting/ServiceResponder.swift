@@ -10,7 +10,7 @@ import Logging
 
 /// Wraps every HTTP handler: tracing, deadline, priority, admission, error format, metrics and logging.
 final class ServiceResponder: Sendable {
-    /// How the handler of one request is run.
+    /// The parameters for running the handler of one request.
     private struct Terms {
         let control: ConnectionControl
         let peer: MutualPeer?
@@ -26,7 +26,6 @@ final class ServiceResponder: Sendable {
     let spelling: TargetSpelling
     let settings: LiveSettings
     let metrics: RequestMetrics
-    /// The admission policy.
     let policy: ResiliencePolicy
     /// Empty without `HostSettings.maxWaitingRequests`.
     let admissions: [Admission.Kind: Admission]
@@ -194,8 +193,8 @@ final class ServiceResponder: Sendable {
         }
     }
 
-    /// Runs the handler so that the deadline or a disconnect cancels only it, because the connection's task still has
-    /// to write the response.
+    /// Runs the handler so that the deadline or a disconnect cancels only the handler. The connection's task must
+    /// survive to write the response.
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {

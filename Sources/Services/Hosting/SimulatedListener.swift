@@ -5,11 +5,11 @@ import Logging
 package import NIOCore
 import ServiceLifecycle
 
-/// What a host serves in a simulation, on one port for both HTTP and frames.
+/// The HTTP and frames servers of a host in a simulation, which share one port.
 package struct SimulatedHost: Sendable {
     package let id: String
     package let frames: FrameServer
-    /// The channel only provides the address of the client.
+    /// Handles an HTTP request. The channel only provides the address of the client.
     package let respond: @Sendable (Request, any NIOCore.Channel) async -> Response
 }
 
@@ -22,7 +22,7 @@ package protocol SimulatedListener: AnyObject, Sendable {
 }
 
 extension ServiceHost {
-    /// Returns the handling of the HTTP port without its socket. The channel only provides the address of the client.
+    /// Returns a function that handles HTTP requests without a socket. The channel only provides the client's address.
     package func responder(on time: TimeSource = .continuous)
         -> @Sendable (Request, any NIOCore.Channel) async -> Response
     {

@@ -46,8 +46,8 @@ struct TargetSpelling: Sendable {
         return target.withUTF8 { $0.contains { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") } }
     }
 
-    /// Escapes each plus sign as a space, as forms mean it, because Hummingbird does so only in some places. Names are
-    /// decoded, because Hummingbird decodes only values. A stray percent sign is literal, as browsers send `?off=10%`.
+    /// Rewrites each plus sign as `%20`, because it means a space in forms, which Hummingbird applies inconsistently.
+    /// Decodes names, as Hummingbird decodes only values. A stray percent sign is literal: browsers send `?off=10%`.
     private func respelled(query: Substring) throws -> String {
         let pairs = try query.utf8.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false).map { pair in
             let end = pair.firstIndex(of: UInt8(ascii: "=")) ?? pair.endIndex
@@ -103,7 +103,7 @@ struct TargetSpelling: Sendable {
 
 /// Percent-decodes the path parameters for handlers.
 enum ParameterDecoding {
-    /// Nil when nothing is escaped.
+    /// Returns the decoded parameters, or nil if nothing is escaped.
     static func decoded(_ parameters: Parameters) -> Parameters? {
         guard parameters.contains(where: { $0.value.utf8.contains(UInt8(ascii: "%")) }) else { return nil }
         return Parameters(

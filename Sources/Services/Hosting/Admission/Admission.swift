@@ -3,16 +3,16 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 
-/// Lets one kind of request run, wait or fail, in a host that has `HostSettings.maxWaitingRequests`.
+/// Admits, queues or rejects the requests of one kind, in a host that sets `HostSettings.maxWaitingRequests`.
 final class Admission: Sendable {
     /// Each kind has a limit and a queue of its own, so that none starves another.
     enum Kind: Hashable {
         case read, write, upload
-        /// The calls of one method, for which the running calls of another may be waiting.
+        /// The calls of one method. Methods do not share a limit, because a call of one may be waiting for another.
         case call(String)
     }
 
-    /// What a request asks for; by default, what the current task does.
+    /// The deadline and priority of a request, which default to those of the current task.
     struct Terms {
         var deadline: Deadline? = .current
         var priority: RequestPriority = .current
@@ -26,7 +26,7 @@ final class Admission: Sendable {
     /// The limit may grow while requests take less than this, since larger batches make each of them cheaper.
     private static let targetLatency: Duration = .milliseconds(250)
     private static let initialLimit: Int = 256
-    /// The most rejections that are delayed at a time.
+    /// The maximum number of rejections that are being delayed concurrently.
     private static let maxDelayed: Int = 10_000
 
     private let kind: Kind
@@ -35,7 +35,7 @@ final class Admission: Sendable {
     private let delayed: Locked<Int> = Locked(0)
     private let record: @Sendable (PolicyEvent) -> Void
 
-    /// - Parameter name: that of the host's policy, in whose metrics the decisions are counted.
+    /// - Parameter name: the name of the host's policy, whose metrics count the decisions.
     init(of kind: Kind, name: String, settings: HostSettings, record: @escaping @Sendable (PolicyEvent) -> Void) {
         self.kind = kind
         self.name = name
@@ -50,7 +50,7 @@ final class Admission: Sendable {
     }
 
     private static func configuration(of kind: Kind, _ settings: HostSettings) -> ConcurrencyLimit.Configuration {
-        // The latency of an upload depends on its client, so their limit is fixed. It is lower because each may fill memory.
+        // An upload's latency depends on its client, so the limit is fixed. It is lower, as uploads use much memory.
         let maxLimit: Int = kind == .upload ? settings.maxConcurrentRequests / 4 : settings.maxConcurrentRequests
         return ConcurrencyLimit.Configuration(
             initialLimit: initialLimit, minimumLimit: kind == .upload ? maxLimit : settings.minConcurrentRequests,
@@ -62,12 +62,12 @@ final class Admission: Sendable {
         startNext(at: now)
     }
 
-    /// Runs `body` when it is the request's turn.
+    /// Waits for a permit, and then runs `body`.
     ///
     /// - Parameters:
-    ///   - client: returns the number that the requests of one client share.
-    ///   - connection: nil for a call of another service, which is rejected without delay, so that it can go elsewhere.
-    ///   - hasFailed: recognizes a result that stands for an error.
+    ///   - client: returns a key that identifies the request's client.
+    ///   - connection: nil for an RPC call, whose rejection is never delayed, so that it can be retried elsewhere.
+    ///   - hasFailed: returns whether a result represents an error.
     /// - Throws: `Problem` 503 without running `body`; `CancellationError`; the error of `body`.
     @inline(__always)
     func run<Value>(
@@ -118,11 +118,12 @@ final class Admission: Sendable {
         let start: MonotonicTime = time.now()
         let deadline: MonotonicTime = terms.deadline?.expires ?? start + Queue.maxRetryAfter
         let halfway: MonotonicTime = start + (deadline - start) / 2
-        // A client that returns too early waits out its `Retry-After` here, outside the queue.
+        // A client that retries too early waits here, outside the queue, for the rest of its `Retry-After`.
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // Critical requests are one client, whose turn comes soon. Claiming that priority gains a flood nothing.
+        // All critical requests share one round-robin slot: they run soon, but a flood gains nothing by claiming that
+        // priority.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {
@@ -130,13 +131,13 @@ final class Admission: Sendable {
                 record(.admitted(waited: time.now() - start))
                 return permit
             }
-            // A client that has closed its direction has most likely gone. If not, it can send the request again.
+            // A client that has half-closed the connection has most likely disconnected. If not, it can retry.
             release(permit, .ignored, isAbandoned: true, on: time)
         }
         try await reject(client, on: connection, delayingUntil: halfway, on: time)
     }
 
-    /// This is a function of its own so that a request that waits does not hold its large frame.
+    /// Rejects a request with 503. It is not inlined, so that waiting requests do not hold its large async frame.
     @inline(never)
     private func reject(
         _ client: Int, on connection: ConnectionControl?, delayingUntil halfway: MonotonicTime, on time: TimeSource
@@ -163,7 +164,7 @@ final class Admission: Sendable {
         throw problem
     }
 
-    /// Returns nil if the request gets no place in the queue, or loses it.
+    /// Queues the request until it gets a permit. Returns nil if it is not queued, is evicted or times out.
     private func permit(of client: Int, until deadline: MonotonicTime, on time: TimeSource)
         async throws -> ConcurrencyLimit.Permit?
     {

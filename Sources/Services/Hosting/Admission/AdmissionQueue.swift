@@ -4,9 +4,8 @@ import DequeModule
 
 /// A concurrency limit, and the requests that wait for it. It is a value without I/O, which `Admission` drives.
 ///
-/// Clients take turns, and the requests of each run in the order of their arrival.
+/// Clients are served round-robin, and each client's requests run in order of arrival.
 struct AdmissionQueue<Request: AnyObject> {
-    /// The terms on which a request is rejected.
     struct Rejection {
         let retryAfter: Duration
         /// Whether rejections outpace even the longest `retryAfter`, as they do if clients ignore it.
@@ -22,7 +21,7 @@ struct AdmissionQueue<Request: AnyObject> {
 
     static var maxRetryAfter: Duration { .seconds(5) }
     private static var windowLength: Duration { .milliseconds(500) }
-    /// Rejected clients are asked to return at this share of the throughput, which bounds the cost of rejecting them again.
+    /// Retries are spread out to this fraction of the throughput, which bounds the cost of rejecting them again.
     private static var retryShare: Double { 0.25 }
 
     var limit: ConcurrencyLimit
@@ -34,7 +33,7 @@ struct AdmissionQueue<Request: AnyObject> {
     private var window: Window?
     /// Requests per second; nil until it has been measured.
     private var throughput: Double?
-    /// If clients give up before their deadlines, the oldest request is the one least likely to be read, so the newest runs first.
+    /// Whether the queue is LIFO. It is while clients give up early, as the oldest request is then likely abandoned.
     private var servesNewest: Bool = false
     private var nextRetry: MonotonicTime = .zero
 
@@ -51,7 +50,7 @@ struct AdmissionQueue<Request: AnyObject> {
 
     /// Adds a request, unless the queue is full or the request would not end before its deadline.
     ///
-    /// - Returns: the time at which it must be removed, and the request of another client that has lost its place to it.
+    /// - Returns: the time at which the request expires, and another client's request if one was evicted to make room.
     mutating func enqueue(_ request: Request, of client: Int, until deadline: MonotonicTime, at now: MonotonicTime)
         -> (expiry: MonotonicTime, evicted: Request?)?
     {
@@ -79,25 +78,25 @@ struct AdmissionQueue<Request: AnyObject> {
 
     /// Removes a request if it still waits.
     ///
-    /// - Parameter isAbandoned: whether its client has left.
+    /// - Parameter isAbandoned: whether the client has disconnected.
     mutating func remove(_ request: Request, of client: Int, isAbandoned: Bool) {
         guard let index = clients[client]?.firstIndex(where: { $0 === request }) else { return }
         if isAbandoned { window?.abandoned += 1 }
         _ = take(from: client, at: index)
     }
 
-    /// Ends a request.
+    /// Returns the permit of a finished request, and updates the measured throughput.
     ///
-    /// - Parameter isAbandoned: whether its client has left.
+    /// - Parameter isAbandoned: whether the client has disconnected.
     /// - Returns: the limit, if it has changed.
     mutating func release(
         _ permit: ConcurrencyLimit.Permit, _ outcome: ConcurrencyLimit.Outcome, isAbandoned: Bool, at now: MonotonicTime
     ) -> Int? {
-        // A probe lowers the limit on purpose, and with it the throughput of batched work.
+        // Restart the measurement, because a probe lowers the limit on purpose, which slows batched work.
         if limit.isProbing, window != nil { window = Window(start: now) }
         window?.ended += 1
         if isAbandoned { window?.abandoned += 1 }
-        // Requests may end in waves, so a measurement covers at least one.
+        // Requests may finish in bursts, so a measurement covers at least as many requests as the limit.
         if let window, now - window.start >= Self.windowLength, window.ended >= limit.limit {
             let measured: Double = Double(window.ended) / (now - window.start).seconds
             throughput = (measured + (throughput ?? measured)) / 2
@@ -116,7 +115,7 @@ struct AdmissionQueue<Request: AnyObject> {
         return take(from: client, at: servesNewest ? count - 1 : 0).map { ($0, permit) }
     }
 
-    /// Counts a rejection, and returns when its client may return: the later, the more have been rejected.
+    /// Counts a rejection, and returns the client's retry delay, which grows with the number of recent rejections.
     mutating func reject(at now: MonotonicTime) -> Rejection {
         let interval: Duration = .seconds(1 / (max(throughput ?? 1_000, 100) * Self.retryShare))
         let next: MonotonicTime = max(nextRetry, now) + interval

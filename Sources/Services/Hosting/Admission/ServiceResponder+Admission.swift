@@ -5,18 +5,18 @@ import Hummingbird
 import HummingbirdCore
 import NIOCore
 
-/// Where HTTP requests wait for their `Admission`.
+/// Queues HTTP requests for admission.
 extension ServiceResponder {
     /// A request with a longer body counts as an upload.
     private static let maxSmallBodyBytes: Int = 16 << 10
 
-    /// Such limits must apply before the queue, and a direct request would meet them after it.
+    /// Whether the policy has its own limits. They must apply before the queue, but a direct request is queued first.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
     }
 
-    /// Routes a request of Hummingbird's loop when it is its turn.
+    /// Routes a request from Hummingbird's loop once it has been admitted.
     @inline(never)
     func inTurn(_ request: Request, _ context: ServiceContext, on control: ConnectionControl, isHurried: Bool)
         async throws -> Response
@@ -41,9 +41,9 @@ extension ServiceResponder {
         ) { try await routed(request, context) }
     }
 
-    /// Calls `reply` when it is the turn of a direct request, or with the reason why it gets none.
+    /// Calls `reply` with nil once a direct request is admitted, or with the error if it is rejected.
     ///
-    /// The request waits before it has the frames of `respond`, which are most of the memory of a request.
+    /// The request waits before `respond` allocates its async frames, which are most of a request's memory.
     @inline(never)
     func inTurn(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,
@@ -79,7 +79,8 @@ extension ServiceResponder {
 
     private static func isRead(_ head: HTTPRequest) -> Bool { [.get, .head, .options].contains(head.method) }
 
-    /// Neither field is verified. A client that varies them gets no more than the order of arrival would give it.
+    /// Returns the client's key for fair queuing. The headers are not verified, but a client that varies them only gets
+    /// first-come, first-served order.
     private static func client(of head: HTTPRequest, at address: SocketAddress?) -> Int {
         let fields: HTTPFields = head.headerFields
         return (fields[.authorization] ?? fields[RequestRules.forwardedFor] ?? address?.ipAddress).hashValue

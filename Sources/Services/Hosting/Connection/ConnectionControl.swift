@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusResilience
 import Hummingbird
 
-/// The state that the channel of one conversation shares with the task that serves it.
+/// The state that an HTTP/1.1 connection or an HTTP/2 stream shares with the task that serves it.
 ///
 /// The channel runs on the event loop, and a handler on any thread. Everything that passes between them, apart from the
 /// stream of request parts, goes through this object.
@@ -32,7 +32,7 @@ final class ConnectionControl: Sendable {
     /// Whether the client has disconnected or half-closed the connection, which most clients do only when they leave.
     var hasEnded: Bool { state.withLock { $0.isGone || $0.hasInputEnded } }
 
-    /// The client whose request `Admission` has rejected last, and the end of its `Retry-After`.
+    /// The client that `Admission` last rejected on this connection, and the time at which its `Retry-After` ends.
     var retry: (client: Int, time: MonotonicTime)? {
         get { state.withLock { $0.retry } }
         set { state.withLock { $0.retry = newValue } }
@@ -50,7 +50,7 @@ final class ConnectionControl: Sendable {
         set { state.withLock { $0.directTask = newValue } }
     }
 
-    /// Gives the connection's task the response to the next request that it reads, whose handler has already run.
+    /// Stores the response to a direct request, for the connection's task to write instead of running a handler.
     func handOver(_ response: Response) { state.withLock { $0.response = response } }
 
     func takeResponse() -> Response? { state.withLock { $0.response.take() } }
@@ -66,7 +66,7 @@ final class ConnectionControl: Sendable {
 
     func endHandler() { state.withLock { $0.task = nil } }
 
-    /// Cancels the handler that has this deadline. An alarm that goes off late must not cancel that of the next request.
+    /// Cancels the handler if it has this deadline, so that a late alarm cannot cancel the next request's handler.
     func deadlinePassed(_ deadline: MonotonicTime) {
         state.withLock { if $0.deadline == deadline { $0.task?.cancel() } }
     }

@@ -10,8 +10,8 @@ import NIOPosix
 
 /// Creates the requests that bypass Hummingbird's loop.
 ///
-/// `consumeWithInboundCloseHandler` traps unless a body descends from one that this loop has created. So all direct
-/// requests descend from a single body whose channel has been closed, and that method reports a closed connection.
+/// `consumeWithInboundCloseHandler` traps unless a request's original body was created by that loop. So every direct
+/// request starts from one such body, whose channel is closed, and the method reports a closed connection for it.
 struct DirectBodies: Sendable {
     private let ancestor: RequestBody
 

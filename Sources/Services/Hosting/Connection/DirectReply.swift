@@ -15,11 +15,11 @@ final class DirectRequest: Sendable {
     }
 }
 
-/// The response to a request that bypassed its connection's task, in the form in which it returns to the event loop.
+/// The response to a direct request, as it is passed back to the event loop.
 enum DirectReply: Sendable {
     /// A short response, which is collected and then written whole.
     case whole(HTTPResponse, body: ByteBuffer?, trailers: HTTPFields?)
-    /// Long or of unknown length: the connection's task writes it, at the pace of the client.
+    /// A response of large or unknown length, which the connection's task writes with back-pressure.
     indirect case stream(Response, to: HTTPRequest)
     /// The body threw an error.
     case broken

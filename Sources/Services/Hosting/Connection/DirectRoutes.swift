@@ -3,7 +3,7 @@ import HummingbirdCore
 
 /// Recognizes the requests that can only reach a declared method, for `HostSettings.servesMethodsDirectly`.
 ///
-/// Those can bypass Hummingbird's loop, because no such method watches its connection or has a timeout of its own.
+/// They can bypass Hummingbird's loop, because such a method neither observes its connection nor has its own timeout.
 struct DirectRoutes: Sendable {
     /// The paths of all other routes, by their method.
     private var others: [Substring: [[Substring]]] = [:]
@@ -16,7 +16,7 @@ struct DirectRoutes: Sendable {
         }
     }
 
-    /// Returns false if in doubt.
+    /// Returns true only if the request certainly matches none of the other routes.
     func contains(_ head: HTTPRequest) -> Bool {
         guard let patterns = others[head.method == .head ? "GET" : head.method.rawValue[...]] else { return true }
         let path: String = URI(head.path ?? "").path

@@ -7,8 +7,8 @@ import NIOHTTP1
 
 /// Validates an HTTP/1.1 or HTTP/2 request head and converts it to an `HTTPRequest`, before routing.
 enum HeadCheck {
-    /// - Parameter fields: those of the connection's last request, which are replaced. A client repeats most names and
-    ///   values in the same order, and comparing them is cheaper than validating and copying them again.
+    /// - Parameter fields: the fields of the connection's previous request, which are overwritten. A client repeats
+    ///   most fields in the same order, and comparing them is cheaper than validating and copying them again.
     static func request(_ head: RequestHead, scheme: String, reusing fields: inout HTTPFields) throws(Problem)
         -> HTTPRequest
     {
@@ -104,7 +104,7 @@ enum HeadCheck {
         switch name {
         case "GET": return .get
         case "POST": return .post
-        // The bytes after it would be a tunnel, not requests.
+        // The bytes after a CONNECT would be tunnel data, not requests.
         case "CONNECT": throw .badRequest("CONNECT is not supported: this server is not a proxy.")
         default:
             let isKnown = if case .RAW = HTTPMethod(rawValue: name) { name == "QUERY" } else { true }
@@ -122,7 +122,7 @@ enum HeadCheck {
             .joined()
     }
 
-    /// RFC 9112, section 3.2. An empty value is what a target without an authority has.
+    /// Validates a `Host` value (RFC 9112, section 3.2). It may be empty, for a target without an authority.
     private static func authority(_ text: String) throws(Problem) -> String {
         var text = text
         guard text.withUTF8(isAuthority) else { throw .badRequest(RequestFault.badHost.detail) }

@@ -62,7 +62,7 @@ final class InProcessListener: Sendable {
     private func accept(at address: SocketAddress, on loop: any EventLoop) -> (any Channel)? {
         guard all.count < service.responder.settings.current.maxConnections else { return nil }
         let (client, server) = MemoryChannel.pair(at: address, on: loop)
-        // Before it is queued, so that `stop` reaches every connection that is served.
+        // Track the connection before queuing it, so that `stop` reaches every connection that is served.
         own.add(server)
         // The future is already complete.
         service.setup(channel: server, logger: logger).whenComplete { [accepted] result in

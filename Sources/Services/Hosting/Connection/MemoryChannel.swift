@@ -34,7 +34,7 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
         self.address = address
         eventLoop = loop
         closePromise = loop.makePromise()
-        // Created here, because other threads may ask for it later.
+        // Create the lazy pipeline now, because other threads may access it later.
         _ = pipeline
     }
 
@@ -43,7 +43,7 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
     func write0(_ data: NIOAny, promise: EventLoopPromise<Void>?) {
         guard let peer else { return promise?.fail(ChannelError.ioOnClosedChannel) ?? () }
         let bytes = unwrapData(data, as: ByteBuffer.self)
-        // A copy, so that the writer can use its buffer again.
+        // Copy the bytes, so that the writer can reuse its buffer.
         if peer.unread == nil { peer.unread = allocator.buffer(capacity: bytes.readableBytes) }
         peer.unread?.writeImmutableBuffer(bytes)
         if peer.unread?.readableBytes ?? 0 > Self.maxUnreadBytes { setWritable(false) }
@@ -67,14 +67,14 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
         }
         promise?.succeed()
         pipeline.syncOperations.fireChannelInactive()
-        // Later, as a socket does: the handler that closed may still use its context.
+        // Remove the handlers later, as a socket channel does, because the closing handler may still use its context.
         eventLoop.execute {
             self.removeHandlers(pipeline: self.pipeline)
             self.closePromise.succeed()
         }
     }
 
-    /// Whether there is something to deliver. As with a socket, the rest needs no read once the peer has closed.
+    /// Whether there is something to deliver. After the peer has closed, the remaining bytes need no `read` call.
     private var canDeliver: Bool { isActive && (peer == nil || isReadWanted && unread != nil) }
 
     /// Schedules a delivery. It is never immediate, so that a write does not call back into the writer.
@@ -104,7 +104,7 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
         pipeline.syncOperations.fireChannelWritabilityChanged()
     }
 
-    // MARK: The parts of a socket that it does not have
+    // MARK: Socket properties and unsupported operations
 
     var parent: (any Channel)? { nil }
     var localAddress: SocketAddress? { address }

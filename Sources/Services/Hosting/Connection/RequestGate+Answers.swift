@@ -15,7 +15,7 @@ extension RequestGate {
         reading = .discarding
         service.refused(problem)
         context.fireErrorCaught(problem)
-        // The host responds with the problem. A handler that had begun to respond just ends.
+        // The host responds with the problem, unless the handler had already begun its response.
         expire(in: limits.readTimeout, context)
     }
 

@@ -14,8 +14,8 @@ extension RequestGate {
 
     /// Returns whether the request with this head can bypass the connection's task: its whole body has been read.
     ///
-    /// A client that does not read its responses is left to that task, which waits until the channel is writable. So is
-    /// one that asks for server-sent events, whose handler may watch the connection (see `DirectBodies`).
+    /// That task still serves a client that is not reading its responses, because it waits until the channel is
+    /// writable. It also serves server-sent events, whose handler may observe the connection (see `DirectBodies`).
     func isDirect(
         _ head: RequestHead, _ request: HTTPRequest, bufferedBytes: Int, _ context: ChannelHandlerContext
     ) -> Bool {
@@ -30,7 +30,7 @@ extension RequestGate {
         }
     }
 
-    /// Starts the handler: on the event loop until it first waits, or in the connection's worker if an earlier one waited.
+    /// Starts the handler on the event loop, or in the connection's worker task if an earlier handler has suspended.
     ///
     /// The handler and then the response are queued, so a busy loop reads all requests, runs all handlers, and writes all
     /// responses. System calls between the handlers would evict their code from the processor's caches.
@@ -49,7 +49,7 @@ extension RequestGate {
         setAlarm(for: request)
     }
 
-    /// Runs the handler in a task of its own. A worker would keep the stack of a request for each idle or waiting client.
+    /// Runs the handler in a new task. A worker would retain a request's stack for each idle or waiting client.
     private func startOnPool(_ request: DirectRequest, _ context: ChannelHandlerContext) {
         let loop: any EventLoop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
@@ -61,7 +61,7 @@ extension RequestGate {
             })
     }
 
-    /// Runs the handler on the event loop until it returns or waits.
+    /// Runs the handler on the event loop until it returns or suspends.
     private func start(_ request: DirectRequest, _ context: ChannelHandlerContext) {
         guard !isFinishing else { return }
         let loop = context.eventLoop
@@ -74,7 +74,7 @@ extension RequestGate {
         if case .finished = direct { return }
         control.directTask = task
         hasWaited = true
-        // Only now, so that a handler that never waits costs no alarm.
+        // Set the alarm only now, so that a handler that never suspends does not pay for one.
         setAlarm(for: request)
     }
 
@@ -85,12 +85,12 @@ extension RequestGate {
 
     /// Starts a task that serves one request after the other on the global pool.
     ///
-    /// Handlers that wait move to the pool anyway. A new task for each would allocate and free its whole stack, which
-    /// costs several times as much as the hop.
+    /// Handlers that suspend move to the pool anyway. A new task for each request would allocate and free a whole
+    /// stack, which costs several times as much as the thread hop.
     private func startWorker(with first: DirectRequest, _ context: ChannelHandlerContext) {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
-        // Not captured directly, so that the task does not keep it for as long as the connection lasts.
+        // Box the first request, so that the task does not retain it for the lifetime of the connection.
         let first = Locked<DirectRequest?>(first)
         control.directTask = Task.detached { [service, control, peer, channel = context.channel] in
             var next = first.withLock { $0.take() }

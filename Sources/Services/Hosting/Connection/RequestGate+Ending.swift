@@ -29,14 +29,14 @@ extension RequestGate {
         }
     }
 
-    /// Gives a client that sends after its response the time to finish, since it may read only then.
+    /// Extends the lingering close while the client is still sending, because it may read the response only afterwards.
     func clientStillSends(_ context: ChannelHandlerContext) {
         guard let lingeringSince else { return }
         let now = NIODeadline.now()
         expire(in: LingeringClose.deadline(afterInputAt: now, respondedAt: lingeringSince) - now, context)
     }
 
-    /// Closes immediately. TLS is bypassed where its `close_notify` would declare a partial body complete.
+    /// Closes immediately. Bypasses TLS if its `close_notify` would make a truncated body appear complete.
     func cut(_ context: ChannelHandlerContext, promise: EventLoopPromise<Void>? = nil) {
         let tls = resetsOnClose ? try? context.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self) : nil
         (tls ?? context).close(mode: .all, promise: promise)
@@ -60,7 +60,7 @@ extension RequestGate {
         schedule(at: min(now + delay, now + limits.readTimeout), context)
     }
 
-    /// Keeps an earlier timer, which reschedules itself when it fires, so that one timer serves many requests.
+    /// Schedules the timer, unless it is due earlier. It reschedules itself when it fires, so requests can share it.
     private func schedule(at moment: NIODeadline, _ context: ChannelHandlerContext) {
         if timer != nil, timerFires <= moment { return }
         guard context.channel.isActive else { return }

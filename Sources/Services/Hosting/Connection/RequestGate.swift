@@ -23,11 +23,11 @@ final class RequestGate: ChannelDuplexHandler {
         let idleTimeout: TimeAmount
         /// The limit for buffered pipelined requests. Beyond it, reading pauses until they are processed.
         let pipelinedBytes = 64 << 10
-        /// How long a client has to read the last response. One that still sends has the time of `LingeringClose`.
+        /// How long a client has to read the last response. `LingeringClose` sets the limit if it is still sending.
         let lingerTimeout = TimeAmount.seconds(2)
         /// How long a response may still take after the client has half-closed the connection.
         let halfCloseGrace = TimeAmount.seconds(1)
-        /// The same for a caller that sends a deadline. That is another service, which closes only when it gives up.
+        /// The grace period for a caller that sends a deadline. It is a service, which closes only when it gives up.
         let serviceCloseGrace = TimeAmount.milliseconds(20)
 
         init(_ settings: HostSettings) {
@@ -56,9 +56,9 @@ final class RequestGate: ChannelDuplexHandler {
     /// A request whose response is not complete.
     struct Exchange {
         var isHead = false
-        /// Whether it is HTTP/1.0, which has no chunks and needs explicit keep-alive (RFC 9112, sections 6.1 and 9.3).
+        /// Whether the request is HTTP/1.0: no chunks, and explicit keep-alive (RFC 9112, sections 6.1 and 9.3).
         var isOld = false
-        /// Whether the connection may be used again after it.
+        /// Whether the connection may be reused after this request.
         var isReusable = false
         var isFromService = false
         /// Whether the response's body is sent.
@@ -68,13 +68,13 @@ final class RequestGate: ChannelDuplexHandler {
 
     /// The progress of a request that bypasses the connection's task.
     enum Direct {
-        /// Its body is being taken from the reader.
+        /// The body is being read.
         case reading(HTTPRequest, body: ByteBuffer?)
-        /// Its handler is queued on the event loop, or runs there.
+        /// The handler is queued or running on the event loop.
         case starting
-        /// Its handler has returned on the event loop, where its response is queued.
+        /// The handler has returned without suspending, and the response is queued on the event loop.
         case finished
-        /// Its handler has left the event loop, and is cancelled by the alarm.
+        /// The handler has left the event loop. The alarm cancels it at its deadline.
         case waiting(TimeSource.Alarm)
     }
 
@@ -93,7 +93,7 @@ final class RequestGate: ChannelDuplexHandler {
     var reading = Reading.idle
     var exchange: Exchange?
     var direct: Direct?
-    /// Whether the handler of a direct request has had to wait.
+    /// Whether the handler of a direct request on this connection has ever suspended.
     var hasWaited = false
     var idleWorker: IdleWorker?
     var isDraining = false
@@ -101,7 +101,7 @@ final class RequestGate: ChannelDuplexHandler {
     var isFinishing = false
     /// When the lingering close began: all output is written, and only the end of the input is awaited.
     var lingeringSince: NIODeadline?
-    /// Set while a response that ends with the connection is not fully written, so that an abort resets the connection.
+    /// Set while a close-delimited response is not fully written, so that an abort resets the connection.
     var resetsOnClose: Bool = false
     /// Whether the consumer of the requests has asked for more input since the last read.
     var isReadWanted = false
@@ -125,7 +125,7 @@ final class RequestGate: ChannelDuplexHandler {
             maxTargetBytes: limits.targetBytes, maxHeaderBytes: limits.headerBytes, maxBodyBytes: limits.bodyBytes)
     }
 
-    /// Starts Hummingbird's loop, unless it runs. A connection whose requests are all direct does not need it.
+    /// Starts Hummingbird's loop if it is not running. A connection whose requests are all direct does not need it.
     func beginConversation(on channel: any Channel) throws {
         guard !hasConversation else { return }
         hasConversation = true
@@ -135,7 +135,7 @@ final class RequestGate: ChannelDuplexHandler {
     /// Passes a request to Hummingbird's loop.
     func passOn(_ head: HTTPRequest, _ context: ChannelHandlerContext) {
         do { try beginConversation(on: context.channel) } catch { return cut(context) }
-        // A new writer assumes that the channel is writable.
+        // A new writer assumes that the channel is writable, so notify it if the channel is not.
         if !context.channel.isWritable { context.fireChannelWritabilityChanged() }
         context.fireChannelRead(wrapInboundOut(.head(head)))
     }

@@ -6,9 +6,9 @@ import HTTPTypes
 /// How the connection treats a header field of a handler's response.
 enum ResponseField {
     case plain, length, connection
-    /// It is not allowed in HTTP/2 (RFC 9113, section 8.2.2).
+    /// A field that is not allowed in HTTP/2 (RFC 9113, section 8.2.2).
     case hopByHop
-    /// The host writes its own.
+    /// A field that is dropped, because the host writes its own.
     case replaced
 
     init(_ name: HTTPField.Name) {

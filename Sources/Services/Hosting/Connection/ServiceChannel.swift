@@ -22,7 +22,7 @@ final class ServiceChannel: ServerChildChannel {
             self.control = control
             parts = try NIOAsyncChannel(
                 wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
-            // A stopping server drops what it has just accepted, and NIO traps if `parts` is freed before the close.
+            // A stopping server drops newly accepted connections, and NIO traps if `parts` is freed before the close.
             channel.closeFuture.whenComplete { [parts] _ in withExtendedLifetime(parts) {} }
         }
     }
@@ -44,9 +44,9 @@ final class ServiceChannel: ServerChildChannel {
 
     let responder: ServiceResponder
     let tls: TLSFront?
-    /// Nil if no request is direct.
+    /// Nil if direct requests are disabled.
     let directBodies: DirectBodies?
-    /// Nil if direct requests are those of `HostSettings.requestsOnEventLoop`.
+    /// The routes that `HostSettings.servesMethodsDirectly` serves directly; nil with `requestsOnEventLoop`.
     let directRoutes: DirectRoutes?
     private let connections: OpenConnections
     private let logger: Logger

@@ -146,7 +146,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
         promise?.succeed()
     }
 
-    /// The codec has closed the stream, whoever ended it.
+    /// Called when the codec has closed the stream, whichever side ended it.
     func closed() {
         isActive = false
         control.clientWentAway()
@@ -165,7 +165,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     func tick(now: MonotonicTime) {
         if let takenBy, takenBy <= now { return gate.http2.reset(stream, .cancel) }
         if let moment = readBy, moment <= now {
-            // The client is not the slow one while the handler has not consumed the buffered body.
+            // Do not time out the client while the handler has not consumed the buffered body.
             if unreadBytes > 0 || control.waitsForBody { readBy = due(limits.readTimeout) } else { fail(.bodyTimeout) }
         }
         gate.wake(at: min(readBy ?? .distantFuture, takenBy ?? .distantFuture))

@@ -5,7 +5,7 @@ extension HostMesh {
     /// Applies the policy to the calls of declared services.
     struct CallGuard: RPCMiddleware {
         let mesh: HostMesh
-        /// The peer of the one connection that it serves; nil for gRPC, where each call has its peer.
+        /// The peer of the connection that this guard serves; nil for gRPC, where each call carries its peer.
         var peer: MutualPeer?
 
         func run<Answer: Sendable>(

@@ -22,7 +22,8 @@ package struct HostMesh: Sendable {
         /// Filled in by `decide`, for a request that came by HTTP.
         package var reply: Locked<Reply>?
 
-        /// The router skips empty segments, so `/admin/` reaches what a rule on `/admin` guards. Nil when there are none.
+        /// The call without empty path segments, or nil if it has none. The router skips them, so a rule for `/admin`
+        /// must also apply to `/admin/`.
         var asRouted: Call? {
             let path = target.utf8.prefix { $0 != UInt8(ascii: "?") }
             let routed = "/" + path.split(separator: UInt8(ascii: "/")).map(Substring.init).joined(separator: "/")
@@ -39,7 +40,7 @@ package struct HostMesh: Sendable {
 
         /// The headers that are added to any response.
         package var headers: [(name: String, value: String)] = []
-        /// Returns further changes of a response, given whether that has a header of a name.
+        /// Returns further header changes. Its argument checks whether the response has a header of a given name.
         package var headerEdits: (@Sendable (_ has: (String) -> Bool) -> HeaderEdits)?
         /// Replaces the problem of a denied request.
         package var denial: (status: Int, body: [UInt8])?
@@ -65,13 +66,13 @@ package struct HostMesh: Sendable {
     }
 
     package enum Verdict: Sendable {
-        /// A `target` replaces the one that was sent.
+        /// A non-nil `target` replaces the request's target.
         case allow(target: String?, removing: [String], adding: [(name: String, value: String)])
         case refuse(Problem)
     }
 
     let tls: MutualTLS
-    /// Keeps certificate and policy current.
+    /// The service that keeps the certificate and the policy up to date.
     let member: any Service
     let waitUntilReady: @Sendable () async throws -> Void
     /// Whether the host may register with the identity of another service.
@@ -79,7 +80,7 @@ package struct HostMesh: Sendable {
     /// Decides synchronously, or returns nil if that needs `decide`.
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict
-    /// Throws if the policy denies an allowed call by the paths of its method.
+    /// Checks an already allowed call against the rules for its method's paths, and throws if they deny it.
     package var checkPaths: @Sendable (Call, [CallPath]) async throws -> Void = { _, _ in }
 
     package init(

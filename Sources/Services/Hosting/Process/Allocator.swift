@@ -6,14 +6,14 @@ package enum Allocator {
     private static let topPad: Int32 = -2
     private static let maxArenas: Int32 = -8
 
-    /// Makes all threads share one heap. With one for each, memory that another thread frees is reused late, and the heaps grow by
-    /// single pages: a member of the control plane took a twentieth more memory, and spent a twentieth of its time in `mprotect`.
+    /// Makes all threads share one heap. Per-thread heaps are slow to reuse memory that other threads free, and grow by
+    /// single pages: a control plane member used 5% more memory, and spent 5% of its time in `mprotect`.
     package static func useOneHeap() {
         set(maxArenas, to: 1)
         set(topPad, to: 1 << 20)
     }
 
-    /// Keeps a heap for each thread, but maps it whole. Growing it by single pages takes a tenth of the time of a burst of connections.
+    /// Keeps per-thread heaps, but maps each in full. Growing them page by page takes 10% of a connection burst's time.
     package static func mapWholeHeaps() { set(topPad, to: 64 << 20) }
 
     private static func set(_ parameter: Int32, to value: Int32) {

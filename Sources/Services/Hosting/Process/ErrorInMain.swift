@@ -3,7 +3,7 @@
     import ApusPrimitives
     import Foundation
 
-    /// Ends the process with one line and status 1 when an error leaves `main` or top-level code.
+    /// Prints one line and exits with status 1 when `main` or top-level code throws an error.
     ///
     /// The compiler passes such an error to `swift_errorInMain`, which traps and has no hook. Package.swift redirects that
     /// call with the linker's `--wrap`, which also works with a static runtime. Only the linker refers to this function,

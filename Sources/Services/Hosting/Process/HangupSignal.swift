@@ -24,7 +24,7 @@ public func runServer(
 /// SIGHUP has two meanings: an operator asks for a reload, or the terminal was closed.
 package enum HangupSignal {
     private static let pollInterval: Duration = .milliseconds(250)
-    /// A signal this close to the loss of the terminal belongs to it. Terminals and shells differ in which comes first.
+    /// A SIGHUP within this time of losing the terminal means that it was closed. Either event may come first.
     private static let window: Duration = .seconds(2)
 
     /// Calls the running `ReloadHandler`s at each SIGHUP while `body` runs.
@@ -51,7 +51,8 @@ package enum HangupSignal {
         }
     }
 
-    /// A job that was disowned loses its terminal without a signal, and a later one is a reload.
+    /// Sends SIGTERM if the terminal is lost around the time of a SIGHUP. A disowned job loses its terminal without a
+    /// signal, so it keeps running, and a later SIGHUP is a reload.
     private static func stopWithTerminal(lastSignal: Locked<ContinuousClock.Instant?>) async throws {
         var lastSeen: ContinuousClock.Instant = .now
         while terminalError != ENXIO, terminalError != EIO {

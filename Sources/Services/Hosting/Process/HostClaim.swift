@@ -10,12 +10,12 @@ final class HostClaim: Sendable {
         let token: ULID
         let service: String
         let id: String
-        /// The ports that were chosen for this host in particular.
+        /// The ports that were set explicitly for this host.
         let ownPorts: [Int?]
         let processPort: Int?
     }
 
-    /// In order of precedence.
+    /// The claims of all hosts in the process, in order of precedence.
     private static let entries: Locked<[Entry]> = Locked([])
 
     let id: String
@@ -25,7 +25,7 @@ final class HostClaim: Sendable {
         let token: ULID = ULID.fresh()
         let given: String? = id ?? settings.configCenter?.instance
         let variables: ProcessVariables = settings.processVariables
-        // The supervisors of two machines give their instances the same names.
+        // Append a non-local address, because supervisors on different machines use the same instance names.
         let address: String = settings.advertisedHost ?? settings.host
         let isLocal: Bool = SocketAddress.isLoopback(address) || ["0.0.0.0", "::"].contains(address)
         let instance: String? = variables.instance.map { isLocal ? $0 : "\($0)-\(address.replacing(":", with: "."))" }

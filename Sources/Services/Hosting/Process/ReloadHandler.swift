@@ -37,21 +37,21 @@ public final class ReloadHandler: Service {
         self.init(name, isWatched: false, action: action)
     }
 
-    /// - Parameter isWatched: the files are also applied without a signal. The gauge would miss that, so there is none.
+    /// - Parameter isWatched: whether the files are also reloaded without a signal. If so, no gauge is recorded.
     package init(_ name: String, isWatched: Bool, action: @escaping @Sendable () async throws -> Void) {
         self.name = name
         self.isWatched = isWatched
         self.action = action
     }
 
-    /// Reports an unusable pair. The next handshake switches to a usable one in any case.
+    /// Reports an unusable certificate or key. It need not apply a usable pair, because the next handshake does so.
     package convenience init(certificate: String, key: String) {
         self.init("certificate \(certificate)", isWatched: true) {
             _ = try CertificateFiles(certificate: certificate, key: key)
         }
     }
 
-    /// Reports a change of files that are read only at the start, so that nobody believes it to be in force.
+    /// Fails the reload if files that are read only at startup have changed, so that the operator knows to restart.
     package convenience init(needingRestart paths: [String]) {
         let contents: [Data?] = paths.map { FileManager.default.contents(atPath: $0) }
         self.init("startup files") {
