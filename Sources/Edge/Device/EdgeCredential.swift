@@ -23,7 +23,7 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
     public private(set) var serial: String?
     /// The group of a node or a device; nil for the default group. A device connects only to the nodes of its group.
     public private(set) var group: String?
-    /// The format of the file. Format 1 has no number and no serial, and is still written for originals.
+    /// The file's format version. Format 1, still written for original credentials, omits this field and `serial`.
     private var format: Int?
     private let secret: Data
     private let modelKey: Data
@@ -168,16 +168,16 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
         }
     }
 
-    /// The name that it presents to a server: `role/name`, or `role/name/serial` for a replacement.
+    /// The name presented to a server: `role/name`, or `role/name/serial` for a replacement.
     package var identity: String { Self.identity(role, name, serial) }
 
     /// Distinguishes this credential from all others without revealing its secret.
     var fingerprint: [UInt8] { Array(Self.derive("fingerprint", from: secret)) }
 
-    /// The pre-shared key of its TLS connections.
+    /// The pre-shared key for TLS connections.
     var sharedKey: [UInt8] { Array(Self.derive("tls", from: secret)) }
 
-    /// The proof of identity that it sends inside TLS, because the server does not learn which key opened a connection.
+    /// The proof of identity that is sent inside TLS, because the server does not learn which key opened a connection.
     package var proof: [UInt8] { Array(Self.derive("proof", from: secret)) }
 
     /// Returns the credential of a peer that has proved its `identity`.

@@ -43,7 +43,7 @@ enum EdgeMetrics {
         set("apus_edge_fleet_canary_model_version", state.copy.trial?.version ?? 0)
     }
 
-    /// Records the time of the start, and of each round with the store. A flag would miss a store that hangs.
+    /// Records the time at startup and after each sync with the store. A Boolean gauge would miss a store that hangs.
     static func recordStoreContact() {
         set("apus_edge_store_contact_timestamp_seconds", Int(WallClock.system.seconds))
     }

@@ -7,7 +7,7 @@ public import ServiceLifecycle
 /// The tier between devices and centers. It caches values, runs the model and queues reports, even while offline.
 public final class EdgeNode: Service {
     public struct Settings: Sendable {
-        /// Where devices connect, as `host:port`; port 0 picks a free one.
+        /// The address that devices connect to, as `host:port`; port 0 picks a free one.
         public var listen = "127.0.0.1:7601"
         /// How often each device asks for settings and models; 10 ms to an hour.
         public var syncInterval = Duration.seconds(10)

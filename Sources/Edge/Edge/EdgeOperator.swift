@@ -87,7 +87,7 @@ public struct EdgeOperator: Sendable {
             _ = try await ask(.takeBack(version: trial))
             return "model \(trial) was rolled back"
         }
-        // Verifies the signature, so that a center cannot get a model of its own signed by a rollback.
+        // Verify the signature, so that a compromised center cannot use a rollback to get its own model signed.
         guard let former = status.former.last(where: credential.isGenuine) else {
             throw EdgeError(.invalid, "there is no canary, and no earlier model to roll back to")
         }

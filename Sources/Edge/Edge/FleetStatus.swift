@@ -38,7 +38,7 @@ public struct TrainedModel: Sendable, Codable {
 public struct ReportPage: Sendable {
     /// The reports; empty at the end of the log.
     public let reports: [EdgeReport]
-    /// Where the next page begins.
+    /// The cursor of the next page.
     public let cursor: Int
     /// Whether reports between the requested cursor and this page are no longer retained.
     public let hasGap: Bool

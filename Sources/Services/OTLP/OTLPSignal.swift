@@ -14,7 +14,7 @@ public enum OTLPSignal: String, CaseIterable, Sendable {
     }
 }
 
-/// How the body of an OTLP request is written.
+/// The encoding of the body of an OTLP request.
 public enum OTLPEncoding: Sendable {
     case protobuf, json
 }

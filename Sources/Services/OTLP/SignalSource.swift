@@ -2,7 +2,7 @@ import ApusObservability
 
 /// Provides the process's records of one signal, in batches.
 struct SignalSource: Sendable {
-    /// Well below the 4 MiB that gRPC servers accept.
+    /// The size limit of a batch, well below the 4 MiB that gRPC servers accept.
     private static let batchBytes = 1 << 20
     private static let seriesInBatch = 1024
 
@@ -17,7 +17,7 @@ struct SignalSource: Sendable {
         }
     }
 
-    /// The oldest spans or log lines, or all metrics as they are now.
+    /// Removes and returns the oldest spans or log lines, or returns the current values of all metrics.
     func take() -> [TelemetryBatch] {
         switch signal {
         case .traces:

@@ -7,7 +7,7 @@ public import ServiceLifecycle
 
 /// Records the spans and log lines of the process while it runs, and sends them and the metrics by OTLP.
 ///
-/// Nothing waits for it, and it never fails: what cannot be sent is dropped, and counted in `apus_telemetry_dropped_total`.
+/// It never blocks or fails. Records that cannot be sent are dropped, and counted in `apus_telemetry_dropped_total`.
 /// List it first in a `ServiceGroup`, so that it stops last.
 public struct TelemetryExporter: Service {
     /// The interval at which a queue is checked for a full batch.
@@ -18,7 +18,7 @@ public struct TelemetryExporter: Service {
     private let sink: (@Sendable (TelemetryBatch) async -> Void)?
     private let time = TimeSource.continuous
 
-    /// - Parameter sink: gets all three signals, in place of `settings.destinations`.
+    /// - Parameter sink: receives all three signals, instead of `settings.destinations`.
     public init(
         settings: TelemetrySettings, logger: Logger = Logger(label: "apus.telemetry"),
         sink: (@Sendable (TelemetryBatch) async -> Void)? = nil
@@ -26,7 +26,7 @@ public struct TelemetryExporter: Service {
         (self.settings, self.logger, self.sink) = (settings, logger.lateBound, sink)
     }
 
-    /// The exporter that the process's `OTEL_…` variables ask for, or none. Call it after `ApusObservability.bootstrap`.
+    /// Returns the exporter that the `OTEL_…` variables configure, if any. Call it after `ApusObservability.bootstrap`.
     public static func fromEnvironment() -> [any Service] { fromEnvironment(reportsStop: true) }
 
     package static func fromEnvironment(reportsStop: Bool) -> [any Service] {

@@ -1,18 +1,18 @@
 public import ApusObservability
 
-/// What a `TelemetryExporter` sends, where to, and how often.
+/// The destinations, sampling and intervals of a `TelemetryExporter`.
 public struct TelemetrySettings: Sendable {
-    /// Where one signal goes.
+    /// The collector for one signal.
     public struct Destination: Hashable, Sendable {
         /// For HTTP the whole URL, such as `http://127.0.0.1:4318/v1/traces`; for gRPC `http://host:port`. `https` uses TLS.
         public var url: String
         public var usesGRPC: Bool
-        /// Names in lower case.
+        /// Extra request headers, with names in lower case.
         public var headers: [String: String] = [:]
         public var compresses = false
         /// The timeout of one attempt.
         public var timeout = Duration.seconds(10)
-        /// PEM files: whom to trust in place of the system's authorities, and the client's own certificate and key.
+        /// PEM files: the authorities to trust instead of the system's, and the client's own certificate and key.
         public var authorityFile, certificateFile, keyFile: String?
 
         public init(url: String, usesGRPC: Bool = false) {
@@ -28,9 +28,9 @@ public struct TelemetrySettings: Sendable {
     public var metricInterval = Duration.seconds(5)
     /// The limit for queued spans, and separately for queued log lines; further ones are dropped.
     public var maxQueueBytes = 16 << 20
-    /// How long a batch is tried again before it is dropped.
+    /// How long a batch is retried before it is dropped.
     public var retryFor = Duration.seconds(60)
-    /// How long a stop waits for the collector.
+    /// How long shutdown waits for the collector.
     public var flushTimeout = Duration.seconds(2)
     /// Whether a graceful shutdown sends `apus_process_stop_time_seconds`, after which the console raises no
     /// `InstanceDown`. Turn it off in a `ServiceGroup` that also shuts down gracefully when a service fails.
@@ -39,12 +39,12 @@ public struct TelemetrySettings: Sendable {
     public var service, instance: String?
     /// The resource attributes of the process, besides its service and instance.
     public var resource: [TelemetryAttribute] = []
-    /// Values of the environment that were invalid, and left at their defaults; the exporter logs them.
+    /// Warnings about invalid environment variables, whose settings keep their defaults. The exporter logs them.
     public internal(set) var complaints: [String] = []
 
     public init() {}
 
-    /// All three signals to one collector: `http://127.0.0.1:4318`, or with gRPC `http://127.0.0.1:4317`.
+    /// Sends all three signals to one collector: `http://127.0.0.1:4318`, or with gRPC `http://127.0.0.1:4317`.
     public init(endpoint: String, usesGRPC: Bool = false) {
         for signal in OTLPSignal.allCases {
             destinations[signal] = Destination(url: Self.url(endpoint, signal, usesGRPC), usesGRPC: usesGRPC)

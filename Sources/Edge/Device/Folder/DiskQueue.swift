@@ -9,7 +9,7 @@ import DequeModule
 /// the files stay within about three times the bound.
 package final class DiskQueue {
     private static let prefix = "queue-"
-    /// The log grows by at least this before it is rewritten.
+    /// The log grows by at least this many bytes before it is compacted.
     private static let minLogBytes = 64 * 1024
     /// The overhead that is counted for each item.
     private static let itemBytes = 2
@@ -74,7 +74,7 @@ package final class DiskQueue {
         return (taken, first + taken.count)
     }
 
-    /// Does not sync, and ignores errors: items that come back after a crash are duplicates, which the center drops.
+    /// Removes items without syncing, and ignores errors. Items that reappear after a crash are deduplicated upstream.
     package func remove(before end: Int) {
         guard end > first else { return }
         apply(first: end, [])
@@ -139,7 +139,7 @@ package final class DiskQueue {
         first = max(first, oldest)
     }
 
-    /// Converts a disk error. Any but a full disk fails the queue, because only a restart can tell what was written.
+    /// Converts a disk error. Unless the disk is full, the queue fails: only a restart can determine what was written.
     private func classify(_ error: any Error) -> EdgeError {
         if (error as? DiskError)?.isFull == true { return EdgeError(.diskFull, "the disk is full: cannot \(error)") }
         let broken = EdgeError(.storage, "the queue rejects all reports until a restart: cannot \(error)")

@@ -20,7 +20,7 @@ final class EdgeFolder: Sendable {
     private let thread = BlockingQueue("apus.edge.disk")
     private let counts: Locked<(queued: Int, dropped: Int)>
 
-    /// - Parameter fingerprint: identifies the credential. It is saved after the copy, where release 0.1.0 ignores it.
+    /// - Parameter fingerprint: identifies the credential. It is saved after the `FleetCopy`, where 0.1.0 ignores it.
     init(_ path: String, fingerprint: [UInt8], settings: UplinkSettings) throws(EdgeError) {
         self.fingerprint = fingerprint
         guard !path.isEmpty else { throw EdgeError(.invalid, "the path of the data directory is empty") }
@@ -88,7 +88,7 @@ final class EdgeFolder: Sendable {
         return copy
     }
 
-    /// Unlike the copy, a damaged list is an error: a node without it would accept revoked devices while it is offline.
+    /// Throws if the list is damaged, because a node without it would accept revoked devices while it is offline.
     func readRevocations() throws(EdgeError) -> RevocationList {
         guard folder.has(Self.revocationsName) else { return RevocationList() }
         guard var reader = read(Self.revocationsName), let list = try? RevocationList(from: &reader) else {

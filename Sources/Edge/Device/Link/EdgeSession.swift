@@ -2,7 +2,7 @@ package import ApusFleet
 package import ApusPrimitives
 import NIOCore
 
-/// One connection from the tier below, as its server sees it.
+/// The server's side of one connection from the tier below.
 package final class EdgeSession: Sendable {
     package typealias Handler =
         @Sendable (_ session: EdgeSession, _ peer: EdgeCredential, EdgeCall, ByteReader) async throws -> [UInt8]

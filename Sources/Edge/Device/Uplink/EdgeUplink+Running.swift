@@ -65,7 +65,7 @@ extension EdgeUplink {
         let interval = min(max(try answer.readSpan(), Self.intervals.lowerBound), Self.intervals.upperBound)
         var offer = try FleetOffer(from: &answer)
         if !settings.holdsModel { offer.updates = [] }
-        // The list follows the offer, where release 0.1.0 neither writes nor reads anything.
+        // The revocation list comes after the offer, so that release 0.1.0 ignores it.
         if tier == .edge, answer.remaining > 0 { enforce(try RevocationList(from: &answer)) }
         await accept(offer)
         // Sync again sooner after a model update, so that the center learns the result.

@@ -49,7 +49,7 @@ package final class EdgeUplink: Sendable {
         // A device lists the nearest node first; nodes spread over the centers.
         addresses = tier == .device ? try EdgeAddress.list(above) : try EdgeAddress.list(above).shuffled()
         dialer = try EdgeLink.Dialer(credential, shaper: settings.shaper)
-        // A node keeps its generation with any credential: only centers give it one, and its devices depend on it.
+        // A node keeps its generation when its credential changes: only centers set it, and its devices depend on it.
         folder = try EdgeFolder(path, fingerprint: tier == .device ? credential.fingerprint : [], settings: settings)
         cache = TierCache(tier: tier, maxBytes: settings.maxCacheBytes, time: settings.time)
         var saved = folder.readCopy()
@@ -58,7 +58,7 @@ package final class EdgeUplink: Sendable {
         state = Locked(State(copy: copy, revocations: try folder.readRevocations()))
     }
 
-    /// Makes `listener` enforce the saved revocations and all later ones. Call it before either of the two runs.
+    /// Makes `listener` enforce the saved revocations and all later ones. Call it before running uplink or listener.
     package func enforceRevocations(on listener: EdgeListener) {
         state.withLock { $0.listener = listener }
         listener.enforce(state.withLock { $0.revocations })

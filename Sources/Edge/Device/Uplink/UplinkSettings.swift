@@ -1,9 +1,9 @@
 public import ApusResilience
 package import ApusStorage
 
-/// What a full queue does with one more report.
+/// The behavior of a full queue when another report is added.
 public enum QueueOverflow: String, Sendable, CaseIterable {
-    /// It throws `EdgeError` `.queueFull`; nothing that was acknowledged is lost.
+    /// The queue throws `EdgeError` `.queueFull`; nothing that was acknowledged is lost.
     case refuse
     /// The oldest reports are dropped to make room, and counted.
     case dropOldest = "drop-oldest"

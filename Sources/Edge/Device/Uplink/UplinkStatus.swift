@@ -2,13 +2,13 @@ public import ApusFleet
 
 /// The status of a device or a node.
 public struct UplinkStatus: Sendable, Equatable {
-    /// Whether it is connected to the tier above.
+    /// Whether there is a connection to the tier above.
     public let isConnected: Bool
     /// Why the last connection or upload failed; nil after one that worked.
     public let problem: String?
     /// The version of the model that runs here.
     public let model: Int?
-    /// The last model that it rejected, until it accepts one.
+    /// The most recent rejection of a model; nil again once a model is accepted.
     public let refusal: ModelRefusal?
     /// The number of reports that the tier above has not acknowledged.
     public let queued: Int

@@ -2,7 +2,7 @@ public import ApusFleet
 
 /// The settings of an `EdgeCenter`.
 public struct CenterSettings: Sendable {
-    /// Where nodes and operators connect, as `host:port`; port 0 picks a free one.
+    /// The address that nodes and operators connect to, as `host:port`; port 0 picks a free one.
     public var listen = "127.0.0.1:7600"
     /// The prefix of its keys in the store. Centers with the same prefix serve one fleet.
     public var prefix = "/apus/edge/"

@@ -8,7 +8,7 @@ import Foundation
 import Logging
 
 extension EdgeCenter {
-    /// The state of one center between two counts. Its times are local, so a restart only delays a verdict.
+    /// A center's state between two rounds of statistics. Its times are in memory, so a restart only delays a verdict.
     private struct Watch {
         let id = UInt64.random(in: 0 ... .max)
         var lease: LeaseID?
@@ -52,7 +52,7 @@ extension EdgeCenter {
         return (sum, entries.count)
     }
 
-    /// Counts both groups when a canary starts, so that nodes that the model stops immediately still count as missing.
+    /// Counts both groups when a canary starts, so that nodes that the model crashes immediately count as missing.
     func enroll(for state: FleetState) {
         guard state.trial != nil, enrolled.withLock({ $0.running < state.copy.running }) else { return }
         let names = listener.health.keys

@@ -5,7 +5,7 @@ import ApusResilience
 import Logging
 
 extension EdgeCenter {
-    /// The list has a key of its own, because a center of release 0.1.0 would drop it when it rewrites the fleet's state.
+    /// Returns the stored revocation list. It has its own key, as a 0.1.0 center would drop it from the fleet's state.
     static func revocations(in store: any CoordinationStore, prefix: String, enforcedBy listener: EdgeListener)
         -> StoredValue<RevocationList>
     {

@@ -31,7 +31,7 @@ final class ReportLog: Sendable {
     private static let maxWaitingBytes = 16 << 20
     /// The number of batches in one read, so that a response of full batches stays below gRPC's limit of 4 MiB.
     private static let pageBatches = 12
-    /// The wait between batches, unless a full one is pending. It limits the store's write rate for any fleet size.
+    /// The interval between batches, unless a full one is pending. It limits the store's write rate for any fleet size.
     private static let pause = Duration.milliseconds(100)
 
     private let store: any CoordinationStore

@@ -4,7 +4,7 @@ import ApusFleet
 import ApusKV
 import ApusPrimitives
 
-/// A value that all centers share under one key, and this center's copy, which serves while the store is unavailable.
+/// A value that all centers share under one key. A local copy is used while the store is unavailable.
 final class StoredValue<Value: Equatable & Sendable>: Sendable {
     private static var maxAttempts: Int { 20 }
 

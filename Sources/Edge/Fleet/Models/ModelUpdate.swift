@@ -48,9 +48,9 @@ public struct ModelRefusal: Error, Hashable, Sendable, CustomStringConvertible {
     public enum Reason: Int, Sendable {
         /// The signature is invalid: the model is forged, or was changed in transit.
         case signature = 1
-        /// It cannot be read.
+        /// The model cannot be decoded.
         case damaged
-        /// It is not newer than a version that was accepted.
+        /// The model is not newer than a version that was already accepted.
         case replayed
     }
 

@@ -34,7 +34,7 @@ public struct EdgeReading: Hashable, Sendable {
         (self.value, self.tier, self.age, self.policy) = (value, tier, age, policy)
     }
 
-    /// Whether it has outlived its time to live.
+    /// Whether the value is older than its time to live.
     public var isStale: Bool { age > policy.ttl }
 
     package init(from reader: inout ByteReader) throws {

@@ -66,7 +66,7 @@ package struct FleetState: Equatable, Sendable, Codable {
         }
     }
 
-    /// Recovers from a node being at a generation that the control plane has lost. It moves past that generation, so
+    /// Recovers when a node reports a generation that the control plane has lost. Advances past that generation, so
     /// that nodes accept offers again, and past the node's model versions, so that none is reused.
     package mutating func overtake(_ node: NodeHealth) {
         let generation = node[.generation]

@@ -36,7 +36,7 @@ package struct TrialGroup: Equatable, Sendable, Codable {
     /// The normal quantile that leaves 0.05 % above it.
     private static let z = 3.29
 
-    /// Returns a confidence interval for its error rate minus that of `rest`. Each bound is wrong 0.05 % of the time.
+    /// Returns a confidence interval for this error rate minus that of `rest`. Each bound is wrong 0.05 % of the time.
     ///
     /// It is Welch's interval over nodes, because nodes are the sampling unit and one node's outcomes are correlated.
     /// Nodes that agree by chance would make it too narrow, so the binomial interval is its minimum width.

@@ -1,6 +1,6 @@
 package import ApusPrimitives
 
-/// The response to a `NodeHealth`: the state that its sender should have, and the parts it lacks. Version 0 is none.
+/// The response to a sync: the state that the peer should have, and the parts that it lacks. Version 0 means none.
 package struct FleetOffer: Equatable, Sendable {
     package var generation: Int
     package var digest: UInt32

@@ -9,7 +9,7 @@ package struct NodeHealth: Equatable, Sendable {
         case tallyTrial, outcomes, errors
     }
 
-    /// The two values about revocations follow the fields, because a released enum cannot get new cases.
+    /// The two revocation values are stored after the `Field` values, because that released enum cannot get new cases.
     private static let fieldCount = Field.allCases.count + 2
 
     private var values = [Int](repeating: 0, count: fieldCount)

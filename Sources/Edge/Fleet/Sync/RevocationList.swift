@@ -2,10 +2,10 @@ package import ApusPrimitives
 
 /// The revoked and replaced credentials of a fleet. The centers' store, the link and a node's disk use the same encoding.
 ///
-/// Enrollment is offline, so nobody knows which credentials exist. An entry therefore rejects all credentials of its
-/// subject, except for the one replacement that it names.
+/// Credentials are issued offline, so there is no record of which exist. An entry therefore rejects all credentials
+/// of its subject, except for the one replacement that it names.
 package struct RevocationList: Equatable, Sendable {
-    /// With the longest names, the list still fits into one value of the store and into one frame.
+    /// The maximum number of entries. Even with the longest names, the list fits into one store value and one frame.
     package static let maxEntries: Int = 10_000
     private static let format: Int = 1
 

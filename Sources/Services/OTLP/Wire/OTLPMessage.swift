@@ -2,7 +2,7 @@ import ApusJSON
 import ApusPrimitives
 import ApusText
 
-/// A message of OTLP in either encoding. A field is asked for by its number and its name in JSON; an absent one is nil or empty.
+/// An OTLP message in either encoding. Fields are looked up by number or JSON name; an absent one is nil or empty.
 enum OTLPMessage {
     typealias Field = (number: Int, name: String)
 
@@ -60,14 +60,14 @@ enum OTLPMessage {
 
     func double(_ field: Field) throws -> Double? { try last(field).map { try Self.double($0, field) } }
 
-    /// Nanoseconds; 0 when absent.
+    /// Reads a time in nanoseconds; 0 if it is absent.
     func time(_ field: Field) throws -> Int64 { Int64(clamping: try integer(field) ?? 0) }
 
     func integers(_ field: Field) throws -> [UInt64] { try fixedValues(field).map { try Self.integer($0, field) } }
 
     func doubles(_ field: Field) throws -> [Double] { try fixedValues(field).map { try Self.double($0, field) } }
 
-    /// Reads a list of `uint64`, which protobuf packs as varints. Returns at most `limit` and one more.
+    /// Reads a list of `uint64`, which protobuf packs as varints. Returns at most `limit + 1` values.
     func varints(_ field: Field, limit: Int) throws -> [UInt64] {
         var all: [UInt64] = []
         try values(field) { value in

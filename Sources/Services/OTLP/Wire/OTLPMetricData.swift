@@ -6,7 +6,7 @@ struct OTLPMetricData {
     enum Form: CaseIterable {
         case gauge, sum, histogram, exponential, summary
 
-        /// Its field in `Metric`, and the numbers of three fields in its data points.
+        /// The form's field in `Metric`, and the numbers of three fields in its data points.
         fileprivate var fields: (data: OTLPMessage.Field, attributes: Int, flags: Int, exemplars: Int?) {
             switch self {
             case .gauge: ((5, "gauge"), 7, 8, 5)
@@ -19,7 +19,7 @@ struct OTLPMetricData {
     }
 
     private static let maxBounds: Int = OTLPMessage.maxNumbers - 2
-    /// The limit for each sign. SDKs have 160 by default.
+    /// The maximum number of positive buckets, and of negative ones. SDKs use 160 by default.
     private static let maxExponentialBuckets: Int = 4096
 
     let form: Form
@@ -42,7 +42,7 @@ struct OTLPMetricData {
 
     var isDelta: Bool { temporality == 1 }
     var isHistogram: Bool { form == .histogram || form == .exponential }
-    /// Decides the suffix of the name. A sum that is not monotonic gets none, not even `_ratio`.
+    /// The kind, which determines the name's suffix. A sum that is not monotonic gets none, not even `_ratio`.
     var kind: MetricKind { isMonotonic ? .counter : form == .gauge ? .gauge : .recorder }
 
     func eachPoint(_ body: (OTLPMessage) throws -> Void) throws { try message.each((1, "dataPoints"), body) }
@@ -94,7 +94,7 @@ struct OTLPMetricData {
         if counts.isEmpty { counts = [try point.integer((4, "count")) ?? 0] }
         var bounds: [Double] = try point.doubles((7, "explicitBounds"))
         guard counts.count == bounds.count + 1, bounds.count <= maxBounds else { return nil }
-        // Some senders spell out the infinite bound.
+        // Some senders include the infinite bound explicitly.
         if bounds.last == .infinity {
             bounds.removeLast()
             let above: UInt64 = counts.removeLast()
@@ -104,7 +104,7 @@ struct OTLPMetricData {
         return .histogram(bounds: bounds, counts: counts, sum: try point.double((5, "sum")) ?? 0)
     }
 
-    /// Spells out the bounds: with `base = 2^(2^-scale)`, bucket `i` has the magnitudes from `base^i` to `base^(i+1)`.
+    /// Converts to explicit bounds. With `base = 2^(2^-scale)`, bucket `i` has magnitudes `base^i` to `base^(i+1)`.
     /// The bucket with the bound 0 has the zero count.
     private static func exponential(_ point: OTLPMessage) throws -> MetricRecord.Value? {
         let scale: Int = try point.signed((6, "scale"))

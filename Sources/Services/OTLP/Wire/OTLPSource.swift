@@ -9,7 +9,7 @@ struct OTLPSource {
 
     let origin: TelemetryOrigin
     let namespace: String
-    /// Without the two attributes in `origin`.
+    /// The resource attributes, except for the two in `origin`.
     let resource: [TelemetryAttribute]
     /// Whether the resource exceeded its limits.
     let isTruncated: Bool
@@ -17,7 +17,7 @@ struct OTLPSource {
 
     init(resource message: OTLPMessage?) throws {
         var (identity, others) = ([TelemetryAttribute](), [TelemetryAttribute]())
-        // The service and instance are found even after more attributes than are kept.
+        // Scan all attributes, because the service and instance may come after the limit of those that are kept.
         try message?.each((1, "attributes")) { pair in
             guard let attribute = try pair.attribute(depth: 0) else { return }
             if attribute.key == Self.serviceKey || attribute.key == Self.instanceKey {

@@ -25,7 +25,7 @@ struct PrometheusName {
         let suffix: String? = Self.formerUnits.contains(given) ? Self.units[given] : nil
         former = MetricName.metric(suffix.map { name.contains($0) ? name : "\(name)_\($0)" } ?? name, kind: kind)
 
-        // An annotation such as `{request}` is no unit.
+        // An annotation such as `{request}` is not a unit.
         let parts: [String] = given.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map {
             $0.contains { $0 == "{" || $0 == "}" } ? "" : String($0.filter { $0 != " " })
         }

@@ -120,7 +120,7 @@ extension TelemetryBatch {
 }
 
 extension Logger.Level {
-    /// For a record without a severity number, as collectors make them from log files.
+    /// Parses the severity of a record without a severity number, such as one that a collector read from a log file.
     fileprivate init?(severityText text: String) {
         let synonyms: [String: Self] = [
             "warn": .warning, "err": .error, "severe": .error, "fatal": .critical, "crit": .critical,
@@ -144,13 +144,13 @@ extension OTLPMessage {
         try id(field, halves: 1).flatMap { TraceContext.SpanID($0[0]) }
     }
 
-    /// Returns the count of what the sender itself dropped as an attribute, or nil if it is 0.
+    /// Returns an attribute with the number of items that the sender dropped, or nil if it dropped none.
     fileprivate func dropped(_ field: Field, as key: String) throws -> TelemetryAttribute? {
         guard let count = try integer(field), count > 0 else { return nil }
         return TelemetryAttribute(key, Int(clamping: count))
     }
 
-    /// Returns at most one more than `RecordLimits.maxAttributes`.
+    /// Reads at most `RecordLimits.maxAttributes + 1` attributes.
     func attributes(_ number: Int, named name: String = "attributes", depth: Int = 0) throws -> [TelemetryAttribute] {
         var all: [TelemetryAttribute] = []
         try each((number, name)) { pair in

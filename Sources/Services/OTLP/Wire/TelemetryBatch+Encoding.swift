@@ -108,7 +108,7 @@ extension OTLPWriter {
         id(10, line.spanID)
     }
 
-    /// The series of one metric.
+    /// Writes the series of one metric.
     fileprivate mutating func write(_ series: [MetricRecord]) {
         string(1, series[0].name)
         string(2, series[0].help)

@@ -1,12 +1,12 @@
 import ApusObservability
 
 extension TelemetryBatch {
-    /// The bytes of names and values that `target_info` may have, which is less than a store accepts.
+    /// The maximum total size of the label names and values of `target_info`, which is less than a store accepts.
     private static let maxTargetInfoBytes: Int = 3072
     private static let maxTargetInfoLabels: Int = 60
 
-    /// - Parameter scopeOfMetric: the first scope of the resource that had each name. The series of a later scope get
-    ///   labels for it, or they would collide.
+    /// - Parameter scopeOfMetric: for each metric name, the first scope of the resource that used it. Series of later
+    ///   scopes get scope labels, because they would otherwise collide.
     mutating func add(metric: OTLPMessage, of source: OTLPSource, scopeOfMetric: inout [String: TelemetryScope]) throws
     {
         guard let data = try OTLPMetricData(metric) else { return unsupported += 1 }
