@@ -46,9 +46,9 @@ public struct EdgeOperator: Sendable {
 
     /// - Parameter cursor: the cursor of the previous page; 0 starts at the oldest retained report.
     public func reports(after cursor: Int = 0) async throws -> ReportPage {
-        var answer = try await ask(.reports(after: cursor))
-        let (next, hasGap) = (try answer.readCount(), try answer.readFlag())
-        return ReportPage(reports: try EdgeReport.list(from: &answer), cursor: next, hasGap: hasGap)
+        var response = try await ask(.reports(after: cursor))
+        let (next, hasGap) = (try response.readCount(), try response.readFlag())
+        return ReportPage(reports: try EdgeReport.list(from: &response), cursor: next, hasGap: hasGap)
     }
 
     /// Has the center train a model on the latest outcomes. Nothing is published.
@@ -109,8 +109,8 @@ public struct EdgeOperator: Sendable {
 
     /// Returns the names that were revoked or replaced, sorted by subject.
     public func revocations() async throws -> [Revocation] {
-        var answer = try await ask(.revocations)
-        return try RevocationList(from: &answer).entries
+        var response = try await ask(.revocations)
+        return try RevocationList(from: &response).entries
     }
 
     private func ask(_ request: OperatorRequest, timeout: Duration = EdgeLink.patience) async throws -> ByteReader {
@@ -130,8 +130,8 @@ public struct EdgeOperator: Sendable {
         throw EdgeError(failures[0].code, failures.map(\.message).joined(separator: "; "))
     }
 
-    private func decode<Value: Decodable>(_ answer: ByteReader) throws -> Value {
-        var answer = answer
-        return try JSONDecoder().decode(Value.self, from: Data(answer.read(raw: answer.remaining)))
+    private func decode<Value: Decodable>(_ response: ByteReader) throws -> Value {
+        var response = response
+        return try JSONDecoder().decode(Value.self, from: Data(response.read(raw: response.remaining)))
     }
 }

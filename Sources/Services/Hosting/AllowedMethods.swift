@@ -27,7 +27,7 @@ struct AllowedMethods: Sendable {
         var head = request.head
         head.method = .get
         let probe = Request(head: head, body: RequestBody(buffer: ByteBuffer()))
-        guard let answer = try? await responder.respond(to: probe, context: context), let allow = answer.headers[.allow]
+        guard let found = try? await responder.respond(to: probe, context: context), let allow = found.headers[.allow]
         else { return [] }
         return allow.split(separator: ",").map(String.init)
     }

@@ -40,14 +40,14 @@ final class CallResponder: MethodMiddleware {
         let span = newSpan()
         return try await TraceContext.$current.withValue(span) {
             do {
-                let answer: ByteBuffer
+                let output: ByteBuffer
                 if method.streaming == .none {
-                    answer = try await admitted(at: start, call)
+                    output = try await admitted(at: start, call)
                 } else {
-                    answer = try await admittedStream(call)
+                    output = try await admittedStream(call)
                 }
                 ended(in: span, status: 200, nil, since: start)
-                return answer
+                return output
             } catch {
                 throw failed(with: error, in: span, since: start)
             }
@@ -153,7 +153,7 @@ final class CallResponder: MethodMiddleware {
     }
 
     private func problem(of error: any Error) -> Problem {
-        if let refusal = error as? ResilienceError, let problem = Problem(refusal: refusal, of: policy) {
+        if let rejection = error as? ResilienceError, let problem = Problem(refusal: rejection, of: policy) {
             return problem
         }
         if let error = error as? GRPCError { return error.receivedProblem }

@@ -32,8 +32,8 @@ extension ServiceHost {
         live.beginLogging()
         watchConsumers()
         let logger = logger
-        for complaint in settings.complaints {
-            logger.warning("invalid setting", metadata: ["setting": "\(complaint)"])
+        for warning in settings.complaints {
+            logger.warning("invalid setting", metadata: ["setting": "\(warning)"])
         }
         if ownStore != nil, settings.processVariables.namesControlPlane {
             logger.warning(
@@ -52,7 +52,7 @@ extension ServiceHost {
             if let simulated { simulated } else { try await server(metrics: metrics, logger: logger) }
         let rpcPort = hasRPCPort && simulated == nil ? try rpcServer(metrics: metrics, logger: logger) : nil
         defer { rpcPort?.local.close() }
-        let presence = Presence(host: self, local: rpcPort?.local, registry: registry, logger: logger)
+        let registration = Presence(host: self, local: rpcPort?.local, registry: registry, logger: logger)
 
         // They stop in reverse order: first the registration, then the server, then its dependencies.
         var all: [any Service] = []
@@ -70,7 +70,7 @@ extension ServiceHost {
         } else {
             all.append(server)
         }
-        all.append(presence)
+        all.append(registration)
         do {
             let group: ServiceGroup = ServiceGroup(configuration: .init(services: all.named, logger: logger))
             // Handlers must not inherit a partition route. Bind nil only if needed, as every task copies the binding.

@@ -88,14 +88,14 @@ final class ServiceResponder: Sendable {
             control: control, peer: peer, rejection: cors == nil ? rejection : nil,
             deadline: arrival.deadline, isHurried: arrival.isHurried, isDirect: arrival.isDirect,
             admissionError: arrival.admissionError)
-        var answer = await TraceContext.$current.withValue(arrival.trace) {
+        var result = await TraceContext.$current.withValue(arrival.trace) {
             // Bound only if it differs, because each task-local binding is copied into the handler's task.
             guard priority != RequestPriority.current else { return await self.answer(request, context, terms) }
             return await RequestPriority.$current.withValue(priority) { await self.answer(request, context, terms) }
         }
-        if answer.status.code >= 400, terms.rejection == nil { addCORSHeaders(cors, to: &answer, of: request) }
-        ended(request, context, status: answer.status, after: time.now() - start)
-        return answer
+        if result.status.code >= 400, terms.rejection == nil { addCORSHeaders(cors, to: &result, of: request) }
+        ended(request, context, status: result.status, after: time.now() - start)
+        return result
     }
 
     /// Gives a request the timeout of its route, and returns its body limit.
@@ -142,26 +142,26 @@ final class ServiceResponder: Sendable {
                 let isOrigin: Bool = rejection == .crossSite && request.headers.contains(.origin)
                 throw Problem.forbidden((isOrigin ? settings.current.foreignOriginDetail : nil) ?? rejection.detail)
             }
-            var answer: Response
+            var result: Response
             if let mesh, let peer = terms.peer, !Self.isHealthOrMetrics(request) {
                 var context = context
                 context.meshCheck = { [call = HostMesh.Call(request, from: peer)] in try await mesh.checkPaths(call, $0)
                 }
                 request = try spelling.respelled(try await mesh.admitted(request, from: peer, reply: &reply))
-                answer = try await CallingWorkload.$id.withValue(peer.identity) {
+                result = try await CallingWorkload.$id.withValue(peer.identity) {
                     try await admitted(request, context, terms)
                 }
-                reply.editHeaders(of: &answer)
+                reply.editHeaders(of: &result)
             } else {
                 if TargetSpelling.hasEscapes(request.head.path ?? "") { request = try spelling.respelled(request) }
-                answer = try await admitted(request, context, terms)
+                result = try await admitted(request, context, terms)
             }
             // An error status without a body gets a problem as its body.
-            guard answer.status.code >= 400, answer.body.contentLength == 0, request.method != .head else {
-                return answer
+            guard result.status.code >= 400, result.body.contentLength == 0, request.method != .head else {
+                return result
             }
-            var problem = Problem(status: answer.status.code)
-            for field in answer.headers where field.name != .contentLength {
+            var problem = Problem(status: result.status.code)
+            for field in result.headers where field.name != .contentLength {
                 problem.headers[field.name.canonicalName] = field.value
             }
             return response(problem, to: request, context: context)
@@ -186,10 +186,10 @@ final class ServiceResponder: Sendable {
                     throw Problem(thrown: late) ?? .timeout("The deadline passed.")
                 }
             }
-        } catch let refusal as ResilienceError {
+        } catch let rejection as ResilienceError {
             // The handler may have thrown the rejection of another policy, which is passed on.
-            if let problem = Problem(refusal: refusal, of: policy) { throw problem }
-            throw refusal
+            if let problem = Problem(refusal: rejection, of: policy) { throw problem }
+            throw rejection
         }
     }
 
@@ -274,7 +274,7 @@ final class ServiceResponder: Sendable {
         // A sampled failure is logged as a notice, because its span has only the status.
         context.logger.log(
             level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
-            "refused",
+            "rejected",
             metadata: [
                 "method": "\(request.method)", "route": "\(context.endpointPath ?? "-")",
                 "status": .stringConvertible(problem.status), "detail": "\(problem.detail ?? "")",

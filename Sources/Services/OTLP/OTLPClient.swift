@@ -64,7 +64,7 @@ struct OTLPClient: Sendable {
     /// - Throws: when the URL or a file of TLS is invalid.
     init(_ signal: OTLPSignal, to destination: TelemetrySettings.Destination) throws {
         guard let address = OTLPAddress(destination.url) else {
-            throw OTLPError("the endpoint is no http or https URL")
+            throw OTLPError("the endpoint is not an http or https URL")
         }
         (self.signal, self.destination) = (signal, destination)
         let tls = try Self.tls(for: destination)
@@ -119,9 +119,9 @@ struct OTLPClient: Sendable {
         if destination.compresses { request.headers.add(name: "content-encoding", value: "gzip") }
         request.body = .bytes(destination.compresses ? try Gzip.compress(body) : body)
         let response = try await client.execute(request, deadline: .distantFuture)
-        let answer = try? await response.body.collect(upTo: Self.maxAnswerBytes)
+        let responseBody = try? await response.body.collect(upTo: Self.maxAnswerBytes)
         switch response.status.code {
-        case 200..<300: return Self.taken(answer)
+        case 200..<300: return Self.taken(responseBody)
         case 429, 502, 503, 504:
             return .tryAgain(
                 after: response.headers.first(name: "retry-after").flatMap(Self.delay),
@@ -136,8 +136,8 @@ struct OTLPClient: Sendable {
         return Self.taken(try await client.unary(raw: "\(signal.grpcService)/Export", body, options: options))
     }
 
-    private static func taken(_ answer: ByteBuffer?) -> Answer {
-        let partial = try? OTLPMessage.protobuf(Array(buffer: answer ?? ByteBuffer())[...]).message(
+    private static func taken(_ responseBody: ByteBuffer?) -> Answer {
+        let partial = try? OTLPMessage.protobuf(Array(buffer: responseBody ?? ByteBuffer())[...]).message(
             (1, "partialSuccess"))
         return .taken(
             rejected: Int(clamping: (try? partial?.integer((1, "rejected"))) ?? 0),

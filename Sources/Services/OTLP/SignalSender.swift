@@ -43,9 +43,9 @@ struct SignalSender: Sendable {
         }
         while !batches.isEmpty {
             let batch = batches.removeFirst()
-            let answer = await send(batch)
-            settle(batch, answer)
-            if case .tryAgain(_, let why) = answer { return report("the last telemetry could not be sent", why) }
+            let result = await send(batch)
+            settle(batch, result)
+            if case .tryAgain(_, let why) = result { return report("the last telemetry could not be sent", why) }
             if batches.isEmpty, signal != .metrics { batches = source.take() }
         }
     }
@@ -56,16 +56,16 @@ struct SignalSender: Sendable {
             time.now() + (signal == .metrics ? min(settings.retryFor, settings.metricInterval) : settings.retryFor)
         var random = SystemRandomNumberGenerator()
         for failures in 1... {
-            let answer = await send(batch)
-            guard case .tryAgain(let asked, let why) = answer else { return settle(batch, answer) }
+            let result = await send(batch)
+            guard case .tryAgain(let asked, let why) = result else { return settle(batch, result) }
             try Task.checkCancellation()
             report("the collector is unavailable", why)
             count(dropped: source.takeDropped(), because: "queue_full")
-            let pause = max(
+            let delay = max(
                 Self.backoff.delay(afterFailures: failures, using: &random), min(asked ?? .zero, Self.longestPause))
-            let givesUp = time.now() + pause > end
-            if givesUp { settle(batch, answer) }
-            try await time.sleep(for: pause)
+            let givesUp = time.now() + delay > end
+            if givesUp { settle(batch, result) }
+            try await time.sleep(for: delay)
             if givesUp { return }
         }
     }
@@ -76,9 +76,9 @@ struct SignalSender: Sendable {
             .increment(by: dropped)
     }
 
-    private func settle(_ batch: TelemetryBatch, _ answer: OTLPClient.Answer) {
+    private func settle(_ batch: TelemetryBatch, _ result: OTLPClient.Answer) {
         held.withLock { $0 = Array($0.dropFirst()) }
-        switch answer {
+        switch result {
         case .taken(let rejected, let why):
             let rejected = min(rejected, batch.count)
             Counter(label: "apus_telemetry_sent_total", dimensions: [("signal", signal.rawValue)])

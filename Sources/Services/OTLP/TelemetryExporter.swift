@@ -38,8 +38,8 @@ public struct TelemetryExporter: Service {
 
     /// Exports until graceful shutdown or cancellation, and then sends what is left within `flushTimeout`.
     public func run() async throws {
-        for complaint in settings.complaints {
-            logger.warning("invalid setting", metadata: ["setting": "\(complaint)"])
+        for warning in settings.complaints {
+            logger.warning("invalid setting", metadata: ["setting": "\(warning)"])
         }
         let clients = sink == nil ? connect() : [:]
         let signals = OTLPSignal.allCases.filter { sink != nil || clients[$0] != nil }

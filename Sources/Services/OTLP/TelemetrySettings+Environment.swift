@@ -42,8 +42,8 @@ private struct Variables {
     mutating func read<Value>(_ name: String, _ expected: String, _ parse: (String) -> Value?) -> Value? {
         guard let text = text(name) else { return nil }
         if let value = parse(text) { return value }
-        let complaint = "\(name) is ignored: expected \(expected)"
-        if !complaints.contains(complaint) { complaints.append(complaint) }
+        let warning = "\(name) is ignored: expected \(expected)"
+        if !complaints.contains(warning) { complaints.append(warning) }
         return nil
     }
 

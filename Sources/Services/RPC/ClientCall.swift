@@ -3,7 +3,6 @@ import ApusPlacement
 /// One call of a `ServiceClient`, with the state that its attempts share.
 // Safe: `tries` is used only under the lock of the client's `endpoints`, and `partition` is set before any attempt.
 final class ClientCall: @unchecked Sendable {
-    /// The response of an instance.
     enum Reply {
         /// The output of a declared method, by a protocol other than HTTP.
         case output(any RPCPayload)

@@ -30,12 +30,12 @@ enum Attempt {
             self.isFinal = isFinal
         }
 
-        /// - Parameter refusal: the error of the exhausted retry budget, if that prevented another attempt.
-        func result(_ refusal: ResilienceError? = nil) throws -> ServiceResponse {
+        /// - Parameter budgetError: the error of the exhausted retry budget, if that prevented another attempt.
+        func result(_ budgetError: ResilienceError? = nil) throws -> ServiceResponse {
             if let response { return response }
-            guard let refusal else { throw problem }
+            guard let budgetError else { throw problem }
             var problem = problem
-            problem.detail = "\(problem.detail ?? "") It was not retried: \(refusal.message)."
+            problem.detail = "\(problem.detail ?? "") It was not retried: \(budgetError.message)."
             problem.extensions["policy"] = "retry-budget"
             throw problem
         }

@@ -2,7 +2,6 @@ import ApusCoordination
 import ApusObservability
 
 extension ServiceClient {
-    /// Runs an attempt in its own span.
     @inline(never)
     func tracedAttempt(
         _ call: ClientCall, on lease: ClientEndpoints.Lease, _ exchange: ClientCall.Exchange

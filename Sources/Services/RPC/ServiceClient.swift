@@ -63,7 +63,7 @@ public final class ServiceClient: Sendable {
     ///   policy that rejected the call, `retryAfter` says when to retry. `CancellationError` when the task was
     ///   cancelled.
     public func send(_ request: ServiceRequest, to service: String) async throws -> ServiceResponse {
-        if let flaw = request.flaw { throw Problem.badRequest("Invalid call to \(service): \(flaw).") }
+        if let reason = request.flaw { throw Problem.badRequest("Invalid call to \(service): \(reason).") }
         let call = ClientCall(
             request.name ?? "\(request.method) \(service)", of: service, path: request.path,
             isRepeatable: request.isRepeatable, routing: ClientCall.Routing(key: request.routingKey))

@@ -95,25 +95,25 @@ package final class EdgeLink: Sendable {
         guard payload.count <= EdgeWire.maxFrameBytes else {
             throw EdgeError(.invalid, "a request has at most \(EdgeWire.maxFrameBytes) bytes, not \(payload.count)")
         }
-        let answer = Signal<[UInt8]>()
+        let response = Signal<[UInt8]>()
         let id = try state.withLock { state in
             if let failure = state.failure { throw failure }
             guard state.waiting.count < Self.maxCalls, channel.isWritable || state.waiting.count < 4 else {
                 throw EdgeError(.unavailable, "\(state.waiting.count) calls to \(address) are already pending")
             }
             state.lastID &+= 1
-            state.waiting[state.lastID] = answer
+            state.waiting[state.lastID] = response
             return state.lastID
         }
         let timer = channel.eventLoop.scheduleTask(in: TimeAmount(timeout)) { [address] in
-            answer.fail(EdgeError(.unavailable, "\(address) did not respond within \(DurationText.rounded(timeout))"))
+            response.fail(EdgeError(.unavailable, "\(address) did not respond within \(DurationText.rounded(timeout))"))
         }
         defer {
             timer.cancel()
             state.withLock { $0.waiting[id] = nil }
         }
         channel.writeAndFlush(EdgeWire.frame(id, payload), promise: nil)
-        var reader = ByteReader(try await answer.value)
+        var reader = ByteReader(try await response.value)
         guard try reader.readFlag() else { return reader }
         throw try EdgeError(EdgeError.Code(rawValue: reader.readString()), reader.readString())
     }
@@ -128,7 +128,7 @@ package final class EdgeLink: Sendable {
             state.failure = state.failure ?? error
             return (state.failure ?? error, Array(state.waiting.values))
         }
-        for answer in waiting { answer.fail(failure) }
+        for response in waiting { response.fail(failure) }
         ended.fail(failure)
     }
 }

@@ -109,14 +109,14 @@ package final class EdgeListener: Sendable {
     private func admit(_ channel: any Channel, _ handle: @escaping EdgeSession.Handler) throws {
         let session = EdgeSession(channel)
         let source = channel.remoteAddress?.ipAddress ?? ""
-        let turn: (wait: Duration, id: Int, evicted: EdgeSession?)? = state.withLock { state in
+        let admission: (wait: Duration, id: Int, evicted: EdgeSession?)? = state.withLock { state in
             guard !state.isClosed, state.sessions.authenticated.count < state.sessions.maxAuthenticated,
                 let wait = state.pacer.admit(at: TimeSource.continuous.now())
             else { return nil }
             let (id, evicted) = state.sessions.admit(session, from: source)
             return (wait, id, evicted)
         }
-        guard let (wait, id, evicted) = turn else { return channel.close(promise: nil) }
+        guard let (wait, id, evicted) = admission else { return channel.close(promise: nil) }
         evicted?.channel.close(promise: nil)
         channel.closeFuture.whenComplete { _ in self.state.withLock { $0.sessions.remove(id, from: source) } }
         let authorize: @Sendable (EdgeCredential) throws -> Void = { peer in

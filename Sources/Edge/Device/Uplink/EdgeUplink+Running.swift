@@ -12,15 +12,15 @@ extension EdgeUplink {
     ///
     /// - Parameter devices: returns the number of devices connected to this node.
     package func run(devices: @escaping @Sendable () -> Int = { 0 }) async {
-        var (failures, place, untried, random) = (0, 0, addresses.count, SystemRandomNumberGenerator())
+        var (failures, current, untried, random) = (0, 0, addresses.count, SystemRandomNumberGenerator())
         while !Task.isCancelled {
             do {
-                try await converse(with: addresses[place], devices: devices)
+                try await converse(with: addresses[current], devices: devices)
             } catch {
                 let (link, before) = state.withLock { ($0.link.take(), exchange(&$0.problem, with: "\(error)")) }
                 if before != "\(error)", !Task.isCancelled { logger.warning("disconnected: \(error)") }
                 if (error as? EdgeError)?.code == .revoked { state.withLock { $0.listener }?.setSuspended(true) }
-                (failures, place) = (link == nil ? failures + 1 : 1, (place + 1) % addresses.count)
+                (failures, current) = (link == nil ? failures + 1 : 1, (current + 1) % addresses.count)
                 untried = link == nil ? untried - 1 : 0
                 // At startup, try every address once without a backoff.
                 if untried > 0 { continue }
@@ -36,20 +36,20 @@ extension EdgeUplink {
     private func converse(with address: EdgeAddress, devices: @escaping @Sendable () -> Int) async throws {
         let link = try await dialer.connect(to: address)
         defer { link.close() }
-        var told = NodeHealth()
-        let first = try await sync(on: link, told: &told, devices: devices())
+        var reported = NodeHealth()
+        let first = try await sync(on: link, told: &reported, devices: devices())
         state.withLock { $0.listener }?.setSuspended(false)
         state.withLock { ($0.link, $0.problem) = (link, nil) }
         hasTried.send()
         logger.notice("connected to \(address)")
-        try await withThrowingTaskGroup(of: Void.self) { [told] group in
+        try await withThrowingTaskGroup(of: Void.self) { [reported] group in
             group.addTask { try await link.ended.value }
             group.addTask { try await self.upload(on: link) }
             group.addTask {
-                var (told, wait) = (told, first)
+                var (reported, wait) = (reported, first)
                 while true {
                     try await self.settings.time.sleep(for: wait * Double.random(in: 0.75...1.25))
-                    wait = try await self.sync(on: link, told: &told, devices: devices())
+                    wait = try await self.sync(on: link, told: &reported, devices: devices())
                 }
             }
             defer { group.cancelAll() }
@@ -60,13 +60,13 @@ extension EdgeUplink {
     /// - Returns: the time until the next sync.
     private func sync(on link: EdgeLink, told: inout NodeHealth, devices: Int) async throws -> Duration {
         let health = health(devices: devices)
-        var answer = try await link.call(.sync, timeout: EdgeLink.patience) { health.write(since: told, to: &$0) }
+        var response = try await link.call(.sync, timeout: EdgeLink.patience) { health.write(since: told, to: &$0) }
         told = health
-        let interval = min(max(try answer.readSpan(), Self.intervals.lowerBound), Self.intervals.upperBound)
-        var offer = try FleetOffer(from: &answer)
+        let interval = min(max(try response.readSpan(), Self.intervals.lowerBound), Self.intervals.upperBound)
+        var offer = try FleetOffer(from: &response)
         if !settings.holdsModel { offer.updates = [] }
         // The revocation list comes after the offer, so that release 0.1.0 ignores it.
-        if tier == .edge, answer.remaining > 0 { enforce(try RevocationList(from: &answer)) }
+        if tier == .edge, response.remaining > 0 { enforce(try RevocationList(from: &response)) }
         await accept(offer)
         // Sync again sooner after a model update, so that the center learns the result.
         return offer.updates.isEmpty ? interval : interval / 2
@@ -85,18 +85,18 @@ extension EdgeUplink {
     private func accept(_ offer: FleetOffer) async {
         let before = copy
         var after = before
-        let refusal = after.accept(offer, verify: credential.verify)
+        let rejection = after.accept(offer, verify: credential.verify)
         let isNewModel = after.active?.version != before.active?.version
         let needsSaving = state.withLock { state in
             state.copy = after
             if isNewModel || after.running != before.running { state.tally = (0, 0) }
-            if refusal != nil || (isNewModel && !offer.updates.isEmpty) { state.refusal = refusal }
+            if rejection != nil || (isNewModel && !offer.updates.isEmpty) { state.refusal = rejection }
             if after.generation != before.generation || isNewModel || !offer.updates.isEmpty {
                 state.isCopySaved = false
             }
             return !state.isCopySaved
         }
-        if let refusal { logger.error("rejected a model: \(refusal)") }
+        if let rejection { logger.error("rejected a model: \(rejection)") }
         if isNewModel { logger.notice("activated model \(after.active?.version ?? 0)") }
         guard needsSaving else { return }
         do {

@@ -33,7 +33,6 @@ package final class EdgeUplink: Sendable {
     let dialer: EdgeLink.Dialer
     let folder: EdgeFolder
     let state: Locked<State>
-    /// Wakes the upload loop.
     let bell = Channel<Void>(capacity: 1)
     /// Fires when the first attempt to connect has succeeded or failed.
     let hasTried = Signal<Void>()
@@ -77,8 +76,8 @@ package final class EdgeUplink: Sendable {
 
     package func read(_ key: String, within budget: Duration? = nil) async throws -> EdgeReading {
         try await cache.read(key) {
-            var answer = try await self.ask(.read, within: budget) { $0.write(key) }
-            return try EdgeReading(from: &answer)
+            var response = try await self.ask(.read, within: budget) { $0.write(key) }
+            return try EdgeReading(from: &response)
         }
     }
 
@@ -89,11 +88,11 @@ package final class EdgeUplink: Sendable {
             return try EdgeJudgement(features, by: model, at: tier)
         }
         try EdgeSample.check(features)
-        var answer = try await ask(.judge, within: budget) {
+        var response = try await ask(.judge, within: budget) {
             $0.write(count: lowest.rawValue)
             $0.write(floats: features)
         }
-        return try EdgeJudgement(from: &answer)
+        return try EdgeJudgement(from: &response)
     }
 
     /// Returns when the reports are on disk. `make` runs on the disk thread, so reports are created in queue order.

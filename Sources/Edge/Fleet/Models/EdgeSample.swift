@@ -11,8 +11,8 @@ public struct EdgeSample: Hashable, Sendable, Codable {
         guard (1...EdgeModel.maxInputs).contains(features.count) else {
             throw EdgeError(.invalid, "expected 1 to \(EdgeModel.maxInputs) features, not \(features.count)")
         }
-        if let place = features.firstIndex(where: { !$0.isFinite }) {
-            throw EdgeError(.invalid, "feature \(place + 1) is \(features[place]), not a finite number")
+        if let index = features.firstIndex(where: { !$0.isFinite }) {
+            throw EdgeError(.invalid, "feature \(index + 1) is \(features[index]), not a finite number")
         }
     }
 }

@@ -16,7 +16,7 @@ extension FeatureScaling {
     /// Fits by quantiles, which resist outliers. For normal data, 16 % and 84 % are one deviation from the mean.
     init(fitting samples: [EdgeSample]) {
         let some = stride(from: 0, to: samples.count, by: samples.count / 1_000 + 1).map { samples[$0].features }
-        let columns = some[0].indices.map { place in some.map { $0[place] }.sorted() }
+        let columns = some[0].indices.map { index in some.map { $0[index] }.sorted() }
         self.init(
             means: columns.map { $0[$0.count / 2] },
             spreads: columns.map { column in

@@ -18,10 +18,10 @@ struct FloatNetwork {
         var active = [Float](repeating: 0, count: units)
         var (score, unit) = (output[units], 0)
         while unit < units {
-            var (sum, place): (Float, Int) = (0, 0)
-            while place < width {
-                sum += hidden[unit * width + place] * input[place]
-                place += 1
+            var (sum, index): (Float, Int) = (0, 0)
+            while index < width {
+                sum += hidden[unit * width + index] * input[index]
+                index += 1
             }
             if sum > 0 { (active[unit], score) = (sum, score + sum * output[unit]) }
             unit += 1
@@ -30,10 +30,10 @@ struct FloatNetwork {
         guard sign * score < 1 else { return }
         let step = rate * sign * min(1 - sign * score, 2)
         for unit in 0..<units where active[unit] > 0 {
-            var place = 0
-            while place < width {
-                Self.move(&hidden[unit * width + place], by: step * output[unit] * input[place])
-                place += 1
+            var index = 0
+            while index < width {
+                Self.move(&hidden[unit * width + index], by: step * output[unit] * input[index])
+                index += 1
             }
             Self.move(&output[unit], by: step * active[unit])
         }

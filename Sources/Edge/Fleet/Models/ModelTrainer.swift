@@ -31,9 +31,9 @@ public struct ModelTrainer: Hashable, Sendable, Codable {
         let inputs = samples.map { standard.apply(to: $0.features) }
         let rate: Float = (base == nil ? 0.3 : 0.1) / Float(max(width, network.units / 3, 8))
         for step in 0..<steps {
-            let place = Int(random.next() % UInt64(samples.count))
+            let index = Int(random.next() % UInt64(samples.count))
             network.descend(
-                inputs[place], isAlarm: samples[place].isAlarm, rate: rate * (1 - Float(step) / Float(steps)))
+                inputs[index], isAlarm: samples[index].isAlarm, rate: rate * (1 - Float(step) / Float(steps)))
         }
         return EdgeModel(quantizing: network, standard: standard)
     }

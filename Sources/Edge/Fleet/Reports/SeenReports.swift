@@ -36,13 +36,13 @@ package struct SeenReports: Sendable {
         var runs = streams[report.stream]?.runs ?? []
         runCount -= runs.count
         var (low, high) = (report.sequence, report.sequence)
-        var place = runs.firstIndex { $0.lowerBound > high } ?? runs.count
-        if place < runs.count, runs[place].lowerBound == high + 1 { high = runs.remove(at: place).upperBound }
-        if place > 0, runs[place - 1].upperBound == low - 1 {
-            place -= 1
-            low = runs.remove(at: place).lowerBound
+        var index = runs.firstIndex { $0.lowerBound > high } ?? runs.count
+        if index < runs.count, runs[index].lowerBound == high + 1 { high = runs.remove(at: index).upperBound }
+        if index > 0, runs[index - 1].upperBound == low - 1 {
+            index -= 1
+            low = runs.remove(at: index).lowerBound
         }
-        runs.insert(low...high, at: place)
+        runs.insert(low...high, at: index)
         if runs.count > Self.maxRunsOfStream { runs.removeFirst() }
         (runCount, clock) = (runCount + runs.count, clock + 1)
         streams[report.stream] = Stream(runs: runs, used: clock)

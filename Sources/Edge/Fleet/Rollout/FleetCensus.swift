@@ -32,11 +32,11 @@ public struct FleetCensus: Equatable, Sendable, Codable {
         (dropped, fullDisks) = (dropped + Self.bounded(health[.dropped]), fullDisks + min(health[.diskIsFull], 1))
         let active = max(health[.stable], health[.trial])
         Self.add(1, for: active, to: &models)
-        if let refusal = health.refusal { Self.add(1, for: refusal.description, to: &refusals) }
+        if let rejection = health.refusal { Self.add(1, for: rejection.description, to: &refusals) }
         if troubles.count < Self.maxListed,
-            let trouble = health[.diskIsFull] > 0 ? "its disk is full" : health.refusal?.description
+            let problem = health[.diskIsFull] > 0 ? "its disk is full" : health.refusal?.description
         {
-            troubles.append("\(node): \(trouble)")
+            troubles.append("\(node): \(problem)")
         }
         guard state.trial != nil else { return }
         let isChosen = state.chooses(node)

@@ -53,7 +53,7 @@ package struct FleetState: Equatable, Sendable, Codable {
         record("model \(version) was rolled back: \(reason)")
     }
 
-    /// Applies the verdict of `ModelTrial.judge`. Statistics of another canary are ignored.
+    /// Applies the verdict of `ModelTrial.evaluate`. Statistics of another canary are ignored.
     package mutating func judge(_ census: FleetCensus, age: Duration, silentFor: Duration) {
         guard let model = copy.trial, census.running == model.version else { return }
         switch trial?.judge(census, age: age, silentFor: silentFor) {

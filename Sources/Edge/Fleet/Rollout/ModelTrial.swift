@@ -68,7 +68,7 @@ package struct ModelTrial: Equatable, Sendable, Codable {
             min(trial.outcomes, rest.outcomes) >= Double(plan.minOutcomes)
         else { return false }
         if mayPromote { return !hasLookedAfterMinimum || trial.outcomes >= nextLook }
-        // Tests before promotion is possible are further apart, and may use only half of `maxLooks`.
+        // Tests before promotion is possible are further apart, and may use only half of `maxTests`.
         return looks < Self.maxLooks / 2 && trial.outcomes >= nextLook * 1.6
     }
 

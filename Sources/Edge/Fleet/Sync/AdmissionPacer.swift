@@ -12,9 +12,9 @@ package struct AdmissionPacer: Sendable {
 
     /// - Returns: how long the connection must wait, or nil if it is rejected.
     package mutating func admit(at now: MonotonicTime) -> Duration? {
-        let turn = max(next, now)
-        guard turn - now <= Self.maxWait else { return nil }
-        next = turn + gap
-        return turn - now
+        let slot = max(next, now)
+        guard slot - now <= Self.maxWait else { return nil }
+        next = slot + gap
+        return slot - now
     }
 }

@@ -45,15 +45,15 @@ package struct NodeHealth: Equatable, Sendable {
     package func write(since old: NodeHealth, to writer: inout ByteWriter) {
         let changed = values.indices.filter { values[$0] != old.values[$0] }
         writer.write(count: changed.reduce(0) { $0 | 1 << $1 })
-        for place in changed { writer.write(count: values[place]) }
+        for index in changed { writer.write(count: values[index]) }
     }
 
     /// Applies the changed fields, and skips those that a later release has added.
     package mutating func update(from reader: inout ByteReader) throws {
         var changed = try reader.readCount()
         while changed != 0 {
-            let (place, value) = (changed.trailingZeroBitCount, try reader.readCount())
-            if place < Self.fieldCount { values[place] = value }
+            let (index, value) = (changed.trailingZeroBitCount, try reader.readCount())
+            if index < Self.fieldCount { values[index] = value }
             changed &= changed - 1
         }
     }

@@ -179,11 +179,11 @@ final class Admission: Sendable {
         }
         permit = try await Request.wait { request in
             let now: MonotonicTime = time.now()
-            guard let place = queue.withLock({ $0.enqueue(request, of: client, until: deadline, at: now) }) else {
+            guard let entry = queue.withLock({ $0.enqueue(request, of: client, until: deadline, at: now) }) else {
                 return request.answer(.success(nil))
             }
-            queued = (request, time.setAlarm(at: place.expiry) { if request.begin() { request.answer(.success(nil)) } })
-            place.evicted?.answer(.success(nil))
+            queued = (request, time.setAlarm(at: entry.expiry) { if request.begin() { request.answer(.success(nil)) } })
+            entry.evicted?.answer(.success(nil))
             // A permit may have been released since the request found none.
             startNext(at: now)
         }

@@ -126,9 +126,9 @@ struct AdmissionQueue<Request: AnyObject> {
 
     private mutating func take(from client: Int, at index: Int) -> Request? {
         let request: Request? = clients[client]?.remove(at: index)
-        if clients[client]?.isEmpty == true, let turn = turns.firstIndex(of: client) {
+        if clients[client]?.isEmpty == true, let position = turns.firstIndex(of: client) {
             clients[client] = nil
-            turns.remove(at: turn)
+            turns.remove(at: position)
         }
         waiting -= 1
         if waiting == 0 {

@@ -39,7 +39,6 @@ final class RequestGate: ChannelDuplexHandler {
         }
     }
 
-    /// The state of the input.
     enum Reading {
         /// No byte of the next request has arrived.
         case idle

@@ -170,13 +170,13 @@ extension Logger.Level {
 extension Array {
     /// Groups the elements, in the order in which their keys first occur.
     fileprivate func grouped<Key: Hashable>(by key: (Element) -> Key) -> [[Element]] {
-        var (groups, places) = ([[Element]](), [Key: Int]())
+        var (groups, indices) = ([[Element]](), [Key: Int]())
         for element in self {
             let key = key(element)
-            if let place = places[key] {
-                groups[place].append(element)
+            if let index = indices[key] {
+                groups[index].append(element)
             } else {
-                places[key] = groups.count
+                indices[key] = groups.count
                 groups.append([element])
             }
         }

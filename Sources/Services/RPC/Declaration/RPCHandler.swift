@@ -40,7 +40,6 @@ final class RPCHandler: Sendable {
     let input: any (Codable & Sendable).Type
     let output: any (Codable & Sendable).Type
     let body: Body
-    /// The queue of a batch handler.
     let batchQueue: (any BatchHolding)?
 
     init(

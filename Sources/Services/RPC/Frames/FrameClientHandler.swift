@@ -116,14 +116,14 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     // MARK: Calls
 
     private func takePosts() {
-        let refusal = refusal.withLock { $0 }
+        let rejection = refusal.withLock { $0 }
         for post in inbox.takeAll() {
             switch post {
             case .begin(let call):
                 // Unless the queue is full, calls start after the last post, so that they can share a frame.
                 if waiting.count >= max(1, settings.maxCalls) { beginCalls() }
-                if let refusal {
-                    call.fail(refusal)
+                if let rejection {
+                    call.fail(rejection)
                 } else if !fits(call) {
                     call.fail(SchemaMismatch())
                 } else if waiting.count >= max(1, settings.maxCalls) {

@@ -249,11 +249,11 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     private func nextPiece() -> ByteBuffer {
-        guard let piece = output.readBytes(length: Self.pieceBytes) else {
+        guard let chunk = output.readBytes(length: Self.pieceBytes) else {
             return exchange(&output, with: ByteBuffer())
         }
         if output.readerIndex > output.readableBytes { output.discardReadBytes() }
-        return ByteBuffer(bytes: piece)
+        return ByteBuffer(bytes: chunk)
     }
 
     func read(context: ChannelHandlerContext) {

@@ -6,9 +6,9 @@ extension GobReader {
         else { return nil }
         frames[level].expected = field + 1
         while frames[level].last < field { guard try advance(level) else { return nil } }
-        for place in places[frames[level].firstPlace...].reversed() where place.field <= field {
-            guard place.field == field else { return nil }
-            cursor.position = place.position
+        for entry in places[frames[level].firstPlace...].reversed() where entry.field <= field {
+            guard entry.field == field else { return nil }
+            cursor.position = entry.position
             return structure.fields[field].type
         }
         return nil

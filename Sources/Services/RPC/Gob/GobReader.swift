@@ -98,15 +98,15 @@ final class GobReader {
     private func decodingItself<Value: Decodable>(
         _ type: Value.Type, _ id: Int, _ structure: GobStructure?
     ) throws -> Value {
-        let (level, place) = (frames.count, places.count)
+        let (level, first) = (frames.count, places.count)
         try deeper()
         defer {
             depth -= 1
             frames.removeLast(frames.count - level)
-            places.removeLast(places.count - place)
+            places.removeLast(places.count - first)
         }
         frames.append(
-            Frame(type: id, start: cursor.position, structure: structure, firstPlace: place, next: cursor.position))
+            Frame(type: id, start: cursor.position, structure: structure, firstPlace: first, next: cursor.position))
         let value = try type.init(from: self)
         try finish(level)
         return value

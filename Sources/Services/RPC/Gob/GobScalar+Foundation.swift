@@ -32,7 +32,7 @@ extension Date: GobScalar {
             let interval = timeIntervalSinceReferenceDate
             let whole = interval.rounded(.down)
             guard let seconds = Int64(exactly: whole), seconds <= .max - Self.offsetSeconds else {
-                throw EncodingError.invalidValue(self, .init(codingPath: [], debugDescription: "no time for gob"))
+                throw EncodingError.invalidValue(self, .init(codingPath: [], debugDescription: "not a valid gob time"))
             }
             var nanoseconds = Int64(((interval - whole) * 1e9).rounded())
             var since1 = seconds + Self.offsetSeconds
@@ -48,10 +48,10 @@ extension Date: GobScalar {
 
 extension URL: GobScalar {
     static func read(_ reader: GobReader, _ id: Int) throws -> URL {
-        guard let url = URL(string: try String.read(reader, id)) else { throw DecodingError.invalid("no URL.") }
+        guard let url = URL(string: try String.read(reader, id)) else { throw DecodingError.invalid("not a URL.") }
         return url
     }
-    static func zero() throws -> URL { throw DecodingError.invalid("no URL.") }
+    static func zero() throws -> URL { throw DecodingError.invalid("not a URL.") }
 }
 
 extension UUID: GobScalar {
@@ -59,12 +59,12 @@ extension UUID: GobScalar {
     static func read(_ reader: GobReader, _ id: Int) throws -> UUID {
         if id == GobTypes.string {
             guard let uuid = UUID(uuidString: try String.read(reader, id)) else {
-                throw DecodingError.invalid("no UUID.")
+                throw DecodingError.invalid("not a UUID.")
             }
             return uuid
         }
         let bytes = try reader.bytes(id, for: Self.self)
-        guard bytes.count == 16 else { throw DecodingError.invalid("no UUID.") }
+        guard bytes.count == 16 else { throw DecodingError.invalid("not a UUID.") }
         return UUID(uuid: bytes.loadUnaligned(as: uuid_t.self))
     }
     static func zero() -> UUID { empty }
@@ -74,7 +74,7 @@ extension Decimal: GobScalar {
     static func read(_ reader: GobReader, _ id: Int) throws -> Decimal {
         let text = try String.read(reader, id)
         guard let value = Decimal(string: text, locale: Locale(identifier: "en_US_POSIX")) else {
-            throw DecodingError.invalid("no number.")
+            throw DecodingError.invalid("not a number.")
         }
         return value
     }

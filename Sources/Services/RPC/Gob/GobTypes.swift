@@ -21,13 +21,13 @@ final class GobStructure: Sendable {
 
     init(_ fields: [(name: String, type: Int)]) {
         self.fields = fields.map { Field(name: GobNames.swift($0.name), type: $0.type) }
-        var places: [String: Int] = [:]
-        for (place, field) in fields.enumerated() {
+        var indices: [String: Int] = [:]
+        for (index, field) in fields.enumerated() {
             for name in [field.name, GobNames.swift(field.name), GobNames.lowered(field.name)] {
-                places[name] = places[name] ?? place
+                indices[name] = indices[name] ?? index
             }
         }
-        self.places = places
+        self.places = indices
     }
 
     /// Returns the index of a field, trying `expected` first.

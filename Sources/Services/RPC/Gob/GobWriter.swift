@@ -148,7 +148,7 @@ final class GobWriter {
         let written = places[frame.firstPlace...]
         let ends = written.dropFirst().map(\.start) + [bytes.count]
         var values: [Int: Range<Int>] = [:]
-        for (place, end) in zip(written, ends) { values[place.field] = place.value..<end }
+        for (entry, end) in zip(written, ends) { values[entry.field] = entry.value..<end }
         let source = bytes
         bytes.removeLast(bytes.count - start)
         var last = -1

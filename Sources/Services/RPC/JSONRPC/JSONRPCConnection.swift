@@ -125,13 +125,13 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
         let id = begun
         begun += 1
         underWay += 1
-        let (responder, timeout, explain, answers) = (responder, timeout, explain, answers!)
+        let (responder, timeout, explain, inbox) = (responder, timeout, explain, answers!)
         calls[id] = Task.handling(onEventLoop: onEventLoop) {
             // JSON-RPC does not propagate traces, so each request starts a new one.
-            let answer = await TraceContext.$current.withValue(.root()) {
+            let response = await TraceContext.$current.withValue(.root()) {
                 await responder.answer(to: text, within: timeout, explaining: explain)
             }
-            answers.post((id, answer))
+            inbox.post((id, response))
         }
     }
 

@@ -27,14 +27,14 @@ struct JSONRPCRequest {
             }
         }
         let isID = id.map { $0.isString || $0.isNumber || $0.isNull } ?? false
-        func refusal(_ error: JSONRPCError) -> Refusal { Refusal(error: error, id: isID ? id! : .null) }
-        guard let method = method?.string else { throw refusal(.invalidRequest) }
-        guard version?.string == "2.0" else { throw refusal(.invalidRequest(#""jsonrpc" must be "2.0"."#)) }
+        func invalid(_ error: JSONRPCError) -> Refusal { Refusal(error: error, id: isID ? id! : .null) }
+        guard let method = method?.string else { throw invalid(.invalidRequest) }
+        guard version?.string == "2.0" else { throw invalid(.invalidRequest(#""jsonrpc" must be "2.0"."#)) }
         guard id == nil || isID else {
-            throw refusal(.invalidRequest(#""id" must be a string, a number or null."#))
+            throw invalid(.invalidRequest(#""id" must be a string, a number or null."#))
         }
         guard params.map({ $0.isObject || $0.isArray }) ?? true else {
-            throw refusal(.invalidRequest(#""params" must be an array or an object."#))
+            throw invalid(.invalidRequest(#""params" must be an array or an object."#))
         }
         self.id = id
         self.method = method

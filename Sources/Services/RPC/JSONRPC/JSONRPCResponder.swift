@@ -46,27 +46,27 @@ package struct JSONRPCResponder: Sendable {
         to calls: [JSONFragment], _ timeout: Duration?, _ explain: @escaping Explanation
     ) async -> [ByteBuffer?] {
         await withTaskGroup(of: (Int, ByteBuffer?).self) { group in
-            var answers = [ByteBuffer?](repeating: nil, count: calls.count)
+            var responses = [ByteBuffer?](repeating: nil, count: calls.count)
             for (index, call) in calls.enumerated() {
-                if index >= Self.maxConcurrent, let (done, answer) = await group.next() { answers[done] = answer }
+                if index >= Self.maxConcurrent, let (done, response) = await group.next() { responses[done] = response }
                 group.addTask {
-                    let answer = await self.answer(to: call, timeout, explain)
-                    return (index, answer)
+                    let response = await self.answer(to: call, timeout, explain)
+                    return (index, response)
                 }
             }
-            for await (done, answer) in group { answers[done] = answer }
-            return answers
+            for await (done, response) in group { responses[done] = response }
+            return responses
         }
     }
 
-    private static func joined(_ answers: [ByteBuffer?]) -> ByteBuffer? {
-        let answers = answers.compactMap(\.self)
-        guard !answers.isEmpty else { return nil }
+    private static func joined(_ responses: [ByteBuffer?]) -> ByteBuffer? {
+        let responses = responses.compactMap(\.self)
+        guard !responses.isEmpty else { return nil }
         var text = ByteBuffer()
-        text.reserveCapacity(answers.reduce(2) { $0 + $1.readableBytes + 1 })
-        for var answer in answers {
+        text.reserveCapacity(responses.reduce(2) { $0 + $1.readableBytes + 1 })
+        for var response in responses {
             text.writeString(text.readableBytes == 0 ? "[" : ",")
-            text.writeBuffer(&answer)
+            text.writeBuffer(&response)
         }
         text.writeString("]")
         return text
@@ -87,14 +87,14 @@ package struct JSONRPCResponder: Sendable {
                 try await Self.run(method, request.params, within: timeout)
             }
             guard let id = request.id else { return nil }
-            var answer = ByteBuffer()
-            answer.reserveCapacity(result.readableBytes + id.bytes.count + 40)
-            answer.writeString(#"{"jsonrpc":"2.0","result":"#)
-            answer.writeBuffer(&result)
-            answer.writeString(#","id":"#)
-            answer.writeBytes(id.bytes)
-            answer.writeString("}")
-            return answer
+            var response = ByteBuffer()
+            response.reserveCapacity(result.readableBytes + id.bytes.count + 40)
+            response.writeString(#"{"jsonrpc":"2.0","result":"#)
+            response.writeBuffer(&result)
+            response.writeString(#","id":"#)
+            response.writeBytes(id.bytes)
+            response.writeString("}")
+            return response
         } catch {
             // This runs for a notification too, so that the error is logged.
             let problem = explain(error, method.signature)

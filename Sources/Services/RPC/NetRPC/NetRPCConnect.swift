@@ -21,7 +21,7 @@ enum NetRPCConnect {
         }
         let words = head.prefix { !$0.isNewline }.split(separator: " ")
         guard words.count == 3, words[2].hasPrefix("HTTP/1.") else {
-            return refusal("400 Bad Request", "400 no request of HTTP/1")
+            return refusal("400 Bad Request", "400 not an HTTP/1 request")
         }
         guard words[0] == "CONNECT" else {
             return refusal("405 Method Not Allowed", "405 must CONNECT", "Allow: CONNECT\r\n")

@@ -75,7 +75,6 @@ struct NetRPCHeader: Equatable {
     }
 }
 
-/// The value of a header field.
 enum GobPlainField: Equatable {
     case text(String)
     case number(UInt64)
@@ -92,11 +91,11 @@ extension GobValue {
             var field = -1
             while try cursor.next(&field, of: structure.fields.count) {
                 let (name, type) = (structure.fields[field].name, structure.fields[field].type)
-                let place = names.firstIndex(of: name)
-                if let place, type == GobTypes.string {
-                    found[place] = .text(String(decoding: try cursor.counted(), as: UTF8.self))
-                } else if let place, type == GobTypes.uint {
-                    found[place] = .number(try cursor.uint())
+                let index = names.firstIndex(of: name)
+                if let index, type == GobTypes.string {
+                    found[index] = .text(String(decoding: try cursor.counted(), as: UTF8.self))
+                } else if let index, type == GobTypes.uint {
+                    found[index] = .number(try cursor.uint())
                 } else {
                     var (scanner, types) = (GobScanner.value(type), types)
                     guard try scanner.run(&cursor, &types, isNew: false) else { throw .endsEarly }

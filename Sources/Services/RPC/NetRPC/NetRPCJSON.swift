@@ -27,7 +27,7 @@ struct NetRPCJSON {
         } catch {
             switch error {
             case .tooLong: throw Problem.payloadTooLarge(limit: maxBytes)
-            case .notJSONRPC: throw Problem.badRequest("A JSON object must be here.")
+            case .notJSONRPC: throw Problem.badRequest("Expected a JSON object.")
             }
         }
     }

@@ -125,11 +125,11 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     private func takeAnswers() {
-        let answers = inbox.takeAll()
+        let completions = inbox.takeAll()
         guard !isClosing else { return }
-        for answer in answers {
-            tasks[answer.number] = nil
-            state.answer(answer.ticket, answer.result)
+        for completion in completions {
+            tasks[completion.number] = nil
+            state.answer(completion.ticket, completion.result)
         }
         // Start the buffered calls that were waiting for a slot.
         beginCalls()
@@ -170,9 +170,9 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
             beginCalls()
             flush()
         } else {
-            let patience = TimeAmount.nanoseconds(state.settings.stalledOutputTimeout.nanoseconds)
+            let timeout = TimeAmount.nanoseconds(state.settings.stalledOutputTimeout.nanoseconds)
             let (channel, logger) = (context.channel, logger)
-            stall = context.eventLoop.scheduleTask(in: patience) {
+            stall = context.eventLoop.scheduleTask(in: timeout) {
                 logger.info("net/rpc client does not read its responses")
                 channel.close(promise: nil)
             }

@@ -126,12 +126,12 @@ struct NetRPCServerState {
     private mutating func connect() {
         switch NetRPCConnect.answer(opening) {
         case nil: break
-        case .accepted(let answer, let rest)?:
-            output.writeString(answer)
+        case .accepted(let response, let rest)?:
+            output.writeString(response)
             (opening, isConnected) = (rest, true)
             open()
-        case .refused(let answer)?:
-            output.writeString(answer)
+        case .refused(let response)?:
+            output.writeString(response)
             isClosed = true
         }
     }

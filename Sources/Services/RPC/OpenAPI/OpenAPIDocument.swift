@@ -135,11 +135,11 @@ package enum OpenAPIDocument {
     /// A list of plain values becomes a repeated parameter. Other compound values become JSON strings, because neither
     /// generator can send a query parameter with `content`.
     private static func parameter(
-        _ name: String, _ place: JSONValue, _ schema: TypeSchema?, isRequired: Bool, _ schemas: inout OpenAPISchemas
+        _ name: String, _ location: JSONValue, _ schema: TypeSchema?, isRequired: Bool, _ schemas: inout OpenAPISchemas
     ) -> JSONValue {
-        var parameter: [String: JSONValue] = ["name": .string(name), "in": place]
+        var parameter: [String: JSONValue] = ["name": .string(name), "in": location]
         if isRequired { parameter["required"] = true }
-        let isPlain: Bool = RESTValue.isPlain(schema) || place == "query" && RESTValue.element(of: schema) != nil
+        let isPlain: Bool = RESTValue.isPlain(schema) || location == "query" && RESTValue.element(of: schema) != nil
         let value: JSONValue = schemas.schema(schema)
         let text: JSONValue = ["type": "string", "contentMediaType": "application/json", "contentSchema": value]
         parameter["schema"] = isPlain ? value : text

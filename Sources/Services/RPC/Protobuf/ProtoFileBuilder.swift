@@ -86,11 +86,11 @@ struct ProtoFileBuilder {
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
         // Comparing one level is enough, and gives a recursive type the same key wherever it is entered.
-        let look = "\(shape.pointee.name):" + shape.pointee.fields.map(\.look).joined(separator: ",")
-        if let name = known[look] { return name }
+        let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.look).joined(separator: ",")
+        if let name = known[key] { return name }
         let name = name(for: shape.pointee.name)
-        known[look] = name
-        let place = file.messageType.count
+        known[key] = name
+        let position = file.messageType.count
         file.messageType.append(.with { $0.name = name })
         var message = Google_Protobuf_DescriptorProto()
         message.name = name
@@ -100,7 +100,7 @@ struct ProtoFileBuilder {
             message.field[index].oneofIndex = Int32(message.oneofDecl.count)
             message.oneofDecl.append(.with { [name = message.field[index].name] in $0.name = "_\(name)" })
         }
-        file.messageType[place] = message
+        file.messageType[position] = message
         return name
     }
 
@@ -170,10 +170,10 @@ struct ProtoFileBuilder {
         guard !numbers.isEmpty, numbers.count == enumeration.cases.count, enumeration.rawValue != .string else {
             return nil
         }
-        let look = "enum \(enumeration.name):\(enumeration.names) \(numbers)"
-        if let name = known[look] { return name }
+        let key = "enum \(enumeration.name):\(enumeration.names) \(numbers)"
+        if let name = known[key] { return name }
         let name = name(for: enumeration.name, suffix: "Enum")
-        known[look] = name
+        known[key] = name
         // Protobuf enum values share one scope with those of all other enums, so they need a prefix.
         let prefix = ProtoText.upperSnake(name)
         var values = zip(numbers, enumeration.names).map { (number: $0, name: "\(prefix)_\(ProtoText.upperSnake($1))") }

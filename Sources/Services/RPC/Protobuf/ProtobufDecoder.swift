@@ -29,51 +29,51 @@ private struct ProtobufFieldsReader<Key: CodingKey>: KeyedDecodingContainerProto
     var codingPath: [any CodingKey] { [] }
 
     var allKeys: [Key] {
-        (0..<keyed.count).compactMap { place in
-            slot(place).count > 0 ? Key(stringValue: keyed.fields[place].name) : nil
+        (0..<keyed.count).compactMap { index in
+            slot(index).count > 0 ? Key(stringValue: keyed.fields[index].name) : nil
         }
     }
 
     @inline(__always)
-    private func slot(_ place: Int) -> ProtobufSlot { decoder.reader.slot(decoder.own + 1 + place) }
+    private func slot(_ index: Int) -> ProtobufSlot { decoder.reader.slot(decoder.own + 1 + index) }
 
     func contains(_ key: Key) -> Bool {
-        let place = keyed.place(of: key)
-        return place >= 0 && slot(place).count > 0
+        let index = keyed.place(of: key)
+        return index >= 0 && slot(index).count > 0
     }
 
     func decodeNil(forKey key: Key) throws -> Bool { !contains(key) }
 
     @inline(__always)
     private func place(_ key: Key) throws -> Int {
-        let place = keyed.place(of: key)
-        if place >= 0 { return place }
-        throw DecodingError.keyNotFound(key, .init(codingPath: [], debugDescription: "its type rarely asks for it"))
+        let index = keyed.place(of: key)
+        if index >= 0 { return index }
+        throw DecodingError.keyNotFound(key, .init(codingPath: [], debugDescription: "it is not in the schema"))
     }
 
-    private func located(_ error: any Error, _ place: Int) -> any Error {
-        (error as? DecodingError)?.within(PathKey(keyed.fields[place].name)) ?? error
+    private func located(_ error: any Error, _ index: Int) -> any Error {
+        (error as? DecodingError)?.within(PathKey(keyed.fields[index].name)) ?? error
     }
 
     @inline(__always)
     private func scalar<Value: ProtobufScalar>(_ key: Key) throws -> Value {
-        let place = try place(key)
-        do { return try Value.read(slot(place), keyed.fields + place) } catch { throw located(error, place) }
+        let index = try place(key)
+        do { return try Value.read(slot(index), keyed.fields + index) } catch { throw located(error, index) }
     }
 
     @inline(__always)
     private func optional<Value: ProtobufScalar>(_ key: Key) throws -> Value? {
-        let place = keyed.place(of: key)
-        guard place >= 0, slot(place).count > 0 else { return nil }
-        do { return try Value.read(slot(place), keyed.fields + place) } catch { throw located(error, place) }
+        let index = keyed.place(of: key)
+        guard index >= 0, slot(index).count > 0 else { return nil }
+        do { return try Value.read(slot(index), keyed.fields + index) } catch { throw located(error, index) }
     }
 
     func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
-        let place = try place(key)
+        let index = try place(key)
         do {
-            return try decoder.reader.value(type, keyed.fields + place, slot(place))
+            return try decoder.reader.value(type, keyed.fields + index, slot(index))
         } catch {
-            throw located(error, place)
+            throw located(error, index)
         }
     }
 

@@ -69,8 +69,8 @@ private struct ProtobufFieldsWriter<Key: CodingKey>: KeyedEncodingContainerProto
     @inline(__always)
     private func field(_ key: Key) throws -> ProtobufField.Pointer {
         if let keyed {
-            let place = keyed.place(of: key)
-            if place >= 0 { return keyed.fields + place }
+            let index = keyed.place(of: key)
+            if index >= 0 { return keyed.fields + index }
         }
         throw unknown(key)
     }

@@ -26,18 +26,18 @@ final class ProtobufKeys: Sendable {
     /// Builds and publishes the table. Returns its address, or that of a table that another thread published first.
     @inline(never)
     private func keep<Key: CodingKey>(_ type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>) -> UInt {
-        let places = UnsafeMutablePointer<Int16>.allocate(capacity: 256)
-        places.initialize(repeating: -1, count: 256)
-        for (place, field) in fields.enumerated() {
-            if let key = Key(stringValue: field.name) { places[Self.byte(of: key)] = Int16(place) }
+        let indices = UnsafeMutablePointer<Int16>.allocate(capacity: 256)
+        indices.initialize(repeating: -1, count: 256)
+        for (index, field) in fields.enumerated() {
+            if let key = Key(stringValue: field.name) { indices[Self.byte(of: key)] = Int16(index) }
         }
         let own = UnsafeMutablePointer<Table>.allocate(capacity: 1)
-        own.initialize(to: Table(type: ObjectIdentifier(type), places: places))
+        own.initialize(to: Table(type: ObjectIdentifier(type), places: indices))
         let (isFirst, other) = table.compareExchange(
             expected: 0, desired: UInt(bitPattern: own), ordering: .acquiringAndReleasing)
         guard !isFirst else { return UInt(bitPattern: own) }
         own.deallocate()
-        places.deallocate()
+        indices.deallocate()
         return other
     }
 

@@ -49,11 +49,11 @@ final class ProtobufReader {
     // MARK: The stack
 
     private func push(_ slot: ProtobufSlot) -> Int {
-        let place = memory.pointee.used
+        let index = memory.pointee.used
         reserve(1)
-        memory.pointee.slots[place] = slot
+        memory.pointee.slots[index] = slot
         memory.pointee.used += 1
-        return place
+        return index
     }
 
     private func reserve(_ count: Int) {
@@ -68,8 +68,8 @@ final class ProtobufReader {
     }
 
     @inline(__always)
-    func slot(_ place: Int) -> ProtobufSlot {
-        place < memory.pointee.used ? memory.pointee.slots[place] : ProtobufSlot()
+    func slot(_ index: Int) -> ProtobufSlot {
+        index < memory.pointee.used ? memory.pointee.slots[index] : ProtobufSlot()
     }
 
     /// Charges list elements to the memory budget, and throws once it is exhausted.
@@ -93,29 +93,29 @@ final class ProtobufReader {
         var scanner = ProtobufScanner(bytes)
         do {
             while let next = try scanner.next() {
-                guard let place = shape.pointee.place(of: next.number) else { continue }
-                let field = fields.baseAddress! + place
+                guard let index = shape.pointee.place(of: next.number) else { continue }
+                let field = fields.baseAddress! + index
                 if field.pointee.form.isMessage || field.pointee.form == .repeated {
                     let isPacked = field.pointee.packed != nil && next.wire == field.pointee.packed!.pointee.wire
                     guard next.wire == 2 || isPacked else { throw Self.misfit(field) }
-                    if slots[place].count == 0 {
-                        slots[place] = ProtobufSlot(from: next.start, to: scanner.at)
+                    if slots[index].count == 0 {
+                        slots[index] = ProtobufSlot(from: next.start, to: scanner.at)
                     } else {
-                        let first = slots[place].bytes.baseAddress!
-                        slots[place].length = UInt32(scanner.at - first)
-                        slots[place].count += 1
+                        let first = slots[index].bytes.baseAddress!
+                        slots[index].length = UInt32(scanner.at - first)
+                        slots[index].count += 1
                     }
                 } else {
                     guard next.wire == field.pointee.wire else { throw Self.misfit(field) }
                     // The last occurrence wins, but each must be valid UTF-8.
-                    if slots[place].count > 0, field.pointee.form == .text {
+                    if slots[index].count > 0, field.pointee.form == .text {
                         do {
-                            _ = try String.read(slots[place], field)
+                            _ = try String.read(slots[index], field)
                         } catch let error as DecodingError {
                             throw error.within(PathKey(field.pointee.name))
                         }
                     }
-                    slots[place] = next.slot
+                    slots[index] = next.slot
                 }
             }
         } catch let error as ProtobufBroken {

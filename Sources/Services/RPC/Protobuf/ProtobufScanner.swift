@@ -72,7 +72,7 @@ struct ProtobufScanner {
             return ProtobufSlot(bits: fixed64())
         case 2:
             guard let length = varint(), length <= UInt64(end - at) else {
-                throw Self.broken(number, "it is said to be longer than the message.")
+                throw Self.broken(number, "its length is longer than the message.")
             }
             let start = at
             at += Int(length)
@@ -83,7 +83,7 @@ struct ProtobufScanner {
         case 3:
             try skipGroup(number)
             return ProtobufSlot()
-        default: throw Self.broken(number, "nothing is written in such a way (\(wire)).")
+        default: throw Self.broken(number, "it has the unknown wire type \(wire).")
         }
     }
 

@@ -21,14 +21,14 @@ struct ProtobufShape {
         let largest = fields.lazy.map(\.number).filter { $0 <= Self.maximumDense }.max() ?? 0
         dense = .allocate(capacity: largest + 1)
         dense.initialize(repeating: -1)
-        for (place, field) in fields.enumerated() where field.number <= largest { dense[field.number] = Int16(place) }
+        for (index, field) in fields.enumerated() where field.number <= largest { dense[field.number] = Int16(index) }
     }
 
     @inline(__always)
     func place(of number: Int) -> Int? {
         if number < dense.count {
-            let place = Int(dense[number])
-            return place < 0 ? nil : place
+            let index = Int(dense[number])
+            return index < 0 ? nil : index
         }
         return fields.firstIndex { $0.number == number }
     }

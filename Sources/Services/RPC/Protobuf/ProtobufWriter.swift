@@ -93,7 +93,7 @@ final class ProtobufWriter {
         guard memory.pointee.depth < Self.maximumDepth else {
             throw EncodingError.invalidValue(
                 field.pointee.name,
-                .init(codingPath: [], debugDescription: "more than \(Self.maximumDepth) messages in each other"))
+                .init(codingPath: [], debugDescription: "more than \(Self.maximumDepth) nested messages"))
         }
         memory.pointee.depth += 1
         let start = memory.pointee.count

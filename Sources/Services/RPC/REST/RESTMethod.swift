@@ -24,7 +24,7 @@ package struct RESTMethod: Sendable {
         for name in pathNames {
             precondition(
                 structure.field(named: name) != nil,
-                "the path of \(handler.signature.name) names {\(name)}, which \(structure.name) has not")
+                "the path of \(handler.signature.name) names {\(name)}, which \(structure.name) does not have")
         }
     }
 

@@ -2,7 +2,6 @@ import ApusGRPC
 import ApusResilience
 import NIOCore
 
-/// Calls one instance by gRPC.
 struct GRPCWireConnection: WireConnection {
     private struct Reply: RPCPayload {
         let bytes: ByteBuffer
