@@ -6,7 +6,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A disk with so many bytes for the files of one folder.
+/// A disk with a size limit for the files of one directory.
 struct SmallDisk {
     let room = Locked(Int.max)
     let folder: String
@@ -51,7 +51,7 @@ struct DiskQueueTests {
     }
 
     @Test(arguments: Search.seeds(25, of: 1...3_000))
-    func `a power cut with torn writes loses nothing that was acknowledged`(seed: UInt64) throws {
+    func `a power loss with torn writes loses nothing that was acknowledged`(seed: UInt64) throws {
         var (random, after) = (SeededRandom(seed: seed), try TemporaryDirectory())
         let power = try SimulatedDisk(
             folder: folder.path, seed: seed, operations: .random(in: 1...150, using: &random), writesShort: true)
@@ -70,7 +70,7 @@ struct DiskQueueTests {
         #expect(zip(found, found.dropFirst()).allSatisfy { $0 + 1 == $1 } && found.last ?? 0 <= acknowledged)
     }
 
-    @Test func `a full queue refuses, or drops the oldest and counts them`() throws {
+    @Test func `a full queue rejects reports, or drops the oldest and counts them`() throws {
         let queue = try open()
         try queue.append((0..<10).map { item($0) })
         #expect(#expect(throws: EdgeError.self) { try queue.append([item(10)]) }?.code == .queueFull)
@@ -89,7 +89,7 @@ struct DiskQueueTests {
         #expect(try numbers(open()) == Array(290..<300))
     }
 
-    @Test func `a full disk refuses, loses nothing, and has room again when the reports have left`() throws {
+    @Test func `a full disk rejects reports, loses nothing, and has room again after they are uploaded`() throws {
         small.room.withLock { $0 = 20_000 }
         var (queue, taken) = (try open(maxBytes: 1 << 20), 0)
         let error = #expect(throws: EdgeError.self) {

@@ -37,7 +37,7 @@ struct GroupTests {
         }
     }
 
-    @Test func `a device that a false node has misled recovers with a new credential, and keeps its queue`()
+    @Test func `a device that a rogue node has misled recovers with a new credential, and keeps its queue`()
         async throws
     {
         try await TestFleet.with { fleet in

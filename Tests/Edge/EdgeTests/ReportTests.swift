@@ -7,7 +7,7 @@ import Testing
 struct ReportTests {
     private func events(_ numbers: Range<UInt8>) -> [EdgeReport.Content] { numbers.map { .event([$0]) } }
 
-    @Test func `reports arrive once, though answers are lost and the device and its node move on`() async throws {
+    @Test func `reports arrive once, although responses are lost and the device and its node fail over`() async throws {
         try await TestFleet.with { fleet in
             let (first, second) = (
                 try await fleet.center("first") { $0.syncInterval = .seconds(60) }, try await fleet.center("second")
@@ -46,7 +46,7 @@ struct ReportTests {
         }
     }
 
-    @Test func `repeats are known after their batches are gone, also to a new center`() async throws {
+    @Test func `duplicates are detected after their batches are compacted, also by a new center`() async throws {
         try await TestFleet.with { fleet in
             let center = try await fleet.center { $0.maxReportBytes = 2 }
             let node = try fleet.node(at: center)
@@ -65,7 +65,7 @@ struct ReportTests {
         }
     }
 
-    @Test func `a node with a full disk says so, passes reports on while it can, and else leaves them on the device`()
+    @Test func `a node with a full disk reports it, and forwards reports or leaves them on the device`()
         async throws
     {
         try await TestFleet.with { fleet in
@@ -97,7 +97,7 @@ struct ReportTests {
         }
     }
 
-    @Test func `a device says why it takes no report`() async throws {
+    @Test func `a device explains why it rejects a report`() async throws {
         try await TestFleet.with { fleet in
             let (link, small) = (BadLink(), SmallDisk(folder: fleet.folder.file("car")))
             link.condition = .down

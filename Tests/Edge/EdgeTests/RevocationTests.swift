@@ -67,7 +67,7 @@ struct RevocationTests {
         }
     }
 
-    @Test func `the devices of a revoked node move on, and its replacement delivers its queue`() async throws {
+    @Test func `the devices of a revoked node fail over, and its replacement delivers its queue`() async throws {
         try await TestFleet.with { fleet in
             let center = try await fleet.center()
             let admin = try fleet.admin(center)

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 struct RolloutTests {
-    @Test func `a forged model is refused by the center, and by nodes if a center serves it`() async throws {
+    @Test func `a forged model is rejected by the center, and by nodes if a center serves it`() async throws {
         try await TestFleet.with { fleet in
             let (center, thief) = (try await fleet.center(), EdgeCredential.newFleet())
             let (admin, model) = (try fleet.admin(center), try SyntheticRoad.model(steps: 10))
@@ -32,7 +32,7 @@ struct RolloutTests {
         }
     }
 
-    @Test func `a model whose nodes go silent is taken back, and they leave it when they return`() async throws {
+    @Test func `a model whose nodes go silent is rolled back, and they drop it when they reconnect`() async throws {
         try await TestFleet.with { fleet in
             let (center, model) = (try await fleet.center(), try SyntheticRoad.model(steps: 10))
             var plan = TrialPlan()

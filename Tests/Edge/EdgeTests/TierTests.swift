@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 struct TierTests {
-    /// A clock that is an hour off, and that the test moves on.
+    /// A clock that is wrong by an hour, and that the test advances.
     private func clock(_ hours: Int, _ ahead: Locked<Duration>) -> TimeSource {
         let offset: @Sendable () -> Duration = { ahead.withLock { $0 } + .seconds(3_600 * hours) }
         return TimeSource(
@@ -14,7 +14,7 @@ struct TierTests {
             sleepUntil: { try await TimeSource.continuous.sleep(until: $0 - offset()) })
     }
 
-    @Test func `a read says its tier and age, and is stale while cut off, with clocks an hour off`() async throws {
+    @Test func `a read has its tier and age, and is stale while offline, even with clock skew`() async throws {
         try await TestFleet.with { fleet in
             let (ahead, link) = (Locked(Duration.zero), BadLink())
             let center = try await fleet.center {
@@ -44,7 +44,7 @@ struct TierTests {
         }
     }
 
-    @Test func `many askers make one fetch`() async throws {
+    @Test func `concurrent reads share one fetch`() async throws {
         try await TestFleet.with { fleet in
             let (fetches, open) = (Locked(0), Signal<Void>())
             let center = try await fleet.center(origin: { _ in
@@ -64,7 +64,7 @@ struct TierTests {
         }
     }
 
-    @Test func `a judgement runs at the nearest tier that has the model`() async throws {
+    @Test func `a prediction runs at the nearest tier that has the model`() async throws {
         try await TestFleet.with { fleet in
             let (center, features): (String, [Float]) = (try await fleet.center(), [40, 5, 0.5, 90, 2, 0])
             let node = try fleet.node(at: center)
@@ -89,7 +89,7 @@ struct TierTests {
         }
     }
 
-    @Test func `a device starts cut off with its settings and its model`() async throws {
+    @Test func `a device starts offline with its settings and its model`() async throws {
         try await TestFleet.with { fleet in
             let (center, link) = (try await fleet.center(), BadLink())
             try await fleet.admin(center).publish(SyntheticRoad.model(steps: 10))
@@ -106,7 +106,7 @@ struct TierTests {
         }
     }
 
-    @Test func `only the credentials of the fleet get in, each at its own tier`() async throws {
+    @Test func `only the credentials of the fleet are accepted, each at its own tier`() async throws {
         try await TestFleet.with { fleet in
             let (center, other) = (try await fleet.center(), EdgeCredential.newFleet())
             let node = try fleet.node(at: center)
@@ -151,7 +151,7 @@ struct TierTests {
         }
     }
 
-    @Test func `a center takes no more than its number of connections`() async throws {
+    @Test func `a center enforces its connection limit`() async throws {
         try await TestFleet.with { fleet in
             let center = try await fleet.center { ($0.maxNodes, $0.syncInterval) = (1, .seconds(60)) }
             let node = try fleet.node(at: center)

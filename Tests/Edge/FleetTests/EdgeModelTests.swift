@@ -10,7 +10,7 @@ struct EdgeModelTests {
         return road.samples(1_000)
     }
 
-    @Test func `a quantized model learns the roads, and training on goes as a short difference`() throws {
+    @Test func `a quantized model learns the road data, and further training gives a short delta`() throws {
         let first = try SyntheticRoad.model(steps: 6_000)
         let second = try SyntheticRoad.model(steps: 3_000, from: first)
         #expect(Double(unseen.count(where: \.isAlarm)) > 250)
@@ -22,7 +22,7 @@ struct EdgeModelTests {
     }
 
     @Test(arguments: Search.seeds(3, of: 1...200))
-    func `a difference gives back the new bytes, and noise is no danger`(seed: UInt64) {
+    func `a delta restores the new bytes, and a random delta is harmless`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         for _ in 0..<50 {
             let old = (0..<Int.random(in: 20...60, using: &random)).map { _ in UInt8.random(in: 0...255, using: &random)
@@ -41,7 +41,7 @@ struct EdgeModelTests {
             } == far)
     }
 
-    @Test func `a damaged file is refused or still gives finite scores`() throws {
+    @Test func `a damaged file is rejected or still gives finite scores`() throws {
         let bytes = try SyntheticRoad.model(steps: 10).bytes
         for place in bytes.indices {
             #expect(throws: EdgeError.self) { try EdgeModel(bytes: Array(bytes[..<place])) }
@@ -51,7 +51,7 @@ struct EdgeModelTests {
         }
     }
 
-    @Test func `wild and constant features do not break training`() throws {
+    @Test func `extreme and constant features do not break training`() throws {
         let samples = (0..<200).map { EdgeSample([Float($0), 7, $0 % 2 == 0 ? 3e38 : -3e38], isAlarm: $0 > 100) }
         var trainer = ModelTrainer()
         trainer.steps = 2_000
@@ -59,7 +59,7 @@ struct EdgeModelTests {
         #expect(try EdgeModel(bytes: model.bytes).errorRate(on: samples) < 0.1)
     }
 
-    @Test func `bad input is named`() throws {
+    @Test func `errors describe the invalid input`() throws {
         let (model, sample) = (try SyntheticRoad.model(steps: 10), EdgeSample([1], isAlarm: true))
         #expect(throws: EdgeError(.invalid, "the model takes 6 features, not 1")) { try model.score([1]) }
         #expect(throws: EdgeError(.invalid, "feature 2 is nan, not a finite number")) {

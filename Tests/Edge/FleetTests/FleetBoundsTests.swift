@@ -21,7 +21,7 @@ struct FleetBoundsTests {
         }
     }
 
-    @Test func `at its bounds the memory of reports forgets the oldest`() throws {
+    @Test func `at its limits the set of seen reports evicts the oldest`() throws {
         var seen = SeenReports()
         for sequence in 0...SeenReports.maxRunsOfStream { seen.insert(try report(0, 2 * sequence)) }
         #expect(try seen.runCount == SeenReports.maxRunsOfStream && !seen.contains(report(0, 1)))
@@ -30,7 +30,7 @@ struct FleetBoundsTests {
         #expect(try !seen.contains(report(1, 1)))
     }
 
-    @Test func `a cache stays within its bytes and keeps what is used`() {
+    @Test func `a cache stays within its size limit and keeps recently used entries`() {
         var cache = ReadingCache(tier: .edge, maxBytes: 10_000)
         let reading = EdgeReading(
             value: [UInt8](repeating: 0, count: 500), tier: .cloud, age: .zero, policy: ReadPolicy())
@@ -48,7 +48,7 @@ struct FleetBoundsTests {
             SeededRandom(seed: seed), AdmissionPacer(perSecond: 200), UplinkSettings().backOff
         )
         let back = MonotonicTime.zero + .seconds(Int.random(in: 1...600, using: &random))
-        // By second: when a node tries next, and how often it has failed.
+        // For each second, the nodes that retry then, with their failure counts.
         var due = [Int: [(at: MonotonicTime, failures: Int)]](uniqueKeysWithValues: [
             (0, Array(repeating: (.zero, 0), count: 5_000))
         ])

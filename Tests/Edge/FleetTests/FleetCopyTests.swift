@@ -49,7 +49,7 @@ struct FleetCopyTests {
         try node.sync(with: state.copy)
     }
 
-    @Test mutating func `only what changed is sent`() throws {
+    @Test mutating func `only changes are sent`() throws {
         try state.set(["a": "1", "b": "2"])
         try node.sync(with: state.copy)
         try state.set(["a": "1", "b": nil])
@@ -62,7 +62,7 @@ struct FleetCopyTests {
         #expect(ByteWriter.bytes(try node.offer(from: state.copy).write).count <= 12)
     }
 
-    @Test mutating func `a model is whole when its base is no longer known`() throws {
+    @Test mutating func `a model is sent in full when its base is no longer known`() throws {
         for version in 2...FleetCopy.maxFormer + 2 { try state.publish(Toy.signed(version), plan: nil) }
         #expect(try node.offer(from: state.copy).updates.map(\.base) == [0])
     }
@@ -79,15 +79,14 @@ struct FleetCopyTests {
         (renumbered.stable, renumbered.updates[0].version) = (7, 7)
         #expect(node.accept(renumbered)?.reason == .signature)
         #expect(node.copy.active == Toy.signed(1))
-        // Next it comes whole, and then no more.
+        // The model is then sent once in full, and not again.
         let whole = try node.offer(from: state.copy)
         #expect(try whole.updates.map(\.base) == [0] && node.offer(from: state.copy).updates.isEmpty)
         #expect(node.accept(whole) == nil)
         #expect(node.copy.active == Toy.signed(2))
     }
 
-    @Test mutating func `an older model, or one that was taken back, is not taken again, also after a restart`() throws
-    {
+    @Test mutating func `an older or rolled-back model is not accepted again, even after a restart`() throws {
         var old = state.copy.whole
         try state.publish(Toy.signed(2), plan: nil)
         try state.publish(Toy.signed(3), plan: TrialPlan())
@@ -102,7 +101,7 @@ struct FleetCopyTests {
         #expect(node.copy.active == Toy.signed(2))
     }
 
-    @Test mutating func `after the store went back to a backup, nodes follow it again`() throws {
+    @Test mutating func `nodes follow the store again after it is restored from a backup`() throws {
         var restored = state
         for value in 1...3 { try state.set(["lost": "\(value)"]) }
         try node.sync(with: state.copy)
@@ -120,7 +119,7 @@ struct FleetCopyTests {
         #expect(level.copy.settings.values == ["kept": "3"])
     }
 
-    @Test mutating func `settings have a bound`() throws {
+    @Test mutating func `settings have a size limit`() throws {
         try state.set(["a": String(repeating: "x", count: FleetSettings.maxBytes - 1)])
         let before = state
         #expect(throws: EdgeError.self) { try state.set(["b": ""]) }
@@ -128,7 +127,7 @@ struct FleetCopyTests {
     }
 
     @Test(arguments: Search.seeds(3, of: 1...300))
-    mutating func `nodes and a roaming device converge through lagging centers and lost answers`(seed: UInt64) throws {
+    mutating func `nodes and a roaming device converge despite lagging centers and lost replies`(seed: UInt64) throws {
         var (random, nodes, device, past) = (SeededRandom(seed: seed), [node, node], Toy.Node(), [state])
         for _ in 0..<200 {
             let place = Int(random.next() % 2)
@@ -162,7 +161,7 @@ struct FleetCopyTests {
         #expect(device.copy.settings.values == state.copy.settings.values && device.copy.active == state.copy.active)
     }
 
-    @Test func `health travels as the fields that changed`() throws {
+    @Test func `only the changed health fields are sent`() throws {
         var (old, heard) = (NodeHealth(), NodeHealth())
         (old[.stable], heard[.stable]) = (4, 4)
         var new = old

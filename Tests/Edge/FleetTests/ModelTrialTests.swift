@@ -25,7 +25,7 @@ struct ModelTrialTests {
             }
         }
 
-        /// A minute.
+        /// Simulates one minute.
         mutating func run(
             excess: Double, silentFor: Duration = .zero, heard: (NodeHealth, Int) -> Bool = { _, _ in true }
         ) {
@@ -59,20 +59,20 @@ struct ModelTrialTests {
         return Double(verdicts.count { $0.split(separator: text).count > 1 }) / Double(seeds.count)
     }
 
-    @Test func `an equal model is called worse in at most one trial of a hundred`() throws {
+    @Test func `an equal model is found worse in at most 1 of 100 canaries`() throws {
         #expect(try share(excess: 0, ending: "it is worse") <= 0.01)
     }
 
-    @Test func `a model that is worse by the margin is promoted in at most one trial of a hundred`() throws {
+    @Test func `a model that is worse by the margin is promoted in at most 1 of 100 canaries`() throws {
         #expect(try share(excess: 0.02, ending: "was promoted") <= 0.01)
     }
 
-    @Test func `a clearly worse model is taken back, and a better one promoted`() throws {
+    @Test func `a clearly worse model is rolled back, and a better one promoted`() throws {
         #expect(try share(excess: 0.1, ending: "it is worse") == 1)
         #expect(try share(excess: -0.02, ending: "was promoted") >= 0.9)
     }
 
-    @Test func `nothing is promoted before its time, and what stays undecided is taken back`() throws {
+    @Test func `no canary is promoted early, and an undecided one is rolled back`() throws {
         var (early, small) = (try Fleet(seed: 1, nodes: 500), try Fleet(seed: 1, nodes: 6))
         early.run(excess: -0.02)
         #expect(early.state.trial != nil)
@@ -81,7 +81,7 @@ struct ModelTrialTests {
         #expect(small.verdict(excess: -0.02) == "model 2 was rolled back: still undecided: waiting for outcomes")
     }
 
-    @Test func `a model whose nodes go silent is taken back, however good the rest of them is`() throws {
+    @Test func `a model whose nodes go silent is rolled back, however well the remaining ones do`() throws {
         var fleet = try Fleet(seed: 1, nodes: 500)
         fleet.run(excess: -0.02)
         fleet.run(excess: -0.02, silentFor: .seconds(59)) { $0[.trial] == 0 || $1 % 2 == 0 }
@@ -98,7 +98,7 @@ struct ModelTrialTests {
         #expect(fleet.state.trial != nil)
     }
 
-    @Test func `nodes that both groups seem to lack do not hold up a good model`() throws {
+    @Test func `nodes that are missing from both groups do not delay a good model`() throws {
         var fleet = try Fleet(seed: 1, nodes: 500)
         fleet.run(excess: -0.02)
         for _ in 0..<10 { fleet.run(excess: -0.02, silentFor: .zero) { $1 % 3 != 0 } }
@@ -112,7 +112,7 @@ struct ModelTrialTests {
         #expect(draws[0].intersection(draws[1]).count < 90)
     }
 
-    @Test func `one trial runs at a time, and versions only grow`() throws {
+    @Test func `one canary runs at a time, and versions only grow`() throws {
         var state = try Fleet(seed: 1, nodes: 0).state
         #expect(throws: EdgeError.self) { try state.publish(Toy.signed(3), plan: nil) }
         state.takeBack(2, because: "chance")

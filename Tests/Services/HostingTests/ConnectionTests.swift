@@ -5,7 +5,7 @@ import Hummingbird
 import TestSupport
 import Testing
 
-/// How answers end, and which connections go on after them.
+/// How responses end, and which connections stay open after them.
 @Suite struct ConnectionTests {
     static func run(_ body: (HostBench) async throws -> Void) async throws {
         try await HostBench.run(
@@ -32,7 +32,7 @@ import Testing
             }, body)
     }
 
-    /// Sends all of `requests` at once or one after the other, and expects an answer to each on the one connection.
+    /// Sends `requests` pipelined or one by one, and expects a response to each on the same connection.
     private func exchange(
         _ bench: HostBench, _ requests: [(text: String, body: String)], atOnce: Bool
     ) async throws -> [RawResponse] {
@@ -59,7 +59,7 @@ import Testing
         "Upgrade: h2c\r\nConnection: upgrades, \"upgrade\"\r\n",
     ]
 
-    @Test func `an upgrade is ignored and the connection goes on`() async throws {
+    @Test func `an upgrade is ignored and the connection stays open`() async throws {
         try await Self.run { bench in
             for fields in Self.upgrades {
                 let body = "Content-Length: 5\r\n"
@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func `HTTP 1_0 is kept when it asks for it, and told so`() async throws {
+    @Test func `an HTTP 1_0 connection is kept alive on request, and the response says so`() async throws {
         try await Self.run { bench in
             let kept = "Connection: Keep-Alive\r\n\r\n"
             let requests: [(String, String?)] = [
@@ -94,7 +94,7 @@ import Testing
                 #expect(answer.header("transfer-encoding") == nil)
                 if let body { #expect(answer.bodyText == body) }
             }
-            // The length is not known: only the end of the connection can end the answer.
+            // The length is unknown, so only closing the connection can end the response.
             try await connection.send("GET /stream HTTP/1.0\r\n" + kept)
             let streamed = try await connection.response()
             #expect(streamed.header("connection") == "close" && streamed.header("transfer-encoding") == nil)
@@ -104,7 +104,7 @@ import Testing
         }
     }
 
-    @Test func `HTTP 1_0 is closed when it does not ask for more`() async throws {
+    @Test func `an HTTP 1_0 connection is closed without keep-alive`() async throws {
         try await Self.run { bench in
             for fields in [
                 "", "Connection: close\r\n", "Host: demo\r\n", "Connection: keep-alive, close\r\n",
@@ -120,7 +120,7 @@ import Testing
         }
     }
 
-    @Test func `an answer without a body ends with its head`() async throws {
+    @Test func `a response without a body ends with its head`() async throws {
         try await Self.run { bench in
             let requests = [
                 (HostBench.text("HEAD", "/stream"), ""), (HostBench.text("GET", "/none/204"), ""),
@@ -139,7 +139,7 @@ import Testing
         ("  demo \t", 200), ("a b", 400), ("a/b", 400), ("u@a", 400), ("a:80:90", 400), ("a:b", 400), ("[::1", 400),
     ]
 
-    @Test func `Host may be empty, but nothing else than a host`() async throws {
+    @Test func `Host must be empty or a valid host`() async throws {
         try await Self.run { bench in
             for (host, status) in Self.hosts {
                 let answer = try await bench.ask("GET /cart HTTP/1.1\r\nHost:\(host)\r\n\r\n")
@@ -148,7 +148,7 @@ import Testing
         }
     }
 
-    @Test func `a method for proxies is refused, and nothing after it is taken for a request`() async throws {
+    @Test func `a proxy method is rejected, and the bytes after it are not read as a request`() async throws {
         try await Self.run { bench in
             let connection = try await bench.connect()
             try await connection.send("CONNECT a:80 HTTP/1.1\r\nHost: a:80\r\n\r\n" + HostBench.text("GET", "/cart"))
@@ -159,7 +159,7 @@ import Testing
         }
     }
 
-    @Test func `OPTIONS may ask about the server itself, and nothing else may`() async throws {
+    @Test func `only OPTIONS may have an asterisk as its target`() async throws {
         try await Self.run { bench in
             #expect(try await bench.ask(HostBench.text("OPTIONS", "*")).status == 204)
             _ = try await bench.ask(HostBench.text("GET", "*")).problem(400)
@@ -167,7 +167,7 @@ import Testing
         }
     }
 
-    @Test func `every answer has its date`() async throws {
+    @Test func `every response has a date`() async throws {
         try await Self.run { bench in
             for request in [HostBench.text("GET", "/cart"), HostBench.text("GET", "/nowhere"), "nonsense\r\n\r\n"] {
                 let now = HTTPDate.now
@@ -180,7 +180,7 @@ import Testing
         }
     }
 
-    @Test func `blanks around a value do not count`() async throws {
+    @Test func `white space around a header value is ignored`() async throws {
         try await Self.run { bench in
             let fields = "Content-Length: 5 \r\nExpect:  100-Continue \r\nContent-Type:\ttext/plain \t\r\n"
             let connection = try await bench.connect()

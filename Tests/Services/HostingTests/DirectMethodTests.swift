@@ -91,7 +91,7 @@ import Testing
         }
     }
 
-    @Test func `requests wait, the one too many gets 503, and a client that leaves gives up its place`() async throws {
+    @Test func `requests wait, an excess one gets 503, and a client that disconnects frees its slot`() async throws {
         try await run { bench in
             var connections: [RawConnection] = []
             for count in 1...3 {

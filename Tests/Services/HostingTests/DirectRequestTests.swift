@@ -89,7 +89,7 @@ import Testing
         }
     }
 
-    @Test func `pipelined requests of every kind are answered in their order`() async throws {
+    @Test func `pipelined requests of every kind get their responses in order`() async throws {
         let long = DirectReply.maxBodyBytes + 1
         let kinds = [
             (Self.post("a"), " a"), (HostBench.text("GET", "/yield"), "resumed"),
@@ -132,7 +132,7 @@ import Testing
         }
     }
 
-    @Test func `a client that ends its direction still gets the response`() async throws {
+    @Test func `a client that half-closes still gets the response`() async throws {
         try await run { bench in
             let connection = try await bench.connect()
             try await connection.send(HostBench.text("GET", "/wait"))
@@ -236,16 +236,16 @@ import Testing
 
     @Test func `connections are kept and closed as on the default path`() async throws {
         try await HostBench.$requestsOnEventLoop.withValue(true) {
-            try await ConnectionTests().`an upgrade is ignored and the connection goes on`()
-            try await ConnectionTests().`HTTP 1_0 is kept when it asks for it, and told so`()
-            try await ConnectionTests().`HTTP 1_0 is closed when it does not ask for more`()
-            try await ConnectionTests().`an answer without a body ends with its head`()
-            try await ConnectionTests().`OPTIONS may ask about the server itself, and nothing else may`()
-            try await SlowClientTests().`a body that does not come to its end is 408`()
+            try await ConnectionTests().`an upgrade is ignored and the connection stays open`()
+            try await ConnectionTests().`an HTTP 1_0 connection is kept alive on request, and the response says so`()
+            try await ConnectionTests().`an HTTP 1_0 connection is closed without keep-alive`()
+            try await ConnectionTests().`a response without a body ends with its head`()
+            try await ConnectionTests().`only OPTIONS may have an asterisk as its target`()
+            try await SlowClientTests().`a body that is never completed is 408`()
             try await SlowClientTests().`a connection without a request is closed`()
-            try await SlowClientTests().`a client that does not take its answer is cut off`()
-            try await SlowClientTests().`the body is asked for when the client wants to be asked`()
-            try await SlowClientTests().`pipelined requests are answered in their order`()
+            try await SlowClientTests().`a client that does not read its response is disconnected`()
+            try await SlowClientTests().`a client that expects 100 Continue gets it`()
+            try await SlowClientTests().`pipelined requests get their responses in order`()
         }
     }
 
@@ -254,19 +254,19 @@ import Testing
             try await LoadTests().`the default deadline ends a handler with 504`()
             try await LoadTests().`a deadline of the caller's is honoured when it is earlier`()
             try await LoadTests().`above the limit requests get 503 with Retry-After, health does not`()
-            try await LoadTests().`a client that goes away cancels its handler`()
-            try await RefusalTests().`a body over the limit is 413, at the limit it is taken`()
+            try await LoadTests().`a client that disconnects cancels its handler`()
+            try await RefusalTests().`a body over the limit is 413, and one at the limit is accepted`()
             try await RefusalTests().`a handler's unknown error is a 500 that leaks nothing, and is logged`()
             try await CrossSiteTests().`cross-site requests and foreign names are rejected, and all others pass`()
             try await StandardRoutesTests().`metrics count requests by route, not by path`()
-            try await TraceTests().`the caller's trace goes on`()
+            try await TraceTests().`the caller's trace is continued`()
         }
     }
 
     @Test func `the host stops as on the default path`() async throws {
         try await HostBench.$requestsOnEventLoop.withValue(true) {
             try await LifecycleTests().`a graceful stop deregisters first and completes what is in flight`()
-            try await LifecycleTests().`a request that does not end is cut off after the drain timeout`()
+            try await LifecycleTests().`a request that does not end is aborted after the drain timeout`()
             try await LifecycleTests().`its own services run before the first request and after the last`()
         }
     }

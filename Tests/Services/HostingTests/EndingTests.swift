@@ -7,11 +7,11 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// How a host ends responses and connections, and what the client can tell from it.
+/// How a host ends responses and connections, and what the client observes.
 struct EndingTests {
     private struct Broken: Error {}
 
-    /// Adds `/whole` and `/broken`, whose bodies have no length and go on when `latch` opens.
+    /// Adds `/whole` and `/broken`, whose bodies have no length and continue when `latch` opens.
     private static func addStreams(to router: Router<ServiceContext>, _ latch: Latch) {
         for path in ["/whole", "/broken"] {
             router.get(RouterPath(path)) { _, _ in
@@ -28,7 +28,7 @@ struct EndingTests {
     }
 
     @Test(arguments: [("/whole", false), ("/broken", false), ("/whole", true)])
-    func `a body that ends with its connection is reset if it is cut`(path: String, stops: Bool) async throws {
+    func `a close-delimited body resets its connection if it is truncated`(path: String, stops: Bool) async throws {
         let latch = Latch()
         try await HostBench.run(
             changing: { $0.drainTimeout = .milliseconds(10) }, routes: { Self.addStreams(to: $0, latch) }
@@ -45,7 +45,7 @@ struct EndingTests {
         }
     }
 
-    @Test(.tags(.system)) func `curl notices a body that is cut over TLS`() async throws {
+    @Test(.tags(.system)) func `curl notices a truncated body over TLS`() async throws {
         let (latch, files) = (Latch(), try TemporaryDirectory())
         latch.open()
         try TestCertificates.server.write(toFile: files.file("chain"), atomically: false, encoding: .utf8)

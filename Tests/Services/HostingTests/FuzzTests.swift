@@ -14,10 +14,10 @@ import Testing
 
     private static let (lanes, perLane) = (32, 100)
 
-    /// Thousands of damaged requests, many at once: no answer is an accidental 5xx, nothing crashes, and connections and
-    /// memory come back. The second round costs no memory that the first did not.
+    /// Sends thousands of damaged requests concurrently. No response may be an accidental 5xx, nothing may crash, and
+    /// connections and memory must be released: the second round may not use more memory than the first.
     @Test(arguments: Search.seeds(1, of: 20_261_121...20_261_130))
-    func `bad requests never hurt`(seed: UInt64) async throws {
+    func `damaged requests cause no crash, server error or leak`(seed: UInt64) async throws {
         try await HostBench.run(
             changing: {
                 $0.maxBodyBytes = 16 * 1024
@@ -39,7 +39,7 @@ import Testing
             let answered = try await Self.round(bench, &seeds)
             let (memory, files) = (try Resources.residentBytes(), try Resources.openFiles())
             let more = try await Self.round(bench, &seeds)
-            // Most get an answer; the others were cut before there was one to give.
+            // Most get a response. The others were closed before a response was possible.
             #expect(answered + more > Self.lanes * Self.perLane)
             // Other tests run in this process at the same time; a leak of one body a request would be 50 MiB.
             #expect(try Resources.residentBytes() < memory + (40 << 20))
@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    /// - Returns: how many got an answer.
+    /// - Returns: the number of requests that got a response.
     private static func round(_ bench: HostBench, _ seeds: inout SeededRandom) async throws -> Int {
         let answered = try await withThrowingTaskGroup(of: Int.self) { group in
             for _ in 0..<lanes {

@@ -9,7 +9,7 @@ import Testing
         HostSettings(ConfigReader(provider: InMemoryProvider(values: values)))
     }
 
-    @Test func `what the configuration has counts, the rest is the default`() {
+    @Test func `configured values apply, and the others keep their defaults`() {
         let settings = settings([
             "port": "8081", "rpcPort": "9090", "advertisedHost": "a.example", "maxBodyBytes": "2048",
             "requestTimeoutSeconds": "2.5",
@@ -34,7 +34,7 @@ import Testing
         ("requestTimeoutSeconds", "-2"), ("requestTimeoutSeconds", "nan"), ("leaseTTLSeconds", "0"),
         ("logLevel", "loud"),
     ])
-    func `a value that cannot be is named, and the default holds`(key: String, value: String) {
+    func `an invalid value is reported, and the default applies`(key: String, value: String) {
         let settings = settings([AbsoluteConfigKey([key]): ConfigValue(stringLiteral: value)])
         #expect(settings.complaints.count == 1)
         #expect(settings.complaints.first?.contains(key) == true)
@@ -51,21 +51,21 @@ import Testing
         #expect(self.settings(["maxRequestBurst": "75"]).rateLimit == nil)
     }
 
-    @Test func `the limit moves between the bounds, and stands still where they meet`() {
+    @Test func `the limit adapts between its bounds, and is fixed if they are equal`() {
         let standard = HostSettings().admission.loadShedding
         #expect(standard?.minimumLimit == 64 && standard?.initialLimit == 256 && standard?.maximumLimit == 256)
         let small = settings(["maxConcurrentRequests": "8"]).admission.loadShedding
         #expect(small?.minimumLimit == 8 && small?.maximumLimit == 8)
     }
 
-    @Test func `a host has no queue by default, and one takes the limit out of its policy`() {
+    @Test func `a host has no queue by default, and a queue removes the limit from its policy`() {
         #expect(HostSettings().maxWaitingRequests == 0)
         let queued = HostSettings(environment: ["APUS_MAX_WAITING_REQUESTS": "9", "APUS_MAX_REQUESTS_PER_SECOND": "5"])
         #expect(queued.maxWaitingRequests == 9)
         #expect(queued.admission.loadShedding == nil && queued.admission.rateLimit != nil)
     }
 
-    @Test func `variables are taken as people write them`() {
+    @Test func `variables are parsed leniently`() {
         let settings = HostSettings(environment: [
             "APUS_PORT": " 8080", "APUS_HOST": "0.0.0.0\n", "APUS_ZONE": "", "APUS_MAX_BODY_BYTES": "  ",
             "APUS_REQUEST_TIMEOUT_SECONDS": "2.5 ", "APUS_LEASE_TTL_SECONDS": "7", "APUS_LOG_LEVEL": "WARNING",
@@ -76,7 +76,7 @@ import Testing
         #expect(settings.logLevel == .warning && settings.complaints.isEmpty)
     }
 
-    @Test func `what Kubernetes sets for a service of that name is left alone`() {
+    @Test func `the variables that Kubernetes sets for a service of the same name are ignored`() {
         let settings = HostSettings(environment: [
             "APUS_PORT": "tcp://10.96.0.12:8080", "APUS_SERVICE_HOST": "10.96.0.12", "APUS_SERVICE_PORT": "8080",
             "APUS_PORT_8080_TCP": "tcp://10.96.0.12:8080", "APUS_PORT_8080_TCP_PROTO": "tcp",
@@ -89,7 +89,7 @@ import Testing
         #expect(own.port == 0 && own.complaints.isEmpty)
     }
 
-    @Test func `a wrong variable is named with its value and what is right`() {
+    @Test func `an invalid variable is reported with its value and the expected form`() {
         let settings = HostSettings(environment: ["APUS_MAX_BODY_BYTES": "1MiB", "APUS_LOG_LEVEL": "loud"])
         #expect(settings.complaints.count == 2)
         #expect(

@@ -10,9 +10,9 @@ import Testing
 
 @testable import ApusHosting
 
-/// From the first registration to the last answer.
+/// The life of a host, from its registration to its last response.
 @Suite struct LifecycleTests {
-    @Test func `registers with a lease, where it can be reached`() async throws {
+    @Test func `a host registers its address with a lease`() async throws {
         try await HostBench.run(
             metadata: ["version": "7"],
             changing: {
@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    @Test func `what the system chose and what others are told may differ`() async throws {
+    @Test func `the bound address and the advertised address may differ`() async throws {
         try await HostBench.run(
             id: nil,
             changing: {
@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    /// Not ready, then out of the registry, then the requests in flight, then the end.
+    /// The host becomes unready, deregisters, completes the requests in flight, and then stops.
     @Test func `a graceful stop deregisters first and completes what is in flight`() async throws {
         let (deletions, answer) = (Latch(), Latch())
         try await HostBench.run(
@@ -67,7 +67,7 @@ import Testing
             try await eventually { answer.arrived == 1 }
 
             await bench.stop()
-            // Callers that have not heard of the stop are still served, but the health says not to send more.
+            // Callers that have not noticed the shutdown are still served, but the readiness check fails.
             try await eventually { deletions.arrived == 1 }
             let ready = try await bench.get("/readyz")
             #expect(ready.status == 503 && ready.bodyText.contains("draining"))
@@ -87,7 +87,7 @@ import Testing
         }
     }
 
-    @Test func `a request that does not end is cut off after the drain timeout`() async throws {
+    @Test func `a request that does not end is aborted after the drain timeout`() async throws {
         let latch = Latch()
         try await HostBench.run(
             changing: {
@@ -112,7 +112,7 @@ import Testing
         }
     }
 
-    @Test func `cancelled, it leaves its registration to the lease, as a dead process does`() async throws {
+    @Test func `a cancelled host lets its registration expire with the lease, as a dead process does`() async throws {
         let store = EmbeddedStore()
         let host = ServiceHost("demo", id: "demo-1", store: store, settings: HostSettings(), logger: .silent) { _ in }
         let running = Task { try await host.run() }

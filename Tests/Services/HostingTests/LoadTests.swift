@@ -24,7 +24,7 @@ import Testing
             let problem = try await connection.response().problem(504)
             #expect(problem.extensions["policy"] == "deadline")
             #expect(latch.cancelled == 1)
-            // The connection is as good as before. On a busy machine the deadline of this one may pass too.
+            // The connection is still usable. On a busy machine this request may miss its deadline too.
             try await connection.send(HostBench.text("GET", "/livez"))
             let next = try await connection.response()
             #expect(next.header("connection") != "close")
@@ -71,11 +71,11 @@ import Testing
             let held = [try await bench.connect(), try await bench.connect()]
             for connection in held { try await connection.send(HostBench.text("GET", "/wait")) }
             try await eventually { latch.arrived == 2 }
-            let refused = try await bench.get("/wait")
-            let problem = try refused.problem(503)
-            #expect(refused.header("retry-after") == "1")
-            // Says to a `ServiceClient` that it may be sent elsewhere, whatever its method.
-            #expect(refused.header(ServiceResponse.unprocessedHeader) == "1")
+            let rejected = try await bench.get("/wait")
+            let problem = try rejected.problem(503)
+            #expect(rejected.header("retry-after") == "1")
+            // This header allows a `ServiceClient` to retry elsewhere, whatever the method.
+            #expect(rejected.header(ServiceResponse.unprocessedHeader) == "1")
             #expect(problem.extensions["policy"] == "concurrency-limit")
             for path in ["/livez", "/readyz", "/metrics"] { #expect(try await bench.get(path).status == 200) }
             #expect(latch.arrived == 2)
@@ -88,7 +88,7 @@ import Testing
         }
     }
 
-    @Test func `the least important requests are refused first, and the answer says on what numbers`() async throws {
+    @Test func `the least important requests are rejected first, and the response states the limits`() async throws {
         let latch = Latch()
         try await HostBench.run(
             changing: { $0.maxConcurrentRequests = 10 },
@@ -108,21 +108,22 @@ import Testing
                     try await eventually { latch.arrived == held.count }
                 }
             }
-            func refusal(_ priority: String) async throws -> String {
+            func rejection(_ priority: String) async throws -> String {
                 let problem = try await bench.get("/wait", headers: "apus-priority: \(priority)\r\n").problem(503)
                 return problem.detail ?? ""
             }
-            // Half of ten for those that may go first, then seven, nine, and all of them.
+            // Of the ten slots, sheddable requests get five, background ones seven, normal ones nine, critical ones
+            // all.
             try await hold("sheddable", upTo: 5)
             #expect(
-                try await refusal("sheddable") == "5 requests are in flight, the limit is 10, 5 for sheddable ones.")
+                try await rejection("sheddable") == "5 requests are in flight, the limit is 10, 5 for sheddable ones.")
             try await hold("background", upTo: 7)
-            #expect(try await refusal("background").contains("7 for background ones"))
-            // What is no priority is a normal one.
+            #expect(try await rejection("background").contains("7 for background ones"))
+            // An unknown priority counts as normal.
             try await hold("urgent!", upTo: 9)
-            #expect(try await refusal("normal").contains("9 for normal ones"))
+            #expect(try await rejection("normal").contains("9 for normal ones"))
             try await hold("critical", upTo: 10)
-            #expect(try await refusal("critical") == "10 requests are in flight, the limit is 10.")
+            #expect(try await rejection("critical") == "10 requests are in flight, the limit is 10.")
             latch.open()
             #expect(try await held[0].response().bodyText == "sheddable")
             #expect(try await held[9].response().bodyText == "critical")
@@ -130,7 +131,7 @@ import Testing
         }
     }
 
-    @Test func `deadlines that nothing can meet do not make the limit fall`() async throws {
+    @Test func `impossible deadlines do not lower the limit`() async throws {
         let latch = Latch()
         try await HostBench.run(routes: { router in
             router.get("/wait") { _, _ in
@@ -149,23 +150,23 @@ import Testing
         }
     }
 
-    @Test func `a rate limit refuses with 429, and health is not counted`() async throws {
+    @Test func `a rate limit rejects with 429, and health checks are not counted`() async throws {
         try await HostBench.run(
             changing: { $0.rateLimit = RateLimiter.Configuration(permits: 2, per: .seconds(3600)) },
             routes: { router in router.get("/quick") { _, _ in "done" } }
         ) { bench in
             for _ in 0..<5 { #expect(try await bench.get("/livez").status == 200) }
             for _ in 0..<2 { #expect(try await bench.get("/quick").bodyText == "done") }
-            let refused = try await bench.get("/quick")
-            let problem = try refused.problem(429)
+            let rejected = try await bench.get("/quick")
+            let problem = try rejected.problem(429)
             #expect(problem.extensions["policy"] == "rate-limit")
-            #expect(refused.header("retry-after") != nil)
-            #expect(refused.header(ServiceResponse.unprocessedHeader) == "1")
+            #expect(rejected.header("retry-after") != nil)
+            #expect(rejected.header(ServiceResponse.unprocessedHeader) == "1")
             #expect(try await bench.get("/readyz").status == 200)
         }
     }
 
-    @Test func `the bounds of a running host are changed, and what is in stays in`() async throws {
+    @Test func `changing the limits of a running host does not affect admitted requests`() async throws {
         let latch = Latch()
         try await HostBench.run(routes: { router in
             router.get("/wait") { _, _ in
@@ -188,7 +189,7 @@ import Testing
         }
     }
 
-    @Test func `bounds that nothing could pass are moved to the nearest that work, and named`() async throws {
+    @Test func `unusable limits are clamped and reported`() async throws {
         try await HostBench.run(
             changing: {
                 $0.maxConcurrentRequests = 0
@@ -209,7 +210,7 @@ import Testing
         }
     }
 
-    @Test func `a client that goes away cancels its handler`() async throws {
+    @Test func `a client that disconnects cancels its handler`() async throws {
         let latch = Latch()
         try await HostBench.run(routes: { router in
             router.get("/wait") { _, _ in

@@ -122,17 +122,17 @@ import Testing
         }
     }
 
-    @Test func `a body over the limit is 413, at the limit it is taken`() async throws {
+    @Test func `a body over the limit is 413, and one at the limit is accepted`() async throws {
         try await Self.run { bench in
             let full = String(repeating: "x", count: 4096)
             #expect(try await bench.post("/bytes", full).bodyText == "4096")
             let declared = try await bench.post("/bytes", full + "x").problem(413)
             #expect(declared.extensions["limit_bytes"] == 4096)
-            // Without a length it is noticed while it arrives.
+            // Without a length, the excess is detected as the body arrives.
             let chunked = HostBench.text("POST", "/bytes", headers: "Transfer-Encoding: chunked\r\n")
             #expect(try await bench.ask(chunked + "1000\r\n\(full)\r\n0\r\n\r\n").bodyText == "4096")
             _ = try await bench.ask(chunked + "1000\r\n\(full)\r\n1\r\nx\r\n0\r\n\r\n").problem(413)
-            // The announcement is enough: the client need not send what nobody will read.
+            // The declared length is enough for the rejection, so the client need not send the body.
             _ = try await bench.ask(HostBench.text("POST", "/bytes", headers: "Content-Length: 5000000\r\n")).problem(
                 413)
         }
@@ -145,7 +145,7 @@ import Testing
             let large = try await bench.get("/cart", headers: fits + "Y: 123456789\r\n").problem(431)
             #expect(large.extensions["limit_bytes"] == 1024)
             _ = try await bench.get("/" + String(repeating: "p", count: 300)).problem(414)
-            // Nothing waits for the end of a head that is too long already.
+            // The host does not wait for the end of a head that is already too long.
             _ = try await bench.ask("GET /cart HTTP/1.1\r\nX: " + String(repeating: "a", count: 2000)).problem(431)
             _ = try await bench.ask("GET /" + String(repeating: "p", count: 2000)).problem(414)
         }
@@ -164,8 +164,7 @@ import Testing
         ("GET /cart HTTP/1.1\r\nHost: a\r\nX y: 1\r\n\r\n", 400), ("GET /cart HTTP/2.0\r\nHost: a\r\n\r\n", 400),
         ("GET /cart HTTP/1.1\r\nHost: a\r\nExpect: 200-ok\r\n\r\n", 417),
     ])
-    func `HTTP that is broken or ambiguous is refused and the connection closed`(text: String, status: Int) async throws
-    {
+    func `malformed or ambiguous HTTP is rejected and the connection closed`(text: String, status: Int) async throws {
         try await Self.run { bench in
             let connection = try await bench.connect()
             try await connection.send(text)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusHosting
 
-/// Clients that hold a connection and do not go on.
+/// Clients that hold a connection open without making progress.
 @Suite struct SlowClientTests {
     private static func run(
         askedForLarge: Locked<Bool> = Locked(false), changing: (inout HostSettings) -> Void = { _ in },
@@ -28,11 +28,11 @@ import Testing
             }, body)
     }
 
-    @Test func `a head that comes drop by drop is 408`() async throws {
+    @Test func `a head that trickles in is 408`() async throws {
         try await Self.run { bench in
             let connection = try await bench.connect()
             try await connection.send("GET /livez HTTP/1.1\r\nHost: a\r\nX: ")
-            // It never stops sending: silence is not what the limit is about.
+            // The client keeps sending, because the limit is on the total time and not on idle time.
             try await eventually {
                 do { try await connection.send("a") } catch { return true }
                 return connection.isClosed
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test func `a body that does not come to its end is 408`() async throws {
+    @Test func `a body that is never completed is 408`() async throws {
         try await Self.run { bench in
             let connection = try await bench.connect()
             try await connection.send(HostBench.text("POST", "/bytes", headers: "Content-Length: 100\r\n") + "begun")
@@ -74,7 +74,7 @@ import Testing
         }
     }
 
-    @Test func `a client that does not take its answer is cut off`() async throws {
+    @Test func `a client that does not read its response is disconnected`() async throws {
         let asked = Locked(false)
         try await Self.run(askedForLarge: asked, changing: { $0.idleTimeout = .milliseconds(200) }) { bench in
             let connection = try await bench.connect(reads: false)
@@ -85,7 +85,7 @@ import Testing
         }
     }
 
-    @Test func `the body is asked for when the client wants to be asked`() async throws {
+    @Test func `a client that expects 100 Continue gets it`() async throws {
         try await Self.run(changing: { $0.readTimeout = .seconds(10) }) { bench in
             let connection = try await bench.connect()
             let head = "Content-Length: 5\r\nExpect: 100-continue\r\n"
@@ -97,7 +97,7 @@ import Testing
         }
     }
 
-    @Test func `pipelined requests are answered in their order`() async throws {
+    @Test func `pipelined requests get their responses in order`() async throws {
         try await Self.run(changing: { $0.readTimeout = .seconds(10) }) { bench in
             let connection = try await bench.connect()
             let one = HostBench.text("POST", "/bytes", headers: "Content-Length: 2\r\n") + "ab"

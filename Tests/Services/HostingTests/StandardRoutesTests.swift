@@ -5,9 +5,9 @@ import Hummingbird
 import TestSupport
 import Testing
 
-/// What every service has without asking for it.
+/// The routes that every service has by default.
 @Suite struct StandardRoutesTests {
-    @Test func `livez and readyz ask the checks of their kind`() async throws {
+    @Test func `livez and readyz run the checks of their kind`() async throws {
         let health = HealthRegistry()
         let isStoreUp = Locked(true)
         health.register("store") { isStoreUp.withLock { $0 } ? .up : .down("no connection") }
@@ -44,7 +44,7 @@ import Testing
         }
     }
 
-    @Test func `a HEAD is answered like a GET, without the body`() async throws {
+    @Test func `a HEAD gets the response of a GET, without the body`() async throws {
         try await HostBench.run(routes: { router in router.get("/hello") { _, _ in "hello" } }) { bench in
             let answer = try await bench.ask(HostBench.text("HEAD", "/hello"))
             #expect(answer.status == 200)

@@ -6,7 +6,7 @@ import NIOCore
 import TestSupport
 import Testing
 
-/// A server that dies while connections come in takes the process with it, if what was accepted last is let go too soon.
+/// Stopping a server while connections arrive crashes the process if the last accepted one is freed too early.
 @Suite struct StopUnderConnectsTests {
     @Test(.timeLimit(.minutes(2)))
     func hostsThatStopWhileConnectionsComeInDoNotTrap() async throws {
@@ -30,7 +30,7 @@ import Testing
                     return connections
                 }
             }
-            // The moment of the stop is what varies.
+            // Each round stops the server at a different time.
             try await eventually { connected.withLock { $0 } >= round * 3 }
             running.cancel()
             _ = await running.result

@@ -71,7 +71,7 @@ import Testing
         )
     }
 
-    @Test func `curl sends and takes bodies larger than the windows`() async throws {
+    @Test func `curl sends and receives bodies larger than the windows`() async throws {
         try await run { bench async throws in
             let text = String(repeating: "0123456789", count: 100_000)
             let echo = try await curl(bench, "/echo", "--data-binary", "@-", "-w", "%{http_version}").run(input: text)
@@ -80,7 +80,7 @@ import Testing
         }
     }
 
-    @Test(.tags(.system)) func `h2load has every stream answered`() async throws {
+    @Test(.tags(.system)) func `h2load gets a response on every stream`() async throws {
         try await run { bench async throws in
             let load = ForeignProgram(["h2load", "-n500", "-c4", "-m10", "http://127.0.0.1:\(bench.port)/place"])
             #expect(try await load.run().contains("500 2xx"))
@@ -88,7 +88,7 @@ import Testing
         }
     }
 
-    @Test(.tags(.system)) func `a stream is refused as a request of HTTP 1_1 is, and the connection goes on`()
+    @Test(.tags(.system)) func `a stream is rejected like an HTTP 1_1 request, and the connection stays open`()
         async throws
     {
         try await run(changing: { $0.maxBodyBytes = 100 }) { bench async throws in
@@ -105,7 +105,7 @@ import Testing
     }
 
     @Test(.tags(.system), arguments: [("reset", "200"), ("parts", "hi last INTERNAL_ERROR")])
-    func `resets cancel handlers, and interim answers, trailers and failures arrive`(name: String, expected: String)
+    func `resets cancel handlers, and interim responses, trailers and failures arrive`(name: String, expected: String)
         async throws
     {
         try await run { bench async throws in
@@ -138,7 +138,7 @@ import Testing
         }
     }
 
-    @Test func `a long answer arrives whole before the connection ends`() async throws {
+    @Test func `a long response arrives in full before the connection ends`() async throws {
         try await run { bench async throws in
             let client = curl(bench, "/large", "--http1.0", "-o", "/dev/null", "-w", "%{size_download}")
             #expect(try await client.run() == "8388608")

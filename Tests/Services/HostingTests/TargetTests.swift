@@ -40,12 +40,12 @@ import Testing
         ("/search?q=a%20b+c%2Bd&q=Zo%C3%AB%26", "a b c+d|Zoë&"), ("/search?q=%2541", "%41"),
         ("/form?q=a%20b+c%2Bd", "a b c+d"), ("/search?x%3D=1&%71=a&q%26=2", "a"), ("/form?%71=a", "a"),
         ("http://[::1]:80/hello/Zo%C3%AB?", "[Zoë]"), ("/hello/Zoë", "[Zoë]"),
-        // As browsers and `curl` send what was typed.
+        // Browsers and `curl` send the text as it was typed.
         ("/search?q=größe+1&q=%C3%AB", "größe 1|ë"), ("/search?q=100%+off&q=%zz%2", "100% off|%zz%2"),
         ("/search?q=a&100%=b", "a"), ("/form?q=100%", "100%"), ("/search?q=a&ref=%E9t%E9", "a"),
     ]
 
-    @Test func `the names in a query are text, too`() async throws {
+    @Test func `the names in a query are decoded too`() async throws {
         let names = [
             ("gr%C3%B6%C3%9Fe=1", "größe"), ("filter%5Bname%5D=1", "filter[name]"), ("first+name=1", "first name"),
             ("first%20name=1", "first name"), ("%63ursor=1", "cursor"), ("a-b_c.d=%26", "a-b_c.d"),
@@ -83,7 +83,7 @@ import Testing
         "/hello/%C0%AF", "/hello/%00", "/hello/a%00b", "/%00",
     ]
 
-    @Test func `an escape that stands for nothing is 400`() async throws {
+    @Test func `an invalid escape is 400`() async throws {
         try await Self.run { bench in
             for target in Self.broken {
                 let problem = try await bench.get(target).problem(400)

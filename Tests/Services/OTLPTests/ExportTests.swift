@@ -67,7 +67,7 @@ extension RecordingTests {
         }
 
         @Test(.tags(.system), arguments: [false, true])
-        func `a delay is waited for, a silent collector is asked again, and what it refuses is counted`(usesGRPC: Bool)
+        func `a retry delay is honored, a timeout is retried, and rejected records are counted`(usesGRPC: Bool)
             async throws
         {
             try await OTLPCollector.with(answers: ["invalid", "partial", "busy", "hang"]) { collector in
@@ -89,7 +89,7 @@ extension RecordingTests {
         }
 
         @Test(arguments: [false, true])
-        func `while the collector is away the queue stays bounded, and every span is counted`(usesGRPC: Bool)
+        func `while the collector is unavailable the queue stays bounded, and every span is counted`(usesGRPC: Bool)
             async throws
         {
             var settings = TelemetrySettings(

@@ -7,7 +7,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// A process records once for all, so these take turns.
+/// Recording is process-wide, so these tests run one at a time.
 @Suite(.tags(.heavy), .serialized) enum RecordingTests {}
 
 /// Runs `body` beside `services`, and stops them gracefully.
@@ -19,7 +19,7 @@ func running(_ services: [any Service], _ body: () async throws -> Void) async t
     try await ended
 }
 
-/// Runs `body` while an exporter does.
+/// Runs `body` while an exporter is running.
 func exporting(
     _ settings: TelemetrySettings, sink: (@Sendable (TelemetryBatch) async -> Void)? = nil,
     _ body: () async throws -> Void
@@ -31,7 +31,7 @@ func exporting(
     }
 }
 
-/// All that is recorded while `body` runs.
+/// Returns everything that is recorded while `body` runs.
 func recorded(_ sampling: TraceSampling, _ body: () async throws -> Void) async throws -> TelemetryBatch {
     var settings = TelemetrySettings()
     settings.sampling = sampling
@@ -48,7 +48,7 @@ func recorded(_ sampling: TraceSampling, _ body: () async throws -> Void) async 
 }
 
 extension TelemetryBatch {
-    /// Of each span its service and name, behind those of its ancestors; sorted.
+    /// The service and name of each span, prefixed by those of its ancestors, and sorted.
     var paths: [String] {
         func path(_ span: SpanRecord) -> String {
             let parent = span.parentSpanID.map { id in spans.first { $0.spanID == id }.map(path) ?? "?" }

@@ -33,7 +33,7 @@ extension RecordingTests {
             #expect(!TraceContext.root().isSampled && !TelemetryRecorder.isOn)
         }
 
-        @Test func `of other traces, what failed or was slow is kept alone, and says so`() async throws {
+        @Test func `failed or slow spans of unsampled traces are kept alone, and marked`() async throws {
             let batch = try await recorded(TraceSampling(share: 0, slowAfter: .seconds(600))) {
                 withSpan("fine") { _ in
                     _ = try? withSpan("failed") { _ in throw Broken() }
@@ -48,7 +48,7 @@ extension RecordingTests {
 
         @Test func `a cancelled span has failed only if its deadline passed, and a URL loses its query`() async throws {
             let batch = try await recorded(TraceSampling(share: 0, slowAfter: nil)) {
-                _ = try? withSpan("called off") { _ in throw CancellationError() }
+                _ = try? withSpan("cancelled") { _ in throw CancellationError() }
                 try? await Deadline(after: .milliseconds(300), from: TimeSource.continuous.now()).run {
                     try await withSpan("late") { span in
                         span.attributes["url.full"] = "http://127.0.0.1/a?key=secret"
@@ -86,7 +86,7 @@ extension RecordingTests {
         }
 
         @Test(arguments: [RPCWire.rest, .jsonRPC, .grpc, .frames], [false, true])
-        func `a call hangs under its caller on each wire, also within withSpan`(wire: RPCWire, isLocal: Bool)
+        func `a call is a child of its caller on every protocol, also within withSpan`(wire: RPCWire, isLocal: Bool)
             async throws
         {
             struct Grams: Codable { var count: Int }

@@ -34,7 +34,7 @@ struct TelemetrySettingsTests {
         ("OTEL_METRIC_EXPORT_INTERVAL", "5s"), ("OTEL_EXPORTER_OTLP_HEADERS", "hunter2"),
         ("OTEL_EXPORTER_OTLP_PROTOCOL", "udp"),
     ])
-    func `a wrong value is named once, not repeated, and stops nothing`(name: String, value: String) {
+    func `an invalid value is reported once without quoting it, and stops nothing`(name: String, value: String) {
         let settings = TelemetrySettings(
             environment: ["OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:1"].merging([name: value]) { $1 })
         #expect(

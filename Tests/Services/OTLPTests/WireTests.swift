@@ -58,7 +58,7 @@ struct WireTests {
         return batch
     }
 
-    @Test func `what is written is read back`() throws {
+    @Test func `encoded batches decode to the same records`() throws {
         var random = SeededRandom(seed: 1)
         for _ in 0..<30 {
             let batch = Self.batch(using: &random)
@@ -68,7 +68,7 @@ struct WireTests {
         }
     }
 
-    @Test func `a damaged request is read or refused, and one that is cut off is refused`() throws {
+    @Test func `a damaged request is read or rejected, and a truncated one is rejected`() throws {
         var random = SeededRandom(seed: 2)
         for signal in OTLPSignal.allCases {
             let whole = Self.batch(using: &random).otlp(signal)
@@ -87,14 +87,14 @@ struct WireTests {
         ("[1]", "object"), (#"{"resourceSpans": 3}"#, "resourceSpans must be a message"), ("{", "line 1"),
         (#"{"resourceLogs": []}"#, "must have resourceSpans"),
     ])
-    func `wrong JSON is named`(text: String, flaw: String) {
+    func `errors describe the invalid JSON`(text: String, expected: String) {
         let error = #expect(throws: OTLPError.self) {
             try TelemetryBatch(otlp: Array(text.utf8), signal: .traces, encoding: .json)
         }
-        #expect(error?.description.contains(flaw) == true, "\(String(describing: error))")
+        #expect(error?.description.contains(expected) == true, "\(String(describing: error))")
     }
 
-    @Test(.tags(.system)) func `what OpenTelemetry's own messages write is read, in both encodings`() async throws {
+    @Test(.tags(.system)) func `OpenTelemetry's own messages are decoded, in both encodings`() async throws {
         let folder = try TemporaryDirectory()
         try await OTLPCollector.program(["--samples", folder.url.path]).run()
         for encoding in [OTLPEncoding.protobuf, .json] {

@@ -9,7 +9,7 @@ import Testing
 @Suite struct BalancingTests {
     private static let good = StubReply.json(#"{"name":"mug"}"#)
 
-    /// No instance is left out.
+    /// Settings under which no instance is ejected.
     private static func trusting(_ settings: inout ServiceClientSettings) {
         settings.breaker = .init(minimumCalls: 1000)
         settings.outliers = .init(consecutiveFailures: 1_000_000)
@@ -80,7 +80,7 @@ import Testing
             #expect(error?.status == 502)
             let counts = servers.map(\.calls.count)
             #expect(counts.reduce(0, +) == times)
-            // Each instance once, before any gets it again.
+            // Each instance is tried once before any is tried again.
             if times == 3 { #expect(counts.sorted() == [1, 2]) }
         }
     }
@@ -99,9 +99,9 @@ import Testing
         }
     }
 
-    /// The mark of the host that refused counts. The problem alone may come from a service further in, when the one that
-    /// passes it on has long begun.
-    @Test func `a request that was certainly not begun may be repeated, a mere claim does not count`() async throws {
+    /// Only the header of the rejecting host counts. The problem alone may come from a downstream service, and be
+    /// relayed by one that has already begun its work.
+    @Test func `a request is retried if its host marks it as unprocessed, but not on a relayed problem`() async throws {
         let policy = #","policy":"concurrency-limit""#
         let full = try await StubServer.start("full") { _ in
             .problem(503, policy, headers: [(ServiceResponse.unprocessedHeader, "1")])
@@ -123,7 +123,7 @@ import Testing
     }
 
     /// Each level that repeats a call multiplies the load on the service that fails.
-    @Test func `the failure of a service further in is passed on`() async throws {
+    @Test func `the failure of a downstream service is relayed`() async throws {
         let header = (ServiceResponse.failedServiceHeader, "inventory")
         let servers = try await Self.start(
             ["one", "two"], .problem(503, #","service":"inventory""#, headers: [header]))
@@ -156,7 +156,7 @@ import Testing
     }
 
     @Test(arguments: [500, 502, 504])
-    func `an answer that another instance would not better is passed on`(status: Int) async throws {
+    func `a response that another instance would not improve is returned`(status: Int) async throws {
         let servers = try await Self.start(["one", "two"], .problem(status))
         try await ClientBench.run(servers) { bench in
             let answer = try await bench.send("GET")

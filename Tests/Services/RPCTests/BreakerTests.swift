@@ -11,7 +11,7 @@ import Testing
         settings.breaker = .init(minimumCalls: 4, openFor: .seconds(5), halfOpenProbes: 1)
     }
 
-    @Test func `an instance that fails is left out, the others go on`() async throws {
+    @Test func `a failing instance is skipped, and the others keep serving`() async throws {
         let bad = try await StubServer.start("bad") { _ in .problem(500) }
         let good = try await StubServer.start("good") { _ in .json("{}") }
         try await ClientBench.run([bad, good], time: ManualTime().source, changing: Self.sensitive) { bench in
@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test func `with all of them open it is 503 and says when, and after that one call finds out`() async throws {
+    @Test func `with all breakers open a call is 503 with a retry time, after which one call probes`() async throws {
         let time = ManualTime()
         let isWell = Locked(false)
         let server = try await StubServer.start("one") { _ in
@@ -40,7 +40,7 @@ import Testing
         }
     }
 
-    @Test func `what the caller did wrong does not open it`() async throws {
+    @Test func `the caller's errors do not open a breaker`() async throws {
         let server = try await StubServer.start("one") { _ in .problem(404) }
         try await ClientBench.run([server], changing: Self.sensitive) { bench in
             for _ in 0..<20 {
@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    /// Else one slow service would open the breakers of all that are called after it.
+    /// Otherwise one slow service would open the breakers of all that are called after it.
     @Test func `a deadline counts against an instance only when it had a fair chance`() async throws {
         let time = ManualTime()
         let server = try await StubServer.start("one") { _ in .silence }
@@ -80,7 +80,7 @@ import Testing
     }
 
     /// The instance often sees the caller's deadline pass before the caller does.
-    @Test func `an instance that gave up for a hurried caller is not to blame`() async throws {
+    @Test func `an instance that misses a very short deadline is not to blame`() async throws {
         let server = try await StubServer.start("one") { _ in .problem(504) }
         func lenient(_ settings: inout ServiceClientSettings) {
             Self.sensitive(&settings)
@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test func `an instance that lets nobody in does not open its breaker`() async throws {
+    @Test func `an instance that sheds all requests does not open its breaker`() async throws {
         let server = try await StubServer.start("one") { _ in
             .problem(503, headers: [(ServiceResponse.unprocessedHeader, "1")])
         }

@@ -6,9 +6,9 @@ import ApusResilience
 import TestSupport
 import Testing
 
-/// One call to one instance: what goes over the wire, and what comes back.
+/// One call to one instance: the request that is sent, and the response.
 @Suite struct CallTests {
-    @Test func `JSON goes there and comes back`() async throws {
+    @Test func `JSON is sent and received`() async throws {
         let server = try await StubServer.start("one") { call in
             call.method == "GET" ? .json(#"{"name":"mug"}"#) : .json(String(decoding: call.body, as: UTF8.self))
         }
@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func `deadline and trace go along`() async throws {
+    @Test func `the deadline and trace are propagated`() async throws {
         let server = try await StubServer.start("one") { _ in .json(#"{"name":"mug"}"#) }
         try await ClientBench.run([server], changing: { $0.policy.deadline = .seconds(30) }) { bench in
             let caller = try #require(
@@ -51,7 +51,7 @@ import Testing
         }
     }
 
-    @Test func `a priority goes along unless it is the normal one`() async throws {
+    @Test func `a priority is propagated unless it is normal`() async throws {
         let server = try await StubServer.start("one") { _ in .json(#"{"name":"mug"}"#) }
         try await ClientBench.run([server]) { bench in
             for priority in RequestPriority.allCases {
@@ -61,7 +61,7 @@ import Testing
         }
     }
 
-    @Test func `the problem that the service answered is thrown with its status`() async throws {
+    @Test func `the service's problem is thrown with its status`() async throws {
         let server = try await StubServer.start("one") { call in
             switch call.path {
             case "/problem":
@@ -81,12 +81,12 @@ import Testing
             #expect(bare?.title == "Not Found")
             let lies = await #expect(throws: Problem.self) { try await bench.get("/lies") }
             #expect(lies?.status == 404)
-            // Nobody is sent elsewhere behind the caller's back.
+            // Redirects are not followed.
             #expect(try await bench.client.send(ServiceRequest("GET", "/moved"), to: "api").status == 302)
         }
     }
 
-    @Test func `an answer that is too long or not JSON is 502`() async throws {
+    @Test func `a response that is too long or not JSON is 502`() async throws {
         let server = try await StubServer.start("one") { call in
             .json(call.path == "/long" ? #""\#(String(repeating: "x", count: 2000))""# : "<html>")
         }
@@ -108,7 +108,7 @@ import Testing
         }
     }
 
-    @Test func `an instance that does not answer in time is 504`() async throws {
+    @Test func `an instance that does not respond in time is 504`() async throws {
         let server = try await StubServer.start("one") { _ in .silence }
         try await ClientBench.run([server]) { bench in
             let error = await #expect(throws: Problem.self) {
@@ -132,7 +132,7 @@ import Testing
         }
     }
 
-    @Test func `what cannot be sent is the caller's error, not the instance's`() async throws {
+    @Test func `an invalid request is the caller's error, not the instance's`() async throws {
         let server = try await StubServer.start("one") { _ in .json(#"{"name":"mug"}"#) }
         let requests = [
             ServiceRequest("GET", "thing"), ServiceRequest("GET", "/a b"), ServiceRequest("GET", "/\r\nx: y"),
@@ -170,7 +170,7 @@ import Testing
         }
     }
 
-    @Test func `what users write cannot leave its segment of a path`() {
+    @Test func `user input cannot escape its path segment`() {
         #expect(ServiceRequest.pathSegment("a/b?c#d e%") == "a%2Fb%3Fc%23d%20e%25")
         #expect(ServiceRequest.pathSegment("..") == "%2E%2E" && ServiceRequest.pathSegment(".") == "%2E")
         #expect(ServiceRequest.pathSegment("é-._~0") == "%C3%A9-._~0")

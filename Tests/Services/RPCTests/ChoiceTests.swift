@@ -8,7 +8,7 @@ import Testing
 
 /// Each balancer of a client does what its name says, with one slow instance, one in a far zone and one that is dead.
 @Suite struct ChoiceTests {
-    /// One call after the other; each answer moves the time on by what it takes.
+    /// Makes calls one by one. Each response advances the clock by its latency.
     private func counts(
         _ calls: Int, _ balancing: Balancing, zone: ZonePreference? = nil, weightOfOne: Int = 100,
         key: @Sendable (Int) -> String? = { _ in nil }
@@ -45,18 +45,18 @@ import Testing
         return Dictionary(uniqueKeysWithValues: servers.map { ($0.id, $0.calls.count) })
     }
 
-    @Test func `round robin gives each the same`() async throws {
+    @Test func `round robin gives each instance the same share`() async throws {
         let counts = try await counts(200, .roundRobin)
         for (id, count) in counts { #expect(abs(count - 50) < 8, "\(id)") }
     }
 
-    @Test func `weighted gives each its share`() async throws {
+    @Test func `weighted balancing gives each instance its share`() async throws {
         let counts = try await counts(240, .weighted, weightOfOne: 300)
         #expect(abs(counts["one"]! - 120) < 12)
         for id in ["two", "slow", "far"] { #expect(abs(counts[id]! - 40) < 8, "\(id)") }
     }
 
-    @Test func `least request spares who is busy`() async throws {
+    @Test func `least request avoids a busy instance`() async throws {
         let slow = try await StubServer.start("slow") { _ in .silence }
         var quick: [StubServer] = []
         for id in ["one", "two", "far"] { quick.append(try await StubServer.start(id) { _ in .json("{}") }) }
@@ -74,7 +74,7 @@ import Testing
         #expect(slow.calls.count <= 1)
     }
 
-    @Test func `lowest latency leaves the slow one`() async throws {
+    @Test func `lowest latency avoids the slow instance`() async throws {
         let counts = try await counts(400, .lowestLatency)
         // One in ten: when the other one drawn is the dead one, which fails too seldom to be ejected.
         #expect(counts["slow"]! < 80 && counts["one"]! > 80 && counts["two"]! > 80)
@@ -89,7 +89,7 @@ import Testing
         #expect(many.values.allSatisfy { $0 > 0 })
     }
 
-    @Test func `instances of the own zone come first, and others help when there are none`() async throws {
+    @Test func `instances in the client's zone come first, and others serve when there are none`() async throws {
         let near = try await counts(100, .leastRequest, zone: ZonePreference("here"))
         #expect(near["far"] == 0)
         let alone = try await counts(100, .leastRequest, zone: ZonePreference("nowhere"))

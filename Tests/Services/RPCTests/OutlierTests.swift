@@ -5,14 +5,14 @@ import ApusResilience
 import TestSupport
 import Testing
 
-/// Instances that do worse than the others, and what second attempts cost.
+/// Outlier detection, and the cost of retries.
 @Suite struct OutlierTests {
     private static func trusting(_ settings: inout ServiceClientSettings) {
         settings.breaker = .init(minimumCalls: 1_000_000)
         settings.policy.retryBudget = .init(floorPerSecond: 1_000)
     }
 
-    @Test func `an instance that fails five times in a row is left out, and comes back slowly`() async throws {
+    @Test func `an instance that fails five times in a row is ejected, and returns slowly`() async throws {
         let time = ManualTime()
         let isWell = Locked(false)
         let first = try await StubServer.start("first") { _ in isWell.withLock { $0 } ? .json("{}") : .problem(500) }
@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    @Test func `answers leave out no more than the share`() async throws {
+    @Test func `error responses eject no more than the maximum share`() async throws {
         var servers: [StubServer] = []
         for id in ["one", "two", "three", "four"] {
             servers.append(try await StubServer.start(id) { _ in .problem(500) })

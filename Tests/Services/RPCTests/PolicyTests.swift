@@ -20,7 +20,7 @@ import Testing
         #expect(policies.update(.off).count == ClientPolicies.maxServices + 1)
     }
 
-    @Test func `what the policy refuses is a 503 that says why and when`() async throws {
+    @Test func `a call that the policy rejects is a 503 with the reason and a retry time`() async throws {
         let server = try await StubServer.start("one") { _ in .json(#"{"name":"mug"}"#) }
         try await ClientBench.run(
             [server], time: ManualTime().source,
@@ -48,14 +48,14 @@ import Testing
         }
     }
 
-    @Test func `an attempt that times out is made again elsewhere if it may be, and else is a 504`() async throws {
+    @Test func `an attempt that times out is retried elsewhere if that is safe, and otherwise is a 504`() async throws {
         let time = ManualTime()
         // An attempt is late only once a silent instance has counted it.
         let outwait: @Sendable (SeenCall) -> StubReply = { _ in
             time.advance(by: .seconds(10))
             return .silence
         }
-        func impatient(_ settings: inout ServiceClientSettings) {
+        func shortTimeout(_ settings: inout ServiceClientSettings) {
             settings.policy.attemptTimeout = .seconds(10)
             settings.policy.deadline = .seconds(3_600)
             settings.policy.retry = RetryPolicy(baseDelay: .zero)
@@ -66,7 +66,7 @@ import Testing
         }
         let silent = try await StubServer.start("silent", outwait)
         let good = try await StubServer.start("good") { _ in .json("{}") }
-        try await ClientBench.run([silent, good], time: time.source, changing: impatient) { bench in
+        try await ClientBench.run([silent, good], time: time.source, changing: shortTimeout) { bench in
             for _ in 0..<10 {
                 let answer = try await bench.send("GET")
                 #expect(answer.status == 200)
@@ -77,7 +77,7 @@ import Testing
         let mute = try await StubServer.start("mute", outwait)
         let broken = try await StubServer.start("broken") { _ in .problem(500) }
         try await ClientBench.run([mute, broken], time: time.source) {
-            impatient(&$0)
+            shortTimeout(&$0)
             $0.breaker = .init(minimumCalls: 1, openFor: .seconds(3_600))
         } _: { bench in
             while broken.calls.isEmpty { _ = try? await bench.send("GET") }
@@ -86,7 +86,7 @@ import Testing
             #expect(error?.status == 504 && mute.calls.count == before + 3)
         }
         let alone = try await StubServer.start("alone", outwait)
-        try await ClientBench.run([alone], time: time.source, changing: impatient) { bench in
+        try await ClientBench.run([alone], time: time.source, changing: shortTimeout) { bench in
             let write = await #expect(throws: Problem.self) { try await bench.send("POST") }
             #expect(write?.status == 504, "it may have been carried out")
             #expect(alone.calls.count == 1)
@@ -97,7 +97,7 @@ import Testing
     }
 
     @Test(arguments: ["3600", "3600 \t", "\(HTTPDate(unixSeconds: HTTPDate.now.unixSeconds + 3600))"])
-    func `the only instance is not asked again before it wants to be`(wait: String) async throws {
+    func `the only instance is not retried before its Retry-After`(wait: String) async throws {
         let busy = try await StubServer.start("busy") { _ in .problem(503, headers: [("retry-after", wait)]) }
         try await ClientBench.run([busy]) { bench in
             let answer = try await bench.send("GET")
@@ -118,7 +118,7 @@ import Testing
         (500, "x-none", true), (404, "x-none", false), (503, ServiceResponse.failedServiceHeader, false),
         (503, ServiceResponse.unprocessedHeader, false), (429, ServiceResponse.unprocessedHeader, false),
     ])
-    func `the breaker of a service counts its own faults, and says who refused`(
+    func `the breaker of a service counts its own faults, and is named in the rejection`(
         status: Int, header: String, opens: Bool
     ) async throws {
         let server = try await StubServer.start("one") { _ in .problem(status, headers: [(header, "other")]) }

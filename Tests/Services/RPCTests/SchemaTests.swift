@@ -4,7 +4,7 @@ import Testing
 
 @testable import ApusRPC
 
-/// What is learned of types that wires do not have in the same way.
+/// The schemas of types that the protocols represent differently.
 @Suite struct SchemaTests {
     private struct Order: Codable, Sendable { var price: Decimal, extra: JSONValue?, path: Points }
 
@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func `a schema tells numbers and any JSON from text`() throws {
+    @Test func `a schema distinguishes numbers and arbitrary JSON from text`() throws {
         guard case .structure(let order) = try TypeSchema.of(Order.self) else { throw Problem.internalError() }
         #expect(order.fields.map(\.schema) == [.decimal, .json, .array(.json)])
         var schemas = OpenAPISchemas()
@@ -39,7 +39,7 @@ import Testing
             ])
     }
 
-    @Test func `wires without JSON say where it is`() throws {
+    @Test func `protocols without JSON name the field that has it`() throws {
         let service = RPCService("Shop") { $0.on(RPCMethod<Order, Int>("Shop.Buy")) { _ in 1 } }
         let error = #expect(throws: TypeSchema.Unknown.self) { try GRPCService(service) }
         #expect(error?.place == "Order.extra")

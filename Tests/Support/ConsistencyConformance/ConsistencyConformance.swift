@@ -2,7 +2,7 @@ public import ApusConsistency
 import ApusPrimitives
 import TestSupport
 
-/// What every `ConsistentStore` promises while its replicas reach each other.
+/// The guarantees of every `ConsistentStore` while its replicas can reach each other.
 ///
 /// ```swift
 /// @Test(arguments: ConsistencyConformance.checks)
@@ -34,7 +34,7 @@ public enum ConsistencyConformance {
         let reader: any ConsistentStore
         let key = "k\(UInt64.random(in: 0 ... .max))"
 
-        /// A replica that is behind may refuse for a while; it may not give a wrong answer.
+        /// A lagging replica may reject reads for a while, but must not return a wrong value.
         func read(_ consistency: Consistency) async throws -> Answer<Bytes?> {
             try await patiently { try await reader.read(key, consistency) }
         }
@@ -58,7 +58,7 @@ public enum ConsistencyConformance {
                 try expect(answer.receipt.level == level.level && !answer.receipt.isDegraded, "\(level) got \(answer)")
             }
         },
-        Check("a level that the engine lacks is refused by name, even where degrading is allowed") { subject in
+        Check("a level that the engine lacks is rejected by name, even where degrading is allowed") { subject in
             for level in every {
                 if !subject.reader.offer.reads.contains(level.level) {
                     try await expect(.unsupported, naming: level.level.rawValue) {
@@ -118,7 +118,7 @@ public enum ConsistencyConformance {
                 try await eventually { try await subject.reader.read(subject.key + suffix, .eventual).value == value }
             }
         },
-        Check("a key or a bound outside the limits is refused") { subject in
+        Check("a key or a bound outside the limits is rejected") { subject in
             for key in ["", "a\0b", String(repeating: "k", count: ConsistencyOffer.maxKeyBytes + 1)] {
                 try await expect(.invalidRequest, naming: "key") { _ = try await subject.reader.read(key, .eventual) }
                 try await expect(.invalidRequest, naming: "key") { _ = try await subject.writer.delete(key, .eventual) }

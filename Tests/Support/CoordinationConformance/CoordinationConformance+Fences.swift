@@ -4,7 +4,7 @@ import ApusPrimitives
 
 extension CoordinationConformance {
     static let fences: [Check] = [
-        Check("a token is refused once a greater one of its lock has written") { subject in
+        Check("a token is rejected once a greater one of its lock has written") { subject in
             func write(_ number: Int64, of lock: String = "lock") async throws {
                 let put = PutRequest(key: subject.key("a"), value: Bytes("\(number)"))
                 let token = FencingToken(lock: subject.key(lock).text, number: number)
@@ -18,7 +18,7 @@ extension CoordinationConformance {
             try await write(.max)
             try await expect(.invalidRequest) { try await write(-1) }
         },
-        Check("a fenced transaction keeps its comparisons and its answers") { subject in
+        Check("a fenced transaction keeps its comparisons and its responses") { subject in
             let token = FencingToken(lock: subject.key("lock").text, number: 1)
             let request = TxnRequest(
                 compares: [.absent(subject.key("0"))],

@@ -51,7 +51,7 @@ extension CoordinationConformance {
             try await subject.store.revokeLease(second.id)
             try expectEqual(try await subject.names(), ["freed"])
         },
-        Check("a lease of no time is refused") { subject in
+        Check("a lease without a TTL is rejected") { subject in
             for seconds: Int64 in [0, -1] {
                 try await expect(.invalidRequest) { _ = try await subject.store.grantLease(ttlSeconds: seconds) }
             }

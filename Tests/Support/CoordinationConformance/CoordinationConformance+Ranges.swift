@@ -59,7 +59,7 @@ extension CoordinationConformance {
             }
             try await expect(.futureRevision) { try await subject.store.compact(at: future) }
         },
-        Check("a request without a key is refused") { subject in
+        Check("a request without a key is rejected") { subject in
             try await expect(.invalidRequest) { _ = try await subject.store.get(.empty) }
             try await expect(.invalidRequest) { try await subject.store.put(.empty, "x") }
         },

@@ -62,7 +62,7 @@ extension CoordinationConformance {
             try expectEqual(try await subject.store.txn(read).revision, before)
             try expectEqual(try await subject.revision(), before)
         },
-        Check("a refused transaction changes nothing") { subject in
+        Check("a rejected transaction changes nothing") { subject in
             let before = try await subject.put("a")
             try await expect(.invalidRequest) {
                 _ = try await subject.store.txn(TxnRequest(success: [subject.write("b"), subject.write("b")]))
@@ -77,7 +77,7 @@ extension CoordinationConformance {
             try expectEqual(try await subject.names(), ["a"])
             try expectEqual(try await subject.revision(), before)
         },
-        Check("of those who write a key when it is absent, one does") { subject in
+        Check("exactly one concurrent put-if-absent succeeds") { subject in
             let winners = try await withThrowingTaskGroup { group in
                 for writer in 0..<16 {
                     group.addTask {
@@ -88,7 +88,7 @@ extension CoordinationConformance {
             }
             try expectEqual(winners, 1)
         },
-        Check("nobody's increment is lost to compare and swap") { subject in
+        Check("compare and swap loses no increment") { subject in
             try await withThrowingTaskGroup { group in
                 for _ in 0..<8 {
                     group.addTask {

@@ -39,7 +39,7 @@ extension CoordinationConformance {
             try expectEqual(try await one.next(2).map(\.kv.value.text), ["", "last"])
             try expectEqual(try await some.next(4).map { subject.name($0.kv.key) }, ["b", "bb", "c", "b"])
         },
-        Check("a watch leaves out what it is told to, and shows what was before") { subject in
+        Check("a watch applies its filters, and includes previous values") { subject in
             let request = WatchRequest(subject.range, noPut: true, previous: true)
             var events = EventReader(try await subject.store.watch(request))
             try await subject.put("a", "1")
@@ -56,7 +56,7 @@ extension CoordinationConformance {
             try expectEqual(batch?.events.count, 100)
             try expect(batch.map { $0.revision >= $0.events[0].revision } == true, "\(String(describing: batch))")
         },
-        Check("no change is missing, doubled or out of order while others write") { subject in
+        Check("no change is missing, duplicated or out of order while others write") { subject in
             let (writers, steps) = (8, 60)
             try await withThrowingTaskGroup { group in
                 for slow in [false, true] {
@@ -88,7 +88,7 @@ extension CoordinationConformance {
             var events = EventReader(watch)
             try expectEqual(try await events.next(count).map(\.kv.value.text), (0..<count).map { "\($0)" })
         },
-        Check("a watch from what was compacted is told so") { subject in
+        Check("a watch from a compacted revision reports the compaction") { subject in
             let first = try await subject.put("a", "1")
             try await subject.put("a", "2")
             let third = try await subject.put("a", "3")
@@ -110,7 +110,7 @@ extension CoordinationConformance {
             try expectEqual(try await events.next(1).map(\.kv.value.text), ["1"])
             try await subject.store.delete(outside)
         },
-        Check("a watch shows what a lease takes along, at one revision") { subject in
+        Check("a watch shows the deletions of a lease's keys at one revision") { subject in
             let lease = try await subject.store.grantLease(ttlSeconds: 60)
             for name in ["a", "b"] { try await subject.put(name, lease: lease.id) }
             var events = EventReader(try await subject.store.watch(subject.range))
@@ -138,7 +138,7 @@ extension CoordinationConformance {
             } catch is CancellationError {}
             try await subject.put("a")
         },
-        Check("a watch on no range is refused") { subject in
+        Check("a watch without a range is rejected") { subject in
             try await expect(.invalidRequest) {
                 _ = try await subject.store.watch(.range(subject.key("b"), subject.key("a")))
             }

@@ -29,7 +29,7 @@ extension CoordinationConformance {
                 try expect(try await subject.store.get(key)?.value == value, "\(value.count) bytes changed")
             }
         },
-        Check("a put answers with what was there, when asked") { subject in
+        Check("a put returns the previous value on request") { subject in
             let fresh = try await subject.store.put(PutRequest(key: subject.key("a"), value: "1", previous: true))
             try expectEqual(fresh.previous, nil)
             let second = try await subject.store.put(PutRequest(key: subject.key("a"), value: "2", previous: true))
@@ -62,7 +62,7 @@ extension CoordinationConformance {
             try expectEqual(response.revision, before.next)
             try expectEqual(try await subject.names(), ["c"])
         },
-        Check("what deletes nothing is no change") { subject in
+        Check("deleting nothing is not a change") { subject in
             let before = try await subject.put("a")
             try expectEqual(try await subject.store.delete(subject.key("absent")), false)
             try expectEqual(try await subject.revision(), before)

@@ -2,17 +2,17 @@ public import ApusCoordination
 import ApusKV
 public import ApusPrimitives
 
-/// What every `CoordinationStore` must do.
+/// The behavior that every `CoordinationStore` must have.
 ///
-/// Run each of `checks` with keys of its own; the store need not be empty, and several checks may use one, but not at the
-/// same time: some look at the revision of the whole store, and some compact it.
+/// Run each of `checks` with its own keys. The store need not be empty, and checks may share it, but not
+/// concurrently: some read the revision of the whole store, and some compact it.
 public enum CoordinationConformance {
     /// A store under test.
     public struct Subject: Sendable {
         public let store: any CoordinationStore
         /// All keys of the check begin with this.
         public let prefix: Bytes
-        /// Lets the store's time pass, in which it expires leases: moves its clock, or sleeps.
+        /// Advances the store's time, so that leases expire: moves its clock, or sleeps.
         public let letTimePass: @Sendable (Duration) async throws -> Void
 
         public init(
@@ -28,7 +28,7 @@ public enum CoordinationConformance {
 
         var range: KeyRange { .prefix(prefix) }
 
-        /// The names of the keys there are.
+        /// The names of the existing keys.
         func names() async throws -> [String] {
             try await store.range(RangeRequest(range)).kvs.map { name($0.key) }
         }
@@ -62,7 +62,7 @@ public enum CoordinationConformance {
         }
     }
 
-    /// A promise that the store does not keep.
+    /// A guarantee that the store has violated.
     public struct Violation: Error, CustomStringConvertible {
         public let description: String
     }

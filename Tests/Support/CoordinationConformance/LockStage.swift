@@ -57,7 +57,7 @@ final class LockStage: Sendable {
         }
     }
 
-    /// Waits until exactly these are at work, and compares the listing.
+    /// Waits until exactly these contenders hold the lock, and compares the listing.
     @discardableResult
     func expect(holding: [String], waiting: [String] = [], line: Int = #line) async throws -> [HeldLock] {
         try await eventually { state.withLock { $0.inside.keys.sorted() } == holding.sorted() }

@@ -2,7 +2,7 @@ import ApusPrimitives
 package import ApusStorage
 import Dispatch
 
-/// The machine's disk, whose syncs hang while it is told so.
+/// The real disk, with syncs that a test can make hang.
 package final class HangingDisk: Sendable {
     private let gate = DispatchSemaphore(value: 0)
     private let hangs = Locked(false)
@@ -22,14 +22,14 @@ package final class HangingDisk: Sendable {
         return disk
     }
 
-    /// Whether a sync has come as far as to hang.
+    /// Whether a sync is hanging.
     package var isHanging: Bool { reached.withLock { $0 } }
 
     package func hang() {
         hangs.withLock { $0 = true }
     }
 
-    /// Lets the sync that hangs go on, or the next one that would.
+    /// Releases the hanging sync, or the next one that would hang.
     package func goOn() {
         hangs.withLock { $0 = false }
         gate.signal()

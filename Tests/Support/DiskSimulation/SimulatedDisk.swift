@@ -2,8 +2,8 @@ import ApusPrimitives
 package import ApusStorage
 import Foundation
 
-/// A disk that loses power: after some number of operations nothing works any more, and of what was not synced each
-/// sector, and each name of a file, may or may not have arrived.
+/// A disk that loses power after a number of operations, after which all operations fail. Each sector and each
+/// directory entry that was not synced may or may not survive.
 package final class SimulatedDisk: Sendable {
     private enum Change {
         case write(offset: Int, bytes: [UInt8])
@@ -21,7 +21,7 @@ package final class SimulatedDisk: Sendable {
         var operationsLeft: Int
         var isDead = false
         var files: [Int: File] = [:]
-        /// Numbers of inodes are used again; these are not.
+        /// Unlike inode numbers, these IDs are never reused.
         var idByInode: [UInt64: Int] = [:]
         var syncedNames: [String: Int] = [:]
     }
@@ -32,9 +32,9 @@ package final class SimulatedDisk: Sendable {
     private let state: Locked<State>
 
     /// - Parameters:
-    ///   - folder: what is in it, if it is there, is on the disk.
-    ///   - operations: the power goes with the last of so many.
-    ///   - writesShort: some writes take only the beginning of what they are given.
+    ///   - folder: the directory; any existing contents count as synced.
+    ///   - operations: the number of the operation during which the power fails.
+    ///   - writesShort: whether some writes are short.
     package init(folder: String, seed: UInt64, operations: Int, writesShort: Bool = false) throws {
         self.folder = folder
         self.writesShort = writesShort
@@ -84,7 +84,7 @@ package final class SimulatedDisk: Sendable {
         state.withLock { state in
             if state.isDead { return -Int(EIO) }
             let id = Self.id(of: Self.status(file), in: &state)
-            // Power may go before or after the drive got it.
+            // The power may fail before or after the drive has received the data.
             state.operationsLeft -= 1
             state.isDead = state.operationsLeft <= 0
             state.files[id]?.pending.append(change)
@@ -97,7 +97,7 @@ package final class SimulatedDisk: Sendable {
             if state.isDead { return -Int(EIO) }
             state.operationsLeft -= 1
             state.isDead = state.operationsLeft <= 0
-            // The last may have been done, though nobody hears of it.
+            // The last operation may have taken effect, although it reports an error.
             if state.isDead, Bool.random(using: &state.random) { return -Int(EIO) }
             let status = Self.status(file)
             if status.st_mode & S_IFMT == S_IFDIR {
@@ -112,11 +112,11 @@ package final class SimulatedDisk: Sendable {
         }
     }
 
-    /// What is found after the power is back, written to another folder. The store must be closed.
+    /// Writes the state after the power loss to another directory. The store must be closed.
     package func recover(to target: String) throws {
         let found = state.withLock { state in
             let now = self.names(&state)
-            // Each name by itself: file systems promise no order between folder syncs.
+            // Each name survives independently, because file systems promise no order between directory syncs.
             let names = Set(now.keys).union(state.syncedNames.keys).sorted().compactMap { name in
                 (Bool.random(using: &state.random) ? now[name] : state.syncedNames[name]).map { (name, $0) }
             }
@@ -131,7 +131,7 @@ package final class SimulatedDisk: Sendable {
         for (name, content) in found { try Data(content).write(to: URL(filePath: target + "/" + name)) }
     }
 
-    /// The synced content, and of each sector of what came after it whatever `arrives`.
+    /// Returns the synced content, plus each later sector for which `arrives` is true.
     private static func content(_ file: File, arrives: (Int) -> Bool) -> [UInt8] {
         var content = file.synced
         for change in file.pending {

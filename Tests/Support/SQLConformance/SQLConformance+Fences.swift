@@ -15,7 +15,7 @@ extension SQLConformance {
     }
 
     static let fences: [Check] = [
-        Check(name: "a token is refused once a greater one of its lock has written") { database in
+        Check(name: "a token is rejected once a greater one of its lock has written") { database in
             try await makeTable(database)
             for number: Int64 in [9, 9, 10] { try await write(number, to: database) }
             try await expect(.fenced) { try await write(9, to: database) }

@@ -25,7 +25,7 @@ extension SQLConformance {
             }
             try expect(try await rows(database) == 1, "a migration ran twice, or not at all")
         },
-        Check(name: "a migration that this program does not know is refused") { database in
+        Check(name: "a migration that this program does not know is rejected") { database in
             try await database.migrate([first, second])
             try await expect(.unknownMigration) { try await database.migrate([first]) }
             try await database.migrate([first, second])
@@ -73,7 +73,7 @@ extension SQLConformance {
                 for _ in 0..<3 { group.addTask { try await database.migrate(list) } }
             }
         },
-        Check(name: "an inserted, swapped or doubled migration is refused") { database in
+        Check(name: "an inserted, swapped or duplicated migration is rejected") { database in
             let inserted = SQLMigration("0 new", statements: [])
             try await database.migrate([first, second])
             try await expect(.migrationOrder) { try await database.migrate([inserted, first, second]) }

@@ -121,7 +121,7 @@ private struct Script: Sendable {
         }
     }
 
-    /// Is the naive model: a whole transaction, with a record of its own.
+    /// The reference model: a separate transaction for each call, with its own record.
     func runOnce(_ connection: any SQLConnection) throws -> Bool {
         guard try connection.execute("INSERT INTO done (id) VALUES (\(key)) ON CONFLICT DO NOTHING") == 1 else {
             return false

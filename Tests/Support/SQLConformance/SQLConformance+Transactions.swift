@@ -15,7 +15,7 @@ extension SQLConformance {
             } catch is Refused {}
             try expect(try await count(database) == 0, "the row stayed")
         },
-        Check(name: "constraints are told apart") { database in
+        Check(name: "constraint violations are distinguished") { database in
             try await makeTable(database)
             _ = try await database.transaction { try $0.execute("INSERT INTO people (id, email) VALUES (1, 'a')") }
             let cases: [(SQLError.Code, SQLQuery)] = [
@@ -106,7 +106,7 @@ extension SQLConformance {
                 try await group.waitForAll()
             }
         },
-        Check(name: "a caller cancelled before its turn gets CancellationError and changes nothing") { database in
+        Check(name: "a caller cancelled while waiting gets CancellationError and changes nothing") { database in
             try await makeTable(database)
             let task = Task {
                 withUnsafeCurrentTask { $0?.cancel() }

@@ -1,6 +1,6 @@
 import ApusSQL
 
-/// Where the engines differ by nature, and docs/guides/data/sql.md says what holds.
+/// The inherent differences between the engines, for which docs/guides/data/sql.md defines the behavior.
 extension SQLConformance {
     static let types: [Check] = [
         Check(name: "text is ordered and compared by its bytes") { database in

@@ -78,19 +78,19 @@ extension SQLConformance {
             try await expect(.typeMismatch) { _ = try row?.decode("name", as: String.self) }
             try await expect(.noSuchColumn) { _ = try row?.decode("nome", as: String.self) }
         },
-        Check(name: "what cannot be stored is refused before it is") { database in
+        Check(name: "values that cannot be stored are rejected before they are written") { database in
             try await makeTable(database)
-            let refused: [SQLQuery] = [
+            let rejected: [SQLQuery] = [
                 "INSERT INTO people (id, height) VALUES (1, \(Double.nan))",
                 "INSERT INTO people (id, age) VALUES (1, \(UInt64.max))",
                 "INSERT INTO people (id, name) VALUES (1, \("a\0b"))",
                 "INSERT INTO people (id, name) VALUES (1, \(SQLValue.text("\0")))",
                 "INSERT INTO people (id, height) VALUES (1, \(SQLValue.real(.signalingNaN)))",
             ]
-            for query in refused {
+            for query in rejected {
                 try await expect(.invalidValue) { _ = try await database.transaction { try $0.execute(query) } }
             }
-            try expect(try await count(database) == 0, "a refused row is there")
+            try expect(try await count(database) == 0, "a rejected row is there")
         },
     ]
 }

@@ -1,6 +1,6 @@
 public import ApusSQL
 
-/// What every engine of `SQLDatabase` must do. Run each of `checks` on an empty database of its own.
+/// The behavior that every engine of `SQLDatabase` must have. Run each of `checks` on its own empty database.
 public enum SQLConformance {
     public struct Check: Sendable, CustomStringConvertible {
         public let name: String
@@ -10,7 +10,7 @@ public enum SQLConformance {
         public var description: String { name }
     }
 
-    /// A promise that the engine does not keep.
+    /// A guarantee that the engine has violated.
     public struct Violation: Error, CustomStringConvertible {
         public let description: String
     }

@@ -19,7 +19,7 @@ public final class BackgroundProgram: Sendable {
     public var id: Int32 { process.processIdentifier }
     public var isRunning: Bool { process.isRunning }
 
-    /// What it has written so far, errors included.
+    /// Its output so far, including standard error.
     public var output: String {
         String(decoding: FileManager.default.contents(atPath: folder.file("output")) ?? Data(), as: UTF8.self)
     }

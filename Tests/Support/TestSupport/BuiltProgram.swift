@@ -6,7 +6,7 @@ public enum BuiltProgram {
         public let description: String
     }
 
-    /// The executable `name`: it lies beside the bundle of the tests, or a few folders above.
+    /// Returns the executable `name`, which is next to the test bundle or a few directories above it.
     /// If `APUS_PROGRAMS` names a directory, such as that of the packaged programs, only that directory is searched.
     ///
     /// - Throws: `Missing`.

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import Foundation
 
-/// One process that answers etcd's API. It ends with the last reference to it.
+/// One process that serves etcd's API. It ends with the last reference to it.
 public final class EtcdProcess: Sendable {
     public struct Failure: Error, CustomStringConvertible {
         public let description: String
@@ -11,7 +11,7 @@ public final class EtcdProcess: Sendable {
     public let clientURL: String
     public let clientPort: Int
     public let peerURL: String
-    /// Where it keeps its data.
+    /// The data directory.
     public let dataPath: String
     private let program: EtcdProgram
     private let flags: [String]
@@ -32,7 +32,7 @@ public final class EtcdProcess: Sendable {
         self.flags = flags
     }
 
-    /// Starts the process, with its data of before; it need not be ready when this returns.
+    /// Starts the process with its existing data. It may not be ready when this returns.
     public func start() throws {
         let process = Process()
         process.executableURL = program.url
@@ -43,7 +43,7 @@ public final class EtcdProcess: Sendable {
         process.standardOutput = output
         process.standardError = output
         process.standardInput = FileHandle.nullDevice
-        // What is set for the tests is not for the servers.
+        // The servers must not inherit the settings of the tests.
         process.environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("ETCD") }
         try process.start()
         self.process.withLock { $0 = process }

@@ -1,6 +1,6 @@
 public import Foundation
 
-/// A program that is started with etcd's flags and answers etcd's API.
+/// A program that is started with etcd's flags and serves etcd's API.
 public struct EtcdProgram: Sendable, CustomStringConvertible {
     public struct Missing: Error, CustomStringConvertible {
         public let description: String
@@ -8,7 +8,7 @@ public struct EtcdProgram: Sendable, CustomStringConvertible {
 
     public let description: String
     public let url: URL
-    /// What comes before etcd's flags.
+    /// The arguments before etcd's flags.
     public let arguments: [String]
     /// Flags that make a test faster and that only this program has.
     let quickFlags: [String]

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Servers that answer etcd's API, one or a cluster, on free ports of the loopback and in a temporary folder. They end,
+/// One server or a cluster with etcd's API, on free loopback ports and in a temporary directory. The servers end,
 /// and their data is removed, with the last reference.
 ///
 ///     let server = try await EtcdServer(.etcd())
@@ -15,7 +15,7 @@ public final class EtcdServer: Sendable {
     /// - Parameters:
     ///   - count: members of the cluster.
     ///   - clientScheme: `https` when `flags` set up TLS for clients.
-    ///   - flags: beside those for names, addresses and folders.
+    ///   - flags: in addition to those for names, addresses and directories.
     ///   - waits: false for members that cannot be ready until the test has done something.
     public init(
         _ program: EtcdProgram, count: Int = 1, clientScheme: String = "http", peerScheme: String = "http",

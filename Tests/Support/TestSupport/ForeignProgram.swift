@@ -9,7 +9,7 @@ public struct ForeignProgram: Sendable {
         public init(description: String) { self.description = description }
     }
 
-    /// The folder `Tests`, where programs of ours in other languages are.
+    /// The directory `Tests`, which has our programs in other languages.
     public static let tests = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent()
 
@@ -21,7 +21,7 @@ public struct ForeignProgram: Sendable {
 
     /// - Parameters:
     ///   - words: the program, by its path or as it is found on the path, and its arguments.
-    ///   - folder: where it runs; nil for that of the test.
+    ///   - folder: the working directory; nil for that of the test.
     public init(_ words: [String], in folder: URL? = nil) {
         (self.words, self.folder) = (words, folder)
     }
@@ -41,10 +41,10 @@ public struct ForeignProgram: Sendable {
         return (environment["XDG_CACHE_HOME"] ?? "\(environment["HOME"] ?? "")/.cache") + "/apus/python/\(name)"
     }
 
-    /// Builds a program of Go, into a folder that is used again.
+    /// Builds a Go program, into a directory that is reused.
     ///
     /// - Parameters:
-    ///   - folder: of its source, below `Tests`.
+    ///   - folder: the source directory, relative to `Tests`.
     ///   - environment: such as "GOFLAGS=".
     /// - Returns: its path.
     public static func go(_ folder: String, environment: [String]) throws -> String {
@@ -71,8 +71,8 @@ public struct ForeignProgram: Sendable {
 
     /// Runs it to its end.
     ///
-    /// - Returns: what it wrote, errors included.
-    /// - Throws: `Failed` with that when it did not end with 0.
+    /// - Returns: its output, including standard error.
+    /// - Throws: `Failed` with the output if the exit status is not 0.
     @discardableResult
     public func run(input: String = "") async throws -> String {
         let (status, text) = try await outcome(input: input)
@@ -84,7 +84,7 @@ public struct ForeignProgram: Sendable {
 
     /// As `run`, whatever its status.
     public func outcome(input: String = "") async throws -> (status: Int32, output: String) {
-        // Files hold any length while nobody reads.
+        // Unlike pipes, files hold any amount of output without a reader.
         let files = try TemporaryDirectory()
         try Data(input.utf8).write(to: files.url.appending(path: "input"))
         try Data().write(to: files.url.appending(path: "output"))
@@ -100,14 +100,14 @@ public struct ForeignProgram: Sendable {
             process.terminationHandler = { _ in continuation.resume() }
             do { try process.start() } catch { continuation.resume(throwing: error) }
         }
-        // Not all of it need be text.
+        // The output may not be valid text.
         let bytes = try Data(contentsOf: files.url.appending(path: "output"))
         return (process.terminationStatus, String(decoding: bytes, as: UTF8.self))
     }
 
     /// Runs `body` beside it. It must end when its input does.
     ///
-    /// - Parameter count: of its ports, which it writes into its first line.
+    /// - Parameter count: the number of ports that the program prints in its first line.
     public func serving(ports count: Int = 1, _ body: (_ ports: [Int]) async throws -> Void) async throws {
         let (process, input, output) = (process(), Pipe(), Pipe())
         process.standardInput = input

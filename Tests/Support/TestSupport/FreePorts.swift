@@ -3,10 +3,10 @@ import Foundation
 import NIOCore
 import NIOPosix
 
-/// Ports of the loopback that are free now, for servers that are started again, or know each other's before any has started.
+/// Finds free loopback ports, for servers that restart or must know each other's ports before they start.
 ///
-/// Below those of outgoing connections and of `LoopbackPorts`, which would otherwise take one while its server is down, or lose one.
-/// And no port twice: its twin in UDP stays bound, which tells the tests of other processes.
+/// The range is below those of outgoing connections and `LoopbackPorts`, so neither can take a port while its server is
+/// down. No port is returned twice: the same UDP port stays bound, which reserves it against other test processes.
 public func freePorts(_ count: Int) async throws -> [Int] {
     var ports: [Int] = []
     while ports.count < count {

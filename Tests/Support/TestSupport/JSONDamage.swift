@@ -1,13 +1,13 @@
 public import ApusPrimitives
 
-/// JSON that something has happened to.
+/// Generates corrupted JSON.
 public enum JSONDamage {
     private static let pieces = [
         "{", "}", "[", "]", ",", ":", "\"", "\\", "\\u", "null", "-", "1e999", "0.1", "\n", "\u{0}", "é", "\"id\":",
         "\"2.0\"",
     ].map { Array($0.utf8) }
 
-    /// - Parameter texts: one of these, changed in one to four places.
+    /// - Parameter texts: the originals, one of which is changed at one to four positions.
     public static func bytes(_ texts: [String], using random: inout SeededRandom) -> [UInt8] {
         var bytes = Array(texts.randomElement(using: &random)!.utf8)
         for _ in 0..<Int.random(in: 1...4, using: &random) {

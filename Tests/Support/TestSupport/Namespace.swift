@@ -1,25 +1,25 @@
 import Foundation
 
-/// A network or a table of mounts of its own, which ends with this value or this process. Needs root.
+/// A private network or mount namespace, which ends with this value or this process. Needs root.
 public final class Namespace: Sendable {
     public enum Kind: String, Sendable {
         case net, mount
     }
 
     public let process: Int32
-    /// Runs the command that follows it inside.
+    /// The command prefix that runs a program inside the namespace.
     public let entrance: [String]
     private let life = Pipe()
 
     public init(_ kinds: Kind...) async throws {
         let flags = kinds.map { "--\($0)" }
-        let keeper = ForeignProgram(["unshare"] + flags + ["cat"]).process()
-        keeper.standardInput = life
-        try keeper.start()
-        process = keeper.processIdentifier
+        let holder = ForeignProgram(["unshare"] + flags + ["cat"]).process()
+        holder.standardInput = life
+        try holder.start()
+        process = holder.processIdentifier
         entrance = ["nsenter"] + flags + ["--target", "\(process)"]
         try await eventually {
-            guard keeper.isRunning else { throw ForeignProgram.Failed(description: "unshare needs root") }
+            guard holder.isRunning else { throw ForeignProgram.Failed(description: "unshare needs root") }
             return (try? String(contentsOfFile: "/proc/\(process)/comm", encoding: .utf8)) == "cat\n"
         }
     }

@@ -1,8 +1,8 @@
 import Foundation
 
-/// The socket at which systemd hears from a service of `Type=notify`.
+/// The socket on which systemd receives notifications from a service of `Type=notify`.
 public final class NoticeSocket {
-    /// As `NOTIFY_SOCKET` has it.
+    /// The value for `NOTIFY_SOCKET`.
     public let name: String
     private let descriptor: Int32
 
@@ -21,7 +21,7 @@ public final class NoticeSocket {
         guard result == 0 else { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
     }
 
-    /// What was said next; nil when nothing was.
+    /// Returns the next notification, or nil if there is none.
     public func next() -> String? {
         var bytes = [UInt8](repeating: 0, count: 4_096)
         let count = recv(descriptor, &bytes, bytes.count, 0)

@@ -8,9 +8,9 @@ public struct OTLPCollector: Sendable {
         public let attributes: [String: String]
         public let resource: [String: String]?
         public let trace, span, parent, error: String?
-        /// Of a span; the severity of a log line.
+        /// The kind of a span, or the severity of a log line.
         public let kind: Int?
-        /// Of a series; the second of an attempt.
+        /// The value of a series, or the time of an attempt in seconds.
         public let value: Double?
     }
 
@@ -21,7 +21,7 @@ public struct OTLPCollector: Sendable {
         .python("collector.py", arguments, packages: "otlp", in: "Services/Peers/OTLP")
     }
 
-    /// - Parameter answers: to the first requests with spans; the script lists them.
+    /// - Parameter answers: the responses to the first requests with spans; the script lists the choices.
     public static func with(answers: [String] = [], _ body: (OTLPCollector) async throws -> Void) async throws {
         let folder = try TemporaryDirectory()
         try await program([folder.url.path] + answers).serving(ports: 2) { ports in

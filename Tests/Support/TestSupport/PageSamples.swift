@@ -2,8 +2,8 @@ import Foundation
 
 /// Samples of the pages in docs/, and the code that they are copied from.
 public enum PageSamples {
-    /// What stands in the file at `path`, from the repository's root, between lines that are `start` and `end`: without these
-    /// and without common indentation.
+    /// Returns the excerpts between the marker lines `start` and `end`, without the markers and common indentation.
+    /// `path` is relative to the repository's root.
     public static func blocks(of path: String, from start: String, to end: String) throws -> [String] {
         var (blocks, block): ([String], [Substring]?) = ([], nil)
         let text = try String(contentsOf: ForeignProgram.repository.appending(path: path), encoding: .utf8)

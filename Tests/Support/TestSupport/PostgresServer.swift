@@ -1,11 +1,11 @@
 import ApusPrimitives
 import Foundation
 
-/// A real PostgreSQL on a free port, in a folder of its own; both end with this value or this process.
+/// A real PostgreSQL on a free port, in its own directory; both end with this value or this process.
 ///
 /// It is the one on the `PATH`, else Debian's newest. The user `postgres` needs no password; all others do.
 public final class PostgresServer: Sendable {
-    /// For tests that do it no harm.
+    /// A shared server, for tests that do not disrupt it.
     public static var shared: PostgresServer { get async throws { try await first.value } }
 
     /// The tests of a whole area share it, and a pool that one of them leaves open keeps its connections for a minute.
@@ -17,7 +17,8 @@ public final class PostgresServer: Sendable {
         #"command -v initdb >/dev/null || PATH=$(ls -dv /usr/lib/postgresql/*/bin | tail -1):$PATH; export LC_ALL=C"#
     /// Copies a template that all processes share, which takes a tenth of the time of `initdb`.
     ///
-    /// Apus tells servers apart by the system identifier, with which `pg_control` begins. So each copy gets a random one,
+    /// Apus identifies servers by the system identifier, with which `pg_control` begins. So each copy gets a random
+    /// one,
     /// and `pg_resetwal` writes a checksum and a log that match it.
     private static let creation = """
         create="initdb -U postgres -A trust -E UTF8 -N --wal-segsize=1"
@@ -46,7 +47,7 @@ public final class PostgresServer: Sendable {
     /// - Parameters:
     ///   - settings: lines of `postgresql.conf`.
     ///   - primary: makes this one its streaming replica.
-    ///   - disk: the folder above its own.
+    ///   - disk: the parent of its directory.
     public init(
         _ settings: [String] = [], replicating primary: PostgresServer? = nil, host: String = "127.0.0.1",
         in namespace: Namespace? = nil, disk: String = "/tmp"
@@ -59,7 +60,7 @@ public final class PostgresServer: Sendable {
         (self.host, self.namespace) = (host, namespace)
         port = try await freePorts(1)[0]
         folder = "\(disk)/apus-\(UUID().uuidString)"
-        // PostgreSQL refuses to run as root.
+        // PostgreSQL does not run as root.
         let user = getuid() == 0 ? ["setpriv", "--reuid=nobody", "--regid=65534", "--clear-groups"] : []
         launcher = (namespace?.entrance ?? []) + user
         let sweeper = ForeignProgram(words("cat; pg_ctl stop -D . -m immediate >/dev/null 2>&1 || :; rm -rf \(folder)"))
@@ -82,7 +83,7 @@ public final class PostgresServer: Sendable {
     }
 
     deinit {
-        // Killed, it would leave its shared memory behind.
+        // If it were killed, it would leave its shared memory behind.
         if let program = program.withLock({ $0 }) { Task { try await program.end(SIGQUIT) } }
         try? life.fileHandleForWriting.close()
     }
@@ -105,7 +106,7 @@ public final class PostgresServer: Sendable {
             in: .newlines)
     }
 
-    /// Runs a shell script in its folder, as its user.
+    /// Runs a shell script in its directory, as its user.
     @discardableResult
     public func run(_ script: String, input: String = "") async throws -> String {
         try await ForeignProgram(words(script)).run(input: input)
@@ -124,7 +125,7 @@ public final class PostgresServer: Sendable {
     public func kill() async throws {
         guard let running = program.withLock({ $0 }) else { return }
         try await run("kill -STOP \(running.id); pkill -KILL -P \(running.id) || :")
-        // One that is still dying has the shared memory, and would keep the next start out.
+        // A process that is still exiting holds the shared memory, which would make the next start fail.
         try await eventually { try await run("ps -o state= --ppid \(running.id) | grep -v Z || :").isEmpty }
         try await running.end(SIGKILL)
     }

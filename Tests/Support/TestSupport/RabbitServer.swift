@@ -10,7 +10,7 @@ public final class RabbitServer: Sendable {
         case newest
     }
 
-    /// For tests that do it no harm, or heal it again.
+    /// A shared node, for tests that do not disrupt it, or that restore it afterwards.
     public static func shared() async throws -> RabbitServer { try await first.value }
 
     private static let first = Task { try await RabbitServer(.oldest) }

@@ -40,7 +40,7 @@ public enum RawFrames {
         headers(path, stream: stream) + frame(0, flags: 1, stream: stream, body)
     }
 
-    /// The frames in `bytes`, by type and flags; what is not whole is left out.
+    /// Returns the type and flags of the complete frames in `bytes`.
     public static func parse(_ bytes: [UInt8]) -> [(type: UInt8, flags: UInt8, stream: UInt32, payload: [UInt8])] {
         var frames: [(UInt8, UInt8, UInt32, [UInt8])] = []
         var at = 0

@@ -30,7 +30,7 @@ public struct RedisDeployment: Sendable {
         }
     }
 
-    /// For tests that do it no harm.
+    /// A shared deployment, for tests that do not disrupt it.
     public static func shared(_ kind: Kind) async throws -> RedisDeployment {
         guard let lazy = kept[kind] else { throw CancellationError() }
         return try await lazy.get()
@@ -89,7 +89,7 @@ public struct RedisDeployment: Sendable {
         for (index, server) in servers.enumerated() {
             try await server.cli("CLUSTER", "SET-CONFIG-EPOCH", "\(index + 1)")
         }
-        // Each meets each, because gossip is slow.
+        // Introduce every pair of nodes, because gossip is slow.
         for (index, server) in servers.enumerated() {
             let bus = String(try await server.cli("CONFIG", "GET", "cluster-port").split(separator: "\n")[1])
             for other in servers[..<index] {

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import Foundation
 
-/// A real Redis on a free port, in a folder of its own; both end with this value or this process.
+/// A real Redis on a free port, in its own directory; both end with this value or this process.
 public final class RedisServer: Sendable {
     public let port: Int
     public let folder: TemporaryDirectory
@@ -43,7 +43,7 @@ public final class RedisServer: Sendable {
         try? FileManager.default.removeItem(atPath: folder.file("pid"))
     }
 
-    /// A paused server accepts connections, and answers nothing.
+    /// A paused server accepts connections, but never responds.
     public func setPaused(_ isPaused: Bool) {
         if let id = program.withLock({ $0?.id }) { Foundation.kill(id, isPaused ? SIGSTOP : SIGCONT) }
     }

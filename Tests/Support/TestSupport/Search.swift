@@ -30,6 +30,6 @@ public enum Search {
         return seeds(slice, among: (1...all).map { isRandom ? UInt64.random(in: 0...UInt64.max) : UInt64($0) })
     }
 
-    /// How many, of what has no seed of its own.
+    /// Returns the number of iterations of a search that has no seeds.
     public static func count(_ slice: Int, of all: Int) -> Int { isWhole ? all : slice }
 }

@@ -1,4 +1,4 @@
-/// What nodes show each other: certificates of one authority, for both directions.
+/// Certificates for mutual TLS between nodes, all from one authority.
 extension TestCertificates {
     public static let nodeAuthority = """
         -----BEGIN CERTIFICATE-----

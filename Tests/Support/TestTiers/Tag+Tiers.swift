@@ -1,6 +1,6 @@
 public import Testing
 
-/// The tags with which a test or a suite tells `scripts/test` when and how to run it. A test has the tags of its suites too.
+/// The tags that determine when and how `scripts/test` runs a test. A test also has the tags of its suites.
 /// Without a tier, it is part of `make test`, where it can start only the programs that `make run` needs.
 extension Tag {
     /// Runs in `make test-system`, which has the servers and clients that `scripts/prepare test` installs.

@@ -54,7 +54,7 @@ struct AdmissionQueueTests {
         }
     }
 
-    @Test func `clients take turns, and the requests of each keep their order`() {
+    @Test func `clients are served round-robin, and the requests of each keep their order`() {
         let bench = Bench()
         bench.add(["a1", "a2", "a3", "b1", "b2", "c1"])
         #expect(bench.drain() == ["a1", "b1", "c1", "a2", "b2", "a3"])

@@ -21,7 +21,7 @@ final class AdmissionSimulation {
         var buyers = 0
         /// Visitors arrive whatever the load, and give up after two seconds.
         var visitorsPerSecond = 0
-        /// The number of clients that the queue can tell apart.
+        /// The number of clients that the queue can distinguish.
         var clients = Int.max
         var keepsConnections = true
         var maxWaiting = 4_096

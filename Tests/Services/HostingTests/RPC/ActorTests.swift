@@ -86,7 +86,7 @@ distributed actor Till {
         }
     }
 
-    @Test func `all callers of a key meet one actor`() async throws {
+    @Test func `all callers of a key reach the same actor`() async throws {
         try await Fleet.run { fleet in
             let made = Locked(0)
             for id in ["a", "b", "c"] { try await start(id, in: fleet) { made.withLock { $0 += 1 } } }
@@ -113,7 +113,7 @@ distributed actor Till {
         }
     }
 
-    @Test func `an actor that moves away and back during a call does not get a twin`() async throws {
+    @Test func `an actor that moves and returns during a call is not duplicated`() async throws {
         try await Fleet.run { fleet in
             let latch = Latch()
             try await start("a", in: fleet) { try await latch.wait() }
@@ -125,13 +125,13 @@ distributed actor Till {
             let registry = ServiceRegistry(store: fleet.store, logger: .silent)
             try await registry.register(other)
             try await eventually { till.actorSystem.owner(of: till.id)?.id == "b" }
-            // Refused by "a", which has then seen the move.
+            // Instance "a" rejects the call, which shows that it has seen the move.
             _ = try? await client.call(
                 ActorCall.method, .init(address: till.id, target: add, arguments: []), of: "tills", by: .frames)
             try await registry.deregister(other)
             try await eventually { till.actorSystem.owner(of: till.id)?.id == "a" }
-            let refusal = await #expect(throws: Problem.self) { try await till.add(1) }
-            #expect(refusal?.extensions["policy"] == "actor-placement" && latch.arrived == 1)
+            let rejection = await #expect(throws: Problem.self) { try await till.add(1) }
+            #expect(rejection?.extensions["policy"] == "actor-placement" && latch.arrived == 1)
             latch.open()
             #expect(try await slow == 1)
             #expect(try await till.add(1) == 1)
@@ -193,7 +193,7 @@ distributed actor Till {
         }
     }
 
-    @Test func `a method of another type, a wrong argument and a foreign key are refused`() async throws {
+    @Test func `a method of another type, a wrong argument and a foreign key are rejected`() async throws {
         try await Fleet.run { fleet in
             try await start("a", in: fleet)
             let till = try tills(1, fleet)[0]
@@ -215,10 +215,10 @@ distributed actor Till {
             }
             let stray = ActorCall(
                 address: .init(service: "others", type: till.id.type, key: "0"), target: add, arguments: [])
-            let refusal = await #expect(throws: Problem.self) {
+            let rejection = await #expect(throws: Problem.self) {
                 try await client.call(ActorCall.method, stray, of: "tills", by: .frames)
             }
-            #expect(refusal?.extensions["policy"] == "actor-placement")
+            #expect(rejection?.extensions["policy"] == "actor-placement")
         }
     }
 }

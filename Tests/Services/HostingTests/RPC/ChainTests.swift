@@ -19,8 +19,7 @@ import Testing
         }
     }
 
-    @Test func `a service that closes is given up before a client that closed earlier and may still read`() async throws
-    {
+    @Test func `a disconnected service is cancelled before an earlier client that may still read`() async throws {
         let (latch, stopped) = (Latch(), Locked<[Int]>([]))
         let service = RPCService("Chain") { service in
             service.on(RPCMethod<Int, Int>("Chain.Wait", rest: "GET /{number}")) { number in
@@ -42,7 +41,7 @@ import Testing
     }
 
     private func run(_ fleet: Fleet, _ wires: [RPCWire], byDeadline: Bool, inProcess: Bool) async throws {
-        let (time, trace, patience) = (ManualTime(), TraceContext.root(), Duration.seconds(600))
+        let (time, trace, timeout) = (ManualTime(), TraceContext.root(), Duration.seconds(600))
         let (begun, stopped) = (Locked<[Bool]>([]), Locked<[MonotonicTime]>([]))
         // The gRPC client reads deadlines by the machine's clock.
         time.advance(by: TimeSource.continuous.now() - .zero)
@@ -53,7 +52,7 @@ import Testing
                     let left = Deadline.current?.remaining(at: TimeSource.continuous.now())
                     let hasContext =
                         TraceContext.current?.traceID == trace.traceID && RequestPriority.current == .critical
-                        && left.map { $0 <= patience } == true
+                        && left.map { $0 <= timeout } == true
                     begun.withLock { $0.append(hasContext) }
                     defer { stopped.withLock { $0.append(time.now) } }
                     while link == 2 { try await time.source.sleep(for: .milliseconds(10)) }
@@ -66,7 +65,7 @@ import Testing
         let call = TraceContext.$current.withValue(trace) {
             RequestPriority.$current.withValue(.critical) {
                 Task {
-                    try await Deadline(after: patience, from: time.now).run(on: time.source) {
+                    try await Deadline(after: timeout, from: time.now).run(on: time.source) {
                         try await first.call(Self.work, 1, of: "link0", by: wires[0])
                     }
                 }
@@ -74,11 +73,11 @@ import Testing
         }
         try await eventually { begun.withLock { $0.count } == 3 }
         #expect(stopped.withLock { $0.isEmpty })
-        if byDeadline { time.advance(by: patience) } else { call.cancel() }
+        if byDeadline { time.advance(by: timeout) } else { call.cancel() }
         let gaveUp = time.now
         time.advance(by: .milliseconds(50))
         await #expect(throws: (any Error).self) { try await call.value }
-        // The clock stands from here on, and the hosts' own timeouts are far: only the caller's leaving can stop them.
+        // The clock is now stopped and the hosts' timeouts are long, so only the caller giving up can stop them.
         try await eventually { stopped.withLock { $0.count } == 3 }
         #expect(stopped.withLock { $0 }.allSatisfy { $0 - gaveUp <= .milliseconds(50) })
         #expect(begun.withLock { $0 } == [true, true, true])

@@ -7,7 +7,7 @@ import ApusResilience
 import TestSupport
 import Testing
 
-/// Calls by frames to a name in the registry: the same through a socket and within the process.
+/// Calls by frames to a registered service, which behave the same through a socket and within the process.
 @Suite(.timeLimit(.minutes(2))) struct FrameHostTests {
     private static let wait = RPCMethod<Int, Int>("Test.Wait")
     private static let twice = RPCStreamingMethod<Int, Int>("Test.Twice", streaming: .output)
@@ -32,7 +32,7 @@ import Testing
         func encode(to encoder: any Encoder) throws { try count.withLock { $0 }.encode(to: encoder) }
     }
 
-    @Test(arguments: [false, true]) func `a handler cannot change what its caller has`(inProcess: Bool) async throws {
+    @Test(arguments: [false, true]) func `a handler cannot mutate its caller's values`(inProcess: Bool) async throws {
         let raise = RPCMethod<[String: Tally], Int>("Test.Raise")
         try await Fleet.run { fleet in
             try await fleet.start(
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true]) func `the host's limit and deadline hold`(inProcess: Bool) async throws {
+    @Test(arguments: [false, true]) func `the host's limit and deadline apply`(inProcess: Bool) async throws {
         let latch = Latch()
         try await Fleet.run { fleet in
             try await fleet.start("narrow", service(latch)) { $0.maxConcurrentRequests = 1 }
@@ -134,16 +134,16 @@ import Testing
         }
     }
 
-    @Test(arguments: [RPCWire.frames, .grpc]) func `a refusal that a handler passes on does not repeat its call`(
+    @Test(arguments: [RPCWire.frames, .grpc]) func `a rejection that a handler relays does not cause a retry`(
         wire: RPCWire
     ) async throws {
         let handled = Locked(0)
         let passing = RPCService("Test") { service in
             service.on(Self.wait) { _ in
                 handled.withLock { $0 += 1 }
-                var refusal = GRPCError(.unavailable, "full")
-                refusal.metadata.add("1", for: ServiceResponse.unprocessedHeader)
-                throw refusal
+                var rejection = GRPCError(.unavailable, "full")
+                rejection.metadata.add("1", for: ServiceResponse.unprocessedHeader)
+                throw rejection
             }
         }
         try await Fleet.run { fleet in

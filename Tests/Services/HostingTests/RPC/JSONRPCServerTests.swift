@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func `other calls go on after one that is wrong`() async throws {
+    @Test func `other calls continue after an invalid one`() async throws {
         try await Self.run { connection, _ in
             for wrong in [#"{"a":"b"# + "\n", "{]", "[]", Self.call(1, "Nope"), Self.call(1, "Divide", "[1,0]")] {
                 let before = Self.lines(connection).count
@@ -58,7 +58,7 @@ import Testing
     }
 
     @Test(arguments: [HostBench.text("POST", "/", headers: "Content-Length: 99\r\n"), "\u{16}\u{3}\u{1}"])
-    func `another protocol gets an error and the end`(greeting: String) async throws {
+    func `another protocol gets an error and is disconnected`(greeting: String) async throws {
         try await Self.run { connection, _ in
             try await connection.send(greeting + Self.call(1))
             try await connection.waitUntilClosed()
@@ -67,7 +67,7 @@ import Testing
         }
     }
 
-    @Test func `a text that is too long gets an error and the end`() async throws {
+    @Test func `a text that is too long gets an error and closes the connection`() async throws {
         try await Self.run(changing: { $0.maxBodyBytes = 1_024 }) { connection, _ in
             try await connection.send("[" + String(repeating: " ", count: 2_000))
             try await connection.waitUntilClosed()
@@ -75,7 +75,7 @@ import Testing
         }
     }
 
-    @Test func `who has sent everything gets all answers`() async throws {
+    @Test func `a client that half-closes gets all responses`() async throws {
         try await Self.run { connection, _ in
             try await connection.send(Self.call(1) + Self.call(2) + "{")
             try await connection.finishSending()
@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    /// Whole and damaged texts in pieces of any length: each stream ends, and another connection has its answers meanwhile.
+    /// Sends valid and damaged texts in chunks of any length. Each stream ends, and another connection keeps working.
     @Test(arguments: Search.seeds(2, of: 1...200))
     func `damaged streams do no harm`(seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    /// Each call answers 64 KiB, and the client takes none of it: so many calls begin as may be under way, and not one more.
+    /// Each response has 64 KiB and the client reads none, so no more calls start than the limit of calls in flight.
     @Test func `a client that stops reading is not read from`() async throws {
         let begun = Locked(0)
         let service = RPCService("Long") { service in
@@ -121,7 +121,7 @@ import Testing
         }
         try await Self.run(service) { _, port in
             let deaf = try await RawConnection.connect(port: port, reads: false)
-            // Sockets take some MiB of answers; the texts themselves do not fit into them.
+            // Socket buffers hold a few MiB of responses, but not all of the requests.
             let padding = String(repeating: " ", count: 10_000)
             let sending = Task {
                 while !Task.isCancelled {
@@ -129,7 +129,7 @@ import Testing
                 }
             }
             var last = -1
-            // It has stopped when nothing more is begun while a hundred other calls are answered.
+            // The server has stopped reading if it starts no further call while a hundred other calls complete.
             try await eventually {
                 let now = begun.withLock { $0 }
                 defer { last = now }
@@ -147,7 +147,7 @@ import Testing
         }
     }
 
-    @Test func `the calls of a client that went away end with their timeout`() async throws {
+    @Test func `the calls of a disconnected client end with their timeout`() async throws {
         let latch = Latch()
         let service = RPCService("Slow") { service in
             service.on(RPCMethod<NoContent, NoContent>("Slow.Wait")) { _ in
@@ -163,7 +163,7 @@ import Testing
         }
     }
 
-    @Test func `a graceful stop waits for the calls under way`() async throws {
+    @Test func `a graceful stop waits for the calls in flight`() async throws {
         let latch = Latch()
         let service = RPCService("Slow") { service in
             service.on(RPCMethod<NoContent, Int>("Slow.Wait")) { _ in

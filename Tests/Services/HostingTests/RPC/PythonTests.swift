@@ -43,8 +43,8 @@ import Testing
                 try await client.call(Arith.divide, Factors(a: a, b: b), of: "python", by: .jsonRPC)
             }
             #expect(try await divide(17, 5) == Quotient(quotient: 3, remainder: 2))
-            let refused = try await #require(throws: Problem.self) { try await divide(1, 0) }
-            #expect((refused.status, refused.detail) == (409, "Division by zero"))
+            let rejected = try await #require(throws: Problem.self) { try await divide(1, 0) }
+            #expect((rejected.status, rejected.detail) == (409, "Division by zero"))
             let negative = try await #require(throws: Problem.self) { try await divide(-1, 1) }
             #expect((negative.status, negative.extensions["data"]) == (422, "a is negative"))
             let unknown = try await #require(throws: Problem.self) {

@@ -7,7 +7,7 @@ import Testing
 
 /// A host of declared services: REST, JSON-RPC and their description beside routes of the router.
 @Suite struct RPCHostTests {
-    @Test func `a method is a route of REST`() async throws {
+    @Test func `a method has a REST route`() async throws {
         try await HostBench.run(rpc: [arith]) { bench in
             let product = try await bench.post("/Arith/Multiply", #"{"a":6,"b":7}"#)
             #expect(product.status == 200)
@@ -56,7 +56,7 @@ import Testing
         }
     }
 
-    @Test func `middleware of the router is for methods, too`() async throws {
+    @Test func `the router's middleware also applies to methods`() async throws {
         try await HostBench.run(
             rpc: [arith],
             routes: { router in

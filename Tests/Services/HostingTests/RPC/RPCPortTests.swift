@@ -26,7 +26,7 @@ import Testing
         }
     }
 
-    @Test func `a client calls by every wire`() async throws {
+    @Test func `a client calls by every protocol`() async throws {
         try await Self.run { bench, client, port in
             let metadata = try #require(bench.directory.instances(of: "arith").first).metadata
             #expect(
@@ -58,10 +58,10 @@ import Testing
         (#"{"method":"Arith.Multiply","params":[{"a":6,"b":7}],"id":1}"#, #"{"id":1,"result":42,"error":null}"#),
         ("GET / HTTP/1.1\r\nHost: x\r\n\r\n", "HTTP/1.0 405 Method Not Allowed"),
     ])
-    func `the first bytes tell what a connection speaks`(request: String, answer: String) async throws {
+    func `the first bytes identify the protocol of a connection`(request: String, answer: String) async throws {
         try await Self.run { _, _, port in
             let connection = try await RawConnection.connect(port: port)
-            // In two parts, so that the first does not tell.
+            // Sent in two parts, so that the first is not enough to identify the protocol.
             try await connection.send(String(request.prefix(9)))
             try await connection.send(String(request.dropFirst(9)))
             try await eventually { connection.receivedText.hasPrefix(answer) }
@@ -70,7 +70,7 @@ import Testing
     }
 
     @Test(arguments: RPCWire.allCases)
-    func `the policy of the host admits calls of every wire`(wire: RPCWire) async throws {
+    func `the host's policy applies to calls of every protocol`(wire: RPCWire) async throws {
         let limit = RateLimiter.Configuration(permits: 1, per: .seconds(3_600))
         try await Self.run(changing: { $0.rateLimit = limit }) { _, client, _ in
             func multiply() async throws -> Int {
@@ -103,7 +103,7 @@ import Testing
         }
     }
 
-    @Test func `streams are admitted, and take no place of other calls`() async throws {
+    @Test func `streams pass admission, and hold no permit`() async throws {
         let latch = Latch()
         let wait = RPCStreamingMethod<Int, Int>("Slow.Wait", streaming: .both)
         let quick = RPCMethod<Int, Int>("Slow.Quick")
@@ -134,7 +134,7 @@ import Testing
         }
     }
 
-    @Test func `a host without the port says so`() async throws {
+    @Test func `calling a host without the port gives a clear error`() async throws {
         try await HostBench.run("arith", rpc: [arith]) { bench in
             try await eventually { !bench.directory.instances(of: "arith").isEmpty }
             #expect(try await bench.host.boundRPCAddress == nil)

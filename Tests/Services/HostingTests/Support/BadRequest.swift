@@ -75,7 +75,7 @@ enum BadRequest {
         String(repeating: "[", count: 10_000), String(repeating: "x", count: 20_000),
         "GET /api HTTP/1.1\r\nHost: a\r\n\r\n",
     ]
-    /// A request in a request: two readers that disagree about the length would see two.
+    /// A request smuggled in a request: parsers that disagree about the length would see two.
     private static let smuggled = [
         "POST /api HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\nGET /x",
         "POST /api HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\nContent-Length: 44\r\n\r\n0\r\n\r\nGET /api HTTP/1.1\r\n",

@@ -34,7 +34,7 @@ final class Fleet: Sendable {
         ServiceClient(directory: directory, settings: Self.settings(inProcess: inProcess), time: time, logger: .silent)
     }
 
-    /// Returns once the directory has it.
+    /// Returns once the host is in the directory.
     func start(
         _ name: String, id: String? = nil, _ rpc: RPCService, services: [any Service] = [],
         changing: (inout HostSettings) -> Void = { _ in }
@@ -50,14 +50,14 @@ final class Fleet: Sendable {
         try await eventually { directory.instances(of: name).contains { $0.id == host.id } }
     }
 
-    /// What SIGTERM does; returns at its end.
+    /// Shuts a host down gracefully, as SIGTERM does, and waits for it.
     func stop(_ id: String) async throws {
         let host = running.withLock { $0[id] }
         await host?.group.triggerGracefulShutdown()
         try await host?.task.value
     }
 
-    /// It stays registered.
+    /// Kills a host, which stays registered.
     func kill(_ id: String) async {
         let task = running.withLock { $0[id]?.task }
         task?.cancel()

@@ -1,7 +1,7 @@
 import ApusCoordination
 import ApusKV
 
-/// A store whose deletions wait for a latch, so that a test can look at what happens meanwhile.
+/// A store whose deletions wait for a latch, so that a test can inspect the state in between.
 struct GatedStore: CoordinationStore {
     let base: EmbeddedStore
     let deletions: Latch

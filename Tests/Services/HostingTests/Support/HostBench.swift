@@ -26,8 +26,8 @@ struct HostBench: Sendable {
     /// Starts the host, runs `body`, and cancels whatever still runs.
     ///
     /// - Parameters:
-    ///   - front: what the host gets for a store, made of the real one.
-    ///   - changing: settings other than the defaults.
+    ///   - front: wraps the real store for the host.
+    ///   - changing: changes the default settings.
     static func run(
         _ name: String = "demo", id: String? = "demo-1",
         front: (EmbeddedStore) -> any CoordinationStore = { $0 },
@@ -72,7 +72,7 @@ struct HostBench: Sendable {
         }
     }
 
-    /// What SIGTERM does.
+    /// Begins a graceful shutdown, as SIGTERM does.
     func stop() async {
         await group.triggerGracefulShutdown()
     }
@@ -124,7 +124,7 @@ extension Logger {
     static let silent = Logger(label: "silent") { _ in SwiftLogNoOpLogHandler() }
 }
 
-/// Holds handlers until a test lets them go on, or until they are cancelled.
+/// Blocks handlers until a test releases them, or until they are cancelled.
 final class Latch: Sendable {
     private struct State {
         var isOpen = false
@@ -134,9 +134,9 @@ final class Latch: Sendable {
 
     private let state = Locked(State())
 
-    /// How many have come to `wait`.
+    /// The number of handlers that have called `wait`.
     var arrived: Int { state.withLock { $0.arrived } }
-    /// How many did not wait to the end.
+    /// The number of handlers that were cancelled while waiting.
     var cancelled: Int { state.withLock { $0.cancelled } }
 
     func open() { state.withLock { $0.isOpen = true } }
@@ -153,7 +153,7 @@ final class Latch: Sendable {
 }
 
 extension RawResponse {
-    /// The problem of an error answer, checked against RFC 9457 as far as every error of a host keeps it.
+    /// Returns the problem of an error response, and checks the parts of RFC 9457 that all errors of a host follow.
     func problem(
         _ status: Int, sourceLocation: SourceLocation = #_sourceLocation
     ) throws -> Problem {

@@ -1,6 +1,6 @@
 import Foundation
 
-/// What this process takes of the machine, for tests that look for leaks.
+/// The resource usage of this process, for tests that detect leaks.
 enum Resources {
     private struct Unknown: Error {}
 

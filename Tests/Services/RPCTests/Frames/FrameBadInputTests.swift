@@ -12,7 +12,7 @@ import Testing
         var children: [Tree]
     }
 
-    @Test func `a bad call gets its error, and the others on the connection go on`() async throws {
+    @Test func `a bad call gets its error, and the others on the connection continue`() async throws {
         let plant = RPCMethod<Tree, Int>("Test.Plant")
         let head = FrameCallHead("Test.Plant", on: .continuous)
         let bad: [(payload: ByteBuffer, status: Int, field: JSONValue?)] = [
@@ -48,7 +48,7 @@ import Testing
         (FrameBench.bytes([Frame(.call, 2), Frame(.call, 2)]), "follows"),
         (FrameBench.bytes([Frame(.hello, 1)]), "hello"),
     ])
-    func `what is not frames ends the connection with the reason`(bytes: [UInt8], reason: String) async throws {
+    func `input that is not frames ends the connection with the reason`(bytes: [UInt8], reason: String) async throws {
         try await FrameBench.run { bench, _ in
             let connection = try await RawConnection.connect(port: bench.port)
             try await connection.send(bytes)
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func `a client that ignores its credit is refused`() async throws {
+    @Test func `a client that ignores its credit is rejected`() async throws {
         try await FrameBench.run(changing: { $0.maxCalls = 1 }) { bench, _ in
             let connection = try await RawConnection.connect(port: bench.port)
             let open = Frame(.open, 1, FrameCallHead("Test.Sum", on: .continuous).encoded())
@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    @Test func `a caller that stops reading is cut off`() async throws {
+    @Test func `a caller that stops reading is disconnected`() async throws {
         try await FrameBench.run(changing: { $0.stalledOutputTimeout = .milliseconds(100) }) { bench, client in
             let connection = try await RawConnection.connect(port: bench.port, reads: false)
             try await connection.send(FrameBench.bytes([FrameBench.call(1, "Test.Wait", 1)]))
@@ -89,7 +89,7 @@ import Testing
         }
     }
 
-    @Test func `an answer that is too long fails its call alone`() async throws {
+    @Test func `a response that is too long fails only its call`() async throws {
         try await FrameBench.run(changing: { $0.maxMessageBytes = 1_000 }) { _, client in
             let problem = await #expect(throws: Problem.self) { try await client.call(FrameBench.fill, 1_000) }
             #expect(problem?.status == 502)
@@ -99,7 +99,7 @@ import Testing
     }
 
     @Test(arguments: Search.seeds(4, of: 1...2_000))
-    func `damaged frames read the same however they are cut, within the bound`(seed: UInt64) throws {
+    func `damaged frames parse the same however they are split, within the memory limit`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let whole = FrameBench.bytes([
             try FrameBench.call(1, "Test.Plant", Tree(name: "oak", children: [Tree(name: "é", children: [])])),

@@ -9,7 +9,7 @@ import TestSupport
 /// A server of frames on a port of its own, for one test.
 struct FrameBench: Sendable {
     static let double = RPCMethod<Int, Int>("Test.Double")
-    /// Answers with so many bytes.
+    /// Responds with the requested number of bytes.
     static let fill = RPCMethod<Int, [UInt8]>("Test.Fill")
     /// These two wait until `gate` opens; the second reads nothing meanwhile.
     static let wait = RPCMethod<Int, Int>("Test.Wait")

@@ -26,7 +26,7 @@ import Testing
         }
     }
 
-    @Test func `values arrive as they were sent, also those that protobuf cannot have`() async throws {
+    @Test func `values arrive as they were sent, including those that protobuf cannot represent`() async throws {
         try await echo(Data(repeating: 3, count: 1_000_000))
         try await echo([UInt8]())
         try await echo(ByteBuffer(string: "swift"))
@@ -48,14 +48,14 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `calls beyond the credit wait, and those beyond the queue are refused`(onLoop: Bool) async throws {
+    func `calls beyond the credit wait, and those beyond the queue are rejected`(onLoop: Bool) async throws {
         try await FrameBench.run(changing: { ($0.maxCalls, $0.handlersOnEventLoop) = (4, onLoop) }) { bench, client in
             _ = try await client.call(FrameBench.double, 1)
             try await withThrowingTaskGroup(of: Int.self) { group in
                 for _ in 0..<9 { group.addTask { try await client.call(FrameBench.wait, 1) } }
                 let first = await group.nextResult()
-                let refusal = #expect(throws: Problem.self) { try first?.get() }
-                #expect(refusal?.status == 503 && refusal?.isBeforeWork == true)
+                let rejection = #expect(throws: Problem.self) { try first?.get() }
+                #expect(rejection?.status == 503 && rejection?.isBeforeWork == true)
                 try await bench.untilWaiting(4)
                 bench.gate.send()
                 #expect(try await group.reduce(0, +) == 8)
@@ -93,7 +93,7 @@ import Testing
         }
     }
 
-    @Test func `a stream that nobody reads holds its sender and no other call`() async throws {
+    @Test func `an unread stream blocks its sender and no other call`() async throws {
         let (sent, window) = (Locked(0), FrameStream.window / FrameStream.leastCost)
         try await FrameBench.run { bench, client in
             async let total = client.call(FrameBench.sum) { numbers in

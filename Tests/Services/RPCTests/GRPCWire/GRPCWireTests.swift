@@ -51,7 +51,7 @@ import Testing
         }
     }
 
-    @Test func `bad messages are answered with the name of the field, and the connection goes on`() async throws {
+    @Test func `bad messages get an error with the field's name, and the connection stays open`() async throws {
         try await GRPCNumbers.calling { client in
             let wrong: [([UInt8], String)] = [
                 ([8], "a"), ([8, 1, 18, 1, 0], "b"), ([10, 0xFF, 1], "a"), ([0x0F], "a"),
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    @Test func `a method that takes one message refuses none`() async throws {
+    @Test func `a method that takes one message rejects an empty stream`() async throws {
         try await GRPCNumbers.calling { client in
             let none = await #expect(throws: Problem.self) {
                 try await client.call(GRPCNumbers.count) { _ in

@@ -21,7 +21,7 @@ extension Google_Protobuf_Duration: @retroactive Codable {}
     }
     private static let seconds = Google_Protobuf_Duration.with { $0.seconds = 21 }
 
-    @Test func `they go as they are`() async throws {
+    @Test func `generated messages are sent unchanged`() async throws {
         let coding = try MessageCoding(Google_Protobuf_Duration.self)
         let bytes: [UInt8] = try Self.seconds.serializedBytes()
         #expect(try Array(buffer: coding.encode(Self.seconds)) == bytes)
@@ -32,7 +32,7 @@ extension Google_Protobuf_Duration: @retroactive Codable {}
         #expect(problem?.status == 422)
     }
 
-    @Test func `within a plain type they are messages too, and in JSON what protobuf says`() throws {
+    @Test func `generated messages nest in plain types, and use protobuf's JSON mapping`() throws {
         let wait = Wait(name: "a", time: Self.seconds)
         #expect(try ProtobufCodingTests.encode(wait) == [10, 1, 97, 18, 2, 8, 21])
         #expect(try ProtobufCodingTests.decode(Wait.self, ProtobufCodingTests.encode(wait)) == wait)

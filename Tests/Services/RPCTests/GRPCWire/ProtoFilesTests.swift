@@ -10,7 +10,7 @@ import Testing
 @Suite(.timeLimit(.minutes(1))) struct ProtoFilesTests {
     private static let client = ForeignProgram.tests.appending(path: "Network/Peers/GRPC/python/numbers_client.py").path
 
-    @Test func `the text says what the service has`() throws {
+    @Test func `the text describes the service`() throws {
         let text = try #require(try ProtoFiles([GRPCNumbers.service]).texts["test.proto"])
         for line in [
             "package test;", "service Numbers {", "  rpc Sum(stream IntValue) returns (IntValue);",
@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    /// - Returns: what protoc makes of the text, as a file. It is what reflection tells.
+    /// - Returns: the file descriptor that protoc compiles from the text, which must match that of reflection.
     private func compile(_ services: [RPCService], into folder: TemporaryDirectory) async throws -> String {
         let files = try ProtoFiles(services)
         for (name, text) in files.texts { try text.write(toFile: folder.file(name), atomically: true, encoding: .utf8) }
@@ -68,7 +68,7 @@ import Testing
         var second: Second
     }
 
-    @Test(.tags(.system)) func `types may be called as they like`() async throws {
+    @Test(.tags(.system)) func `types may have any names`() async throws {
         let one = RPCService("User") { service in
             service.on(RPCMethod<User, Group>("User.Join")) { Group(line: .init(from: 0, to: 0), user: $0) }
             service.on(RPCMethod<NoContent, [User]?>("User.List")) { _ in nil }

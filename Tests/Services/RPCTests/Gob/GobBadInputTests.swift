@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusRPC
 
-/// Streams that lie.
+/// Malformed and hostile gob streams.
 @Suite struct GobBadInputTests {
     private static func message(_ content: [UInt8]) -> [UInt8] {
         var message: [UInt8] = []
@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func `a length that lies is an error`() {
+    @Test func `a false length is an error`() {
         func string(_ bytes: [UInt8]) throws { _ = try Self.decode(String.self, bytes) }
         func int(_ bytes: [UInt8]) throws { _ = try Self.decode(Int.self, bytes) }
         let list = Self.slice(70, of: GobTypes.int)
@@ -73,14 +73,14 @@ import Testing
         #expect(Self.reason(types).hasPrefix("more than \(GobTypes.maxCount) types"))
     }
 
-    /// Lists of lists of lists…, which no type here asks for.
-    @Test func `what is skipped may not be deep`() throws {
+    /// Deeply nested lists in a field that is not decoded.
+    @Test func `skipped values have a depth limit`() throws {
         struct Nothing: Codable {}
         let deep = Self.slice(70, of: 70) + Self.value(70, [0] + [UInt8](repeating: 1, count: 100_000) + [0])
         #expect(Self.reason(deep) { _ = try Self.decode(Nothing.self, $0) } == "\(GobMalformed.tooDeep)")
     }
 
-    @Test func `what is decoded may not be deep`() throws {
+    @Test func `decoded values have a depth limit`() throws {
         func chain(_ length: Int) -> GoSide.Node {
             (1..<length).reduce(GoSide.Node(1)) { node, _ in GoSide.Node(1, node) }
         }
@@ -107,7 +107,7 @@ import Testing
                 == "elements that take too much memory")
     }
 
-    /// Any answer is right but a trap.
+    /// Any result is acceptable except a trap.
     @Test(arguments: Search.seeds(4, of: 0...1000))
     func `damaged streams end in an error or in values`(seed: UInt64) throws {
         GoInterface.register(GoSide.Circle.self, as: "main.Circle")

@@ -3,7 +3,7 @@ import Testing
 
 @testable import ApusRPC
 
-/// What Go's gob wrote, read into Swift's types.
+/// Decodes the output of Go's gob into Swift types.
 @Suite struct GobDecodingTests {
     @Test func `every kind of field arrives`() throws {
         let values = try GobSamples.go()
@@ -11,11 +11,11 @@ import Testing
         #expect(try values["again"]?.decode() == GoSide.Everything.full, "its types are defined once")
     }
 
-    @Test func `what is left out is zero`() throws {
+    @Test func `omitted fields are zero`() throws {
         #expect(try GobSamples.go()["nothing"]?.decode() == GoSide.Everything())
     }
 
-    @Test func `values on their own arrive`() throws {
+    @Test func `top-level values are decoded`() throws {
         let values = try GobSamples.go()
         #expect(
             try ["int", "zero", "-1", "min", "max", "-129"].map { try values[$0]?.decode() } == [

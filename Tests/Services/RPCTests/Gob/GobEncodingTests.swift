@@ -12,7 +12,7 @@ import Testing
         Array(try #require(try GobSamples.values(bytes).last).bytes.readableBytesView)
     }
 
-    @Test func `values are what Go writes`() throws {
+    @Test func `values are encoded as Go encodes them`() throws {
         let go = try GobSamples.go().mapValues { Array($0.bytes.readableBytesView) }
         #expect(try Self.content(GobSamples.stream(GoSide.Everything.full)) == go["everything"])
         #expect(try Self.content(GobSamples.stream([Int.min])) == [0, 1, 0xF8] + [UInt8](repeating: 0xFF, count: 8))
@@ -50,7 +50,7 @@ import Testing
 
     private struct Optionals: Codable, Equatable { var number: Int?, text: String?, list: [Int]?, flag: Bool? }
 
-    @Test func `a zero that is there does not become nil`() throws {
+    @Test func `an optional zero does not become nil`() throws {
         for value in [Optionals(number: 0, text: "", list: [], flag: false), Optionals()] {
             #expect(try GobSamples.roundTrip(value) == value)
         }
@@ -94,12 +94,12 @@ import Testing
         }
     }
 
-    @Test func `a type that encodes another kind than it decodes is refused`() {
+    @Test func `a type that encodes another kind than it decodes is rejected`() {
         #expect(throws: EncodingError.self) { try GobWriter.encode(Unlike(a: 1)) }
     }
 
     @Test(arguments: Search.seeds(1, of: 1...500))
-    func `values come back`(seed: UInt64) throws {
+    func `values survive a round trip`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         for _ in 0..<200 {
             let value = GobSamples.random(&random)

@@ -40,7 +40,7 @@ import Testing
         var tree: [String: [String: GoSide.Factors]] = ["x": ["y": .init(a: 1, b: 2)]]
     }
 
-    @Test func `all of them come back`() throws {
+    @Test func `all kinds survive a round trip`() throws {
         #expect(try GobSamples.roundTrip(Kinds()) == Kinds())
         #expect(try GobSamples.roundTrip([Kinds(), Kinds()]) == [Kinds(), Kinds()])
         #expect(try GobSamples.roundTrip(Wrapped(.init(a: 1, b: 2))) == Wrapped(.init(a: 1, b: 2)))
@@ -80,7 +80,7 @@ import Testing
 
     private struct Colored: Codable { var color: Color }
 
-    @Test func `a value that has no zero must be there`() throws {
+    @Test func `a field without a zero value is required`() throws {
         struct Empty: Codable {}
         let value = try #require(try GobSamples.values(GobSamples.stream(Empty())).first)
         let problem = #expect(throws: Problem.self) { try NetRPCGobPayload(value: value).decode(Colored.self) }

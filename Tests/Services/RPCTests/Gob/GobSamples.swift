@@ -15,7 +15,7 @@ enum GobSamples {
         return values
     }
 
-    /// What Go wrote, by name.
+    /// Returns the stream of that name that Go wrote.
     static func go() throws -> [String: GobValue] {
         let values = try values(GobVectors.lines.flatMap(\.bytes))
         return Dictionary(uniqueKeysWithValues: zip(GobVectors.lines.map(\.name), values))

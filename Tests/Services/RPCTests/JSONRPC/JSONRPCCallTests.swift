@@ -4,7 +4,7 @@ import Testing
 
 @testable import ApusRPC
 
-/// The caller's side of JSON-RPC: what it sends, and how it takes the answers of the specification's examples.
+/// The client's side of JSON-RPC: its requests, and how it handles the responses in the specification's examples.
 @Suite struct JSONRPCCallTests {
     private func result<Value: Decodable>(_ answer: String, status: Int = 200, as type: Value.Type) throws -> Value {
         let response = ServiceResponse(status: status, headers: [], body: Array(answer.utf8), instance: "1")
@@ -13,7 +13,7 @@ import Testing
         return try unwrapped.decode()
     }
 
-    @Test func `a call is what a server of JSON-RPC reads`() async throws {
+    @Test func `a call is a valid JSON-RPC request`() async throws {
         let responder = JSONRPCResponder([SpecificationService.service])
         func text(_ method: String, _ input: some Encodable) throws -> String {
             let signature = RPCSignature("Example.\(method)", .safe, .none, rest: nil)
@@ -48,17 +48,17 @@ import Testing
         "", "{", "[]", "19", #"{"jsonrpc":"2.0","id":1}"#, #"{"jsonrpc":"2.0","id":2,"result":19}"#,
         #"{"jsonrpc":"2.0","id":1,"error":7}"#, #"{"jsonrpc":"2.0","id":1,"result":"19"}"#,
     ])
-    func `an answer that is none is the other side's fault`(answer: String) throws {
+    func `an invalid response is the server's fault`(answer: String) throws {
         let problem = try #require(throws: Problem.self) { try result(answer, as: Int.self) }
         #expect(problem.status == 502)
     }
 
-    @Test func `a status of HTTP is taken as it is`() throws {
+    @Test func `an HTTP error status is kept`() throws {
         let problem = try #require(throws: Problem.self) { try result("busy", status: 503, as: Int.self) }
         #expect(problem.status == 503)
     }
 
-    @Test func `when to try again comes with the problem`() throws {
+    @Test func `the retry delay comes with the problem`() throws {
         let busy = JSONRPCError(.tooManyRequests("Later.", retryAfter: .seconds(3)))
         let answer = String(decoding: busy.answer(to: .null), as: UTF8.self)
         let problem = try #require(throws: Problem.self) { try result(answer, as: Int.self) }
@@ -66,7 +66,7 @@ import Testing
     }
 
     @Test(arguments: Search.seeds(4, of: 1...4_000))
-    func `damaged answers do no harm`(seed: UInt64) throws {
+    func `damaged responses do no harm`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let texts = JSONRPCSpecificationTests.examples.compactMap(\.answer)
         for _ in 0..<250 {

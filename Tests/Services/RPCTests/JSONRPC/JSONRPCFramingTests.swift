@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    @Test func `another protocol is refused`() {
+    @Test func `another protocol is rejected`() {
         for text in ["GET / HTTP/1.1\r\n", "\u{16}\u{3}", "PRI * HTTP/2.0", "\"a\"", "1"] {
             #expect(throws: JSONRPCFraming.Failure.notJSONRPC) { try texts(Array(text.utf8), by: 100) }
         }
@@ -52,9 +52,9 @@ import Testing
         }
     }
 
-    /// However a stream is cut, the same texts come out of it.
+    /// A stream yields the same texts however it is split.
     @Test(arguments: Search.seeds(8, of: 1...4_000))
-    func `cuts make no difference`(seed: UInt64) {
+    func `chunk boundaries make no difference`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let examples = JSONRPCSpecificationTests.examples.map(\.request)
         for _ in 0..<100 {

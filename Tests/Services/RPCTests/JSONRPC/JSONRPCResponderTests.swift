@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusRPC
 
-/// What the specification leaves open, and what is wrong with requests.
+/// Invalid requests, and the cases that the specification leaves open.
 @Suite struct JSONRPCResponderTests {
     struct Point: Codable, Equatable, Sendable {
         var x: Int
@@ -34,7 +34,7 @@ import Testing
         try #require(await JSONRPCResponder([Self.service]).text(answering: request))
     }
 
-    /// The error that a call is answered with.
+    /// Returns the error in the response to a call.
     private func error(_ request: String) async throws -> (code: Int, problem: Problem, id: JSONValue) {
         struct Answer: Decodable {
             let error: JSONRPCError.Received
@@ -59,7 +59,7 @@ import Testing
         }
     }
 
-    @Test func `parameters that are left out are none`() async {
+    @Test func `omitted parameters are empty`() async {
         let responder = JSONRPCResponder([SpecificationService.service])
         let sum = await responder.text(answering: #"{"jsonrpc":"2.0","method":"sum","id":1}"#)
         #expect(sum == #"{"jsonrpc":"2.0","result":0,"id":1}"#)
@@ -107,7 +107,7 @@ import Testing
         #expect(error.id == 7)
     }
 
-    @Test func `ids that are none, doubled members and deep nesting are refused`() async throws {
+    @Test func `invalid ids, duplicate members and deep nesting are rejected`() async throws {
         let deep = String(repeating: "[", count: 100) + String(repeating: "]", count: 100)
         for request in [
             #"{"jsonrpc":"2.0","method":"Half","params":[8],"id":[7]}"#,
@@ -129,7 +129,7 @@ import Testing
         #expect(error.problem == Problem(status: status, detail: "No.", extensions: ["limit": 3]))
     }
 
-    @Test func `an error that is nobody's business says nothing`() async throws {
+    @Test func `an internal error reveals nothing`() async throws {
         let error = try await error(#"{"jsonrpc":"2.0","method":"Fail","params":[0],"id":1}"#)
         #expect(error.code == -32603)
         #expect(error.problem == .internalError())
@@ -144,7 +144,7 @@ import Testing
         }
     }
 
-    @Test func `a batch has a bound, and runs within one`() async throws {
+    @Test func `a batch has limits on its size and concurrency`() async throws {
         let underWay = Locked((now: 0, most: 0))
         let slow = RPCService("Slow") { service in
             service.on(RPCMethod<Int, Int>("Slow.Echo")) { value in
@@ -163,13 +163,13 @@ import Testing
         let expected = (0..<JSONRPCResponder.maxBatch).map { #"{"jsonrpc":"2.0","result":\#($0),"id":\#($0)}"# }
         #expect(answer == "[" + expected.joined(separator: ",") + "]")
         #expect(underWay.withLock { $0.most } <= JSONRPCResponder.maxConcurrent)
-        let refused = try #require(await responder.text(answering: batch(JSONRPCResponder.maxBatch + 1)))
-        #expect(refused.hasPrefix(#"{"jsonrpc":"2.0","error":{"code":-32600,"#))
+        let rejected = try #require(await responder.text(answering: batch(JSONRPCResponder.maxBatch + 1)))
+        #expect(rejected.hasPrefix(#"{"jsonrpc":"2.0","error":{"code":-32600,"#))
     }
 
-    /// Requests of the examples with bytes changed, removed, doubled or mixed: each answer is JSON with a version, and nothing crashes.
+    /// Changes, removes, duplicates or mixes bytes of the examples. Each response must be JSON with a version.
     @Test(arguments: Search.seeds(8, of: 1...4_000))
-    func `damaged requests get an answer`(seed: UInt64) async throws {
+    func `damaged requests get a response`(seed: UInt64) async throws {
         struct Answer: Decodable {
             let jsonrpc: String
         }

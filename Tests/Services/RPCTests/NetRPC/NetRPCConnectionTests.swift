@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test func `a server takes as many calls at a time as it may, the others wait`() async throws {
+    @Test func `a server runs calls up to its limit, and the others wait`() async throws {
         let slow = Slow()
         var settings = NetRPCSettings()
         settings.maxCalls = 3
@@ -111,19 +111,19 @@ import Testing
         }
     }
 
-    @Test func `a client refuses more calls than may be under way`() async throws {
+    @Test func `a client rejects calls beyond its limit`() async throws {
         let slow = Slow()
         try await NetRPCBench.withClient([slow.service], changing: { $0.maxCalls = 1 }) { client in
             async let first = client.call(Self.wait, 1)
             try await eventually { slow.began.withLock { $0 } == 1 }
-            let refused = await #expect(throws: Problem.self) { try await client.call(Self.wait, 2) }
-            #expect(refused?.status == 503 && refused?.isBeforeWork == true)
+            let rejected = await #expect(throws: Problem.self) { try await client.call(Self.wait, 2) }
+            #expect(rejected?.status == 503 && rejected?.isBeforeWork == true)
             slow.gate.withLock { $0 = true }
             #expect(try await first == 1)
         }
     }
 
-    @Test func `a client that does not read its answers is cut off`() async throws {
+    @Test func `a client that does not read its responses is disconnected`() async throws {
         let slow = Slow()
         var settings = NetRPCSettings()
         settings.stalledOutputTimeout = .milliseconds(50)
@@ -136,7 +136,7 @@ import Testing
         }
     }
 
-    @Test func `an answer that does not fit is the server's fault`() async throws {
+    @Test func `an undecodable response is the server's fault`() async throws {
         try await NetRPCBench.withClient { client in
             let wrong = RPCMethod<GoSide.Factors, String>("Arith.Multiply")
             let problem = await #expect(throws: Problem.self) { try await client.call(wrong, .init(a: 1, b: 2)) }

@@ -5,9 +5,9 @@ import Testing
 
 @testable import ApusRPC
 
-/// Both sides of net/rpc, with streams that are no longer what was sent.
+/// Both sides of net/rpc, with corrupted streams.
 @Suite struct NetRPCDamageTests {
-    /// What a client sends first, or what it is answered.
+    /// The first bytes that a client sends, or the response to them.
     private static func conversation(
         _ codec: NetRPCClient.Codec, _ path: String?
     ) async throws -> (requests: [UInt8], answers: [UInt8]) {
@@ -31,7 +31,7 @@ import Testing
         return (requests, answers)
     }
 
-    /// Any answer is right but a trap, or a call that is never answered.
+    /// Any result is acceptable except a trap, or a call that never gets a response.
     @Test(arguments: Search.seeds(4, of: 0...1000))
     func `a damaged stream ends the connection, or a call with an error`(seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)

@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func `Go reads what is written here`() async throws {
+    @Test func `Go decodes our gob`() async throws {
         let full = try GobSamples.stream(GoSide.Everything.full)
         let empty = try GobSamples.stream(GoSide.Everything())
         func hexadecimal(_ bytes: [UInt8]) -> String {

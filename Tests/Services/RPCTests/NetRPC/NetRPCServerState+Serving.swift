@@ -3,7 +3,7 @@
 extension NetRPCServerState {
     private static let methods = NetRPCMethods([GoSide.arith])
 
-    /// Answers all calls that have come, each before the next is taken.
+    /// Responds to all received calls, one at a time.
     mutating func serve() async {
         while let call = next() {
             do {

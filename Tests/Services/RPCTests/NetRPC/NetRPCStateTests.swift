@@ -6,7 +6,7 @@ import Testing
 
 /// A client and a server of net/rpc without a network between them.
 @Suite struct NetRPCStateTests {
-    /// What the server answers to bytes, when each call is answered before the next is taken.
+    /// Returns the server's output for these bytes, when it responds to one call at a time.
     private static func answers(_ server: inout NetRPCServerState, to bytes: ByteBuffer) async -> ByteBuffer {
         server.receive(bytes)
         await server.serve()
@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test(arguments: [NetRPCClient.Codec.gob, .json], [nil, NetRPCConnect.path])
-    func `answers find their calls`(codec: NetRPCClient.Codec, path: String?) async throws {
+    func `responses are matched to their calls`(codec: NetRPCClient.Codec, path: String?) async throws {
         var client = NetRPCClientState(codec, path: path, maxBytes: 1 << 20)
         var server = NetRPCServerState(settings: NetRPCSettings())
         func encode(_ value: some Encodable) throws -> ByteBuffer {
@@ -70,7 +70,7 @@ import Testing
         try NetRPCJSONPayload(json: try #require(JSONFragment(checking: text))).decode(Value.self)
     }
 
-    @Test func `what Go writes as null, or leaves out, is zero`() throws {
+    @Test func `fields that Go writes as null or omits are zero`() throws {
         func decode(_ text: String) throws -> Lists { try Self.decode(text) }
         let inner = Lists.Inner(names: [], when: nil, count: 0)
         #expect(
@@ -95,7 +95,7 @@ import Testing
         #expect(try Self.decode(#"{"a":[1,"b"],"b":{"c":null}}"#) == ["a": [1, "b"], "b": ["c": nil]] as JSONValue)
     }
 
-    @Test func `what is no request gets an error, and the next one is read`() async {
+    @Test func `an invalid request gets an error, and the next one is read`() async {
         let answer = await Self.talk(
             #"{"method":"Arith.Multiply","id":1}{"a" "b"}{"method":"Nope.Nope","params":[1],"id":3}"#
         ).answer
@@ -106,7 +106,7 @@ import Testing
         #expect(lines[2] == #"{"id":3,"result":null,"error":"rpc: can't find service Nope.Nope"}"#)
     }
 
-    @Test func `HTTP is answered as Go does`() async {
+    @Test func `HTTP requests get the same responses as from Go`() async {
         #expect(await Self.talk("CONNECT /_goRPC_ HTTP/1.0\n\n").answer == "HTTP/1.0 200 Connected to Go RPC\n\n")
         for (request, answer) in [
             ("GET /_goRPC_ HTTP/1.1\r\nHost: x\r\n\r\n", "HTTP/1.0 405 "),
@@ -118,7 +118,7 @@ import Testing
         }
     }
 
-    @Test func `what is neither ends the connection`() async {
+    @Test func `input in an unknown protocol ends the connection`() async {
         for text in [".", "}", "[1]", "\"x\"", "1 2"] {
             let (answer, server) = await Self.talk(text + "    ")
             #expect(answer == "" && server.isOver && server.failure != nil)
@@ -137,7 +137,7 @@ import Testing
         }
     }
 
-    @Test func `no more calls begin than may be under way`() throws {
+    @Test func `no more calls begin than the limit allows`() throws {
         var settings = NetRPCSettings()
         settings.maxCalls = 2
         var server = NetRPCServerState(settings: settings)
@@ -149,7 +149,7 @@ import Testing
         #expect(others[0] != nil && others[1] == nil)
     }
 
-    @Test func `answers that nobody reads become errors`() throws {
+    @Test func `unread responses become errors`() throws {
         var settings = NetRPCSettings()
         settings.maxHeldBytes = 1000
         var server = NetRPCServerState(settings: settings)

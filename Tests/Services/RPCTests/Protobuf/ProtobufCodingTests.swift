@@ -121,7 +121,7 @@ import Testing
         var limit: Int?
     }
 
-    @Test func `what protobuf does not have comes back all the same`() throws {
+    @Test func `types that protobuf lacks still survive a round trip`() throws {
         let mixed = Mixed(
             id: UUID(), link: URL(string: "https://example.com/a?b=c")!, price: Decimal(string: "-12.50")!,
             color: .green, level: .high, small: -128, counts: ["a": 1, "": 0], names: [-1: "x", 0: ""],
@@ -141,7 +141,7 @@ import Testing
 
     private func chain(_ count: Int) -> Node? { (0..<count).reduce(nil) { node, index in Node("\(index)", node) } }
 
-    @Test func `types that contain themselves have a greatest depth`() throws {
+    @Test func `recursive types have a depth limit`() throws {
         let bytes = try Self.encode(chain(100)!)
         #expect(try Self.decode(Node.self, bytes).next?.next?.name == "97")
         #expect(throws: EncodingError.self) { try Self.encode(chain(102)!) }
@@ -199,7 +199,7 @@ import Testing
         #expect(problem?.detail?.contains("too many values") == true)
     }
 
-    @Test func `types that protobuf cannot have are refused by name`() {
+    @Test func `types that protobuf cannot represent are rejected by name`() {
         struct FromZero: Codable {
             enum CodingKeys: Int, CodingKey { case a, b }
             var a: Int

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusRPC
 
-/// Random and damaged messages, read by both.
+/// Random and damaged messages, read by our decoder and by generated code.
 @Suite struct ProtobufSearchTests {
     private struct Random: RandomNumberGenerator {
         var state: UInt64
@@ -48,7 +48,7 @@ import Testing
         }
     }
 
-    /// What ours reads, the generated message reads as well, and the same. Ours refuses more: a field that is written as another type.
+    /// Generated code must read the same value from whatever ours accepts. Ours also rejects a wrong wire type.
     private static func compare(_ bytes: [UInt8]) throws {
         var options = BinaryDecodingOptions()
         options.discardUnknownFields = true

@@ -1,7 +1,7 @@
 import ApusRPC
 import Foundation
 
-/// A service with every place that a value can have in a request of REST.
+/// A service with values in every part of a REST request.
 enum Catalog {
     enum Order: String, Codable, CaseIterable, Sendable { case price, name }
 
@@ -34,7 +34,7 @@ enum Catalog {
         var children: [Node]?
     }
 
-    /// What may be any JSON.
+    /// A type that holds arbitrary JSON.
     struct Note: Codable, Equatable, Sendable {
         var any: JSONValue
         var list: [JSONValue]

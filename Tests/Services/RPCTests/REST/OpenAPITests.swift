@@ -2,7 +2,7 @@ import Testing
 
 @testable import ApusRPC
 
-/// The description of a service. Whether it is valid is for others to say: `InteropTests` of the host has it checked.
+/// The OpenAPI document of a service. `PythonTests` of the host checks it with an external validator.
 @Suite struct OpenAPITests {
     private enum Mood: String, Codable { case happy, sad }
     private enum Level: Int, Codable { case low = 1, high }
@@ -98,7 +98,7 @@ import Testing
                 == ["required": true, "content": ["application/json": ["schema": reference]]])
     }
 
-    @Test func `what the path has is not in the body`() throws {
+    @Test func `path parameters are not in the body`() throws {
         let body = try value("paths", "/products/{id}", "put", "requestBody", "content", "application/json", "schema")
         #expect(
             body == [

@@ -6,11 +6,11 @@ import Testing
 
 @testable import ApusRPC
 
-/// Requests of REST as anybody writes them, and as our client does.
+/// REST requests, written by hand and by our client.
 @Suite struct RESTTests {
     private static let methods = RESTMethod.all(of: [Catalog.service, Catalog.notes])
 
-    /// What a host does with a request: finds the route, and takes the values of its path.
+    /// Handles a request as a host does: finds the route, and extracts the path parameters.
     private func answer(_ method: String, _ target: String, _ body: [UInt8] = []) async throws -> [UInt8]? {
         let parts = target.unicodeScalars.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
             .map(String.init)
@@ -38,7 +38,7 @@ import Testing
         try JSONCoding.decode(from: try #require(await answer(method, target, Array(body.utf8))))
     }
 
-    @Test func `text of path and query becomes what the type says`() async throws {
+    @Test func `path and query parameters are converted to their types`() async throws {
         let search: Catalog.Search = try await ask(
             "GET",
             "/shops/7/products?text=12&page=3&inStock=true&least=1.5e1&order=price&tags=a&tags=b%26&sizes=1&sizes=2"
@@ -50,7 +50,7 @@ import Testing
                     sizes: [1, 2], range: .init(least: 1), since: Date(timeIntervalSince1970: 1_767_323_045)))
     }
 
-    @Test func `what the query lacks is absent, a list empty`() async throws {
+    @Test func `a missing query parameter is absent, or an empty list`() async throws {
         let search: Catalog.Search = try await ask("GET", "/shops/a+b/products?text=a+b&inStock=false")
         #expect(search == Catalog.Search(shop: "a+b", text: "a b"))
     }
@@ -92,22 +92,22 @@ import Testing
         ("PUT", "/products/1", #"{"name":"x","size":2}"#, "size"),
         ("GET", "/products/x", "", "id"), ("GET", "/count?value=1&value=x", "", "value[1]"),
     ])
-    func `what is wrong is named`(method: String, target: String, body: String, field: String) async throws {
+    func `errors name the invalid field`(method: String, target: String, body: String, field: String) async throws {
         let problem = try await #require(throws: Problem.self) { try await answer(method, target, Array(body.utf8)) }
         #expect(problem.status == 422)
         #expect(problem.extensions["field"] == .string(field), "\(problem)")
     }
 
-    @Test func `a body that is no JSON is a 400`() async throws {
+    @Test func `a body that is not JSON is a 400`() async throws {
         let problem = try await #require(throws: Problem.self) {
             try await answer("PUT", "/products/1", Array("{".utf8))
         }
         #expect(problem.slug == "malformed-json")
     }
 
-    /// What the client writes, the server reads as it was.
+    /// The server decodes the same value that the client encoded.
     @Test(arguments: Search.seeds(4, of: 1...2_000))
-    func `every input comes through`(seed: UInt64) async throws {
+    func `every input survives a round trip`(seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
         for _ in 0..<100 {
             let search = Self.search(&random)
@@ -123,7 +123,7 @@ import Testing
     }
 
     @Test(arguments: ["x", "1", 1, true, ["a": [1, nil, "null"]], [], ["1", 1]] as [JSONValue])
-    func `any JSON comes through`(value: JSONValue) async throws {
+    func `any JSON survives a round trip`(value: JSONValue) async throws {
         #expect(try await call(Catalog.any, value) == value)
         let note = Catalog.Note(any: value, list: [value, value])
         #expect(try await call(Catalog.note, note) == note)
@@ -167,7 +167,7 @@ import Testing
         #expect(!request.isRepeatable)
     }
 
-    /// Targets and bodies with something changed: an answer, or a problem of the caller.
+    /// A damaged target or body must give a response, or a problem that blames the caller.
     @Test(arguments: Search.seeds(4, of: 1...2_500))
     func `damaged requests are the caller's fault`(seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)

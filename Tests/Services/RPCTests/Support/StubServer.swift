@@ -15,10 +15,10 @@ struct SeenCall: Sendable {
     func header(_ name: String) -> String? { headers[name].first }
 }
 
-/// What a stub does about a request.
+/// The reaction of a stub to a request.
 enum StubReply: Sendable {
     case answer(Int, headers: [(String, String)] = [], body: String = "")
-    /// Takes the request and says nothing.
+    /// Accepts the request and never responds.
     case silence
     /// Takes the request and closes the connection.
     case hangUp
@@ -70,7 +70,7 @@ final class StubServer: Sendable {
         return StubServer(id: id, channel: channel, state: state)
     }
 
-    /// An instance whose port nobody listens on.
+    /// Returns an instance whose port refuses connections.
     static func refusing(_ id: String) async throws -> ServiceInstance {
         ServiceInstance(service: "api", id: id, host: "127.0.0.1", port: try await freePorts(1)[0])
     }

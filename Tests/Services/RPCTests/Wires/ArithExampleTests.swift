@@ -29,7 +29,7 @@ import Testing
         return text
     }
 
-    /// Runs `body` with both ports of the example, and checks that it stops when it is told to.
+    /// Runs `body` with both ports of the example, and checks that the example stops on request.
     private static func serving(_ body: (_ http: Int, _ rpc: Int) async throws -> Void) async throws {
         let ports = try await freePorts(2)
         let process = Process()

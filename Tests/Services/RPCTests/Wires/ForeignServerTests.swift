@@ -5,7 +5,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// One declaration calls servers in Go and Python on each wire that they have.
+/// One declaration calls servers in Go and Python by each protocol that they support.
 @Suite(.tags(.system), .timeLimit(.minutes(6))) struct ForeignServerTests {
     private let factors = RPCPage.Factors(a: -6, b: 7)
 

@@ -5,13 +5,13 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// A `ServiceClient` that calls by gRPC and net/rpc instances whose metadata say nothing of wires.
+/// A `ServiceClient` that uses gRPC and net/rpc to call instances whose metadata lists no protocols.
 @Suite(.timeLimit(.minutes(1))) struct WireClientTests {
     private static func instance(_ id: String, _ port: Int) -> ServiceInstance {
         ServiceInstance(service: "api", id: id, host: "127.0.0.1", port: port)
     }
 
-    /// Calls 20 times with an instance that is not there: methods that must not be repeated are, since nothing was sent.
+    /// Makes 20 calls while one instance is down. Even unsafe methods are retried, because nothing was sent.
     private static func call<Input: Sendable, Output: Equatable>(
         _ method: RPCMethod<Input, Output>, _ input: Input, by wire: RPCWire, at port: Int, expecting output: Output
     ) async throws {
