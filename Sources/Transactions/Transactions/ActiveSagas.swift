@@ -18,9 +18,9 @@ struct ActiveSagas: Sendable {
     private var claiming = 0
     /// New sagas that were committed with a claim, and are not running yet.
     private var ready: [ClaimedSaga] = []
-    /// Odd while claims are being renewed. A claim of an earlier session has been given up.
+    /// Counts the starts and ends of sessions, so it is odd while one is running. Claims of earlier sessions are void.
     private var session = 0
-    /// The number of bodies of `withCapacity` that are running. They hold back only other callers of it.
+    /// The number of running bodies of `withCapacity`. They delay only other callers of `withCapacity`.
     private var reservations = 0
     private var waiters = Deque<Waiter<Void>>()
 
@@ -77,8 +77,8 @@ struct ActiveSagas: Sendable {
         for saga in sagas { self.sagas[saga.record.id] = saga.progress }
     }
 
-    /// - Parameter hasEnded: true avoids a query for due sagas, because the end of a saga makes none due.
-    /// - Returns: whether the coordinator has something to do.
+    /// - Parameter hasEnded: true avoids a query for due sagas, because the end of a saga makes no other saga due.
+    /// - Returns: whether the coordinator has to be notified.
     mutating func leave(_ id: String, hasEnded: Bool) -> Bool {
         sagas[id] = nil
         wantsLook = wantsLook || !hasEnded || hasBacklog || isStopping
@@ -88,7 +88,7 @@ struct ActiveSagas: Sendable {
 
 /// The state of `SagaCoordinator.withCapacity`.
 extension ActiveSagas {
-    /// Between sessions no saga ends here, so there is nothing to wait for.
+    /// Always true between sessions: no saga ends here then, so waiting for a free slot would be pointless.
     private var hasCapacity: Bool { !hasBacklog && room > reservations || isStopping || session % 2 == 0 }
 
     mutating func reserve(evenIfFull: Bool) -> Bool {

@@ -1,11 +1,11 @@
 /// The range of due times that a claim searches during a backlog, when claims are frequent.
 ///
 /// While another session holds a snapshot, PostgreSQL keeps the index entries of every saga that has ended since, and a
-/// search of all due times scans them all. So only one claim a second searches everything. It finds what the others
-/// miss: a saga whose due time was already old when it was committed.
+/// search of all due times scans them all. So only one claim per second does a complete search, which finds the sagas
+/// that the windowed searches miss: those whose due time was already old when they were committed.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
-    /// The time between two complete searches, and the margin of the others on both sides.
+    /// The interval between complete searches, and the margin on both sides of a windowed search.
     private static let spanMilliseconds: Int64 = 1_000
 
     private var completeAt: Int64?

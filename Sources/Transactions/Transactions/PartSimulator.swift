@@ -1,6 +1,6 @@
 /// Observes the steps, handlers and jobs of an application in a simulation, and cancels its sagas.
 package protocol PartSimulator: AnyObject, Sendable {
-    /// Notes that a part exists, such as "the job 'purge'".
+    /// Registers a part by its name, such as "the job 'purge'".
     func declare(_ part: String)
 
     /// Runs the code of a part.
@@ -13,10 +13,10 @@ package protocol PartSimulator: AnyObject, Sendable {
 
 /// Determines what a `PartSimulator` may do to a part.
 package enum PartRole: Sendable {
-    /// The handler of a call or an event, whose message already has the faults.
+    /// The handler of a call or an event. Faults are injected into its message, not into the handler.
     case handler
     /// A job, a compensation, or a step at which the saga cannot be cancelled.
     case work
-    /// A step before which the saga can be cancelled. If it has a compensation, that can also happen while it runs.
+    /// A step before which the saga can be cancelled, and also during which, if the step has a compensation.
     case cancellableStep(hasCompensation: Bool)
 }

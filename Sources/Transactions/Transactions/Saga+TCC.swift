@@ -23,7 +23,7 @@ extension SagaStep {
     ///   - timeout: for each attempt of the try, the confirm or the cancel.
     ///   - deadline: no attempt of the try begins later than this after the first; the transaction is cancelled instead.
     ///   - endRetry: the delays of the confirm and the cancel, which are retried forever; `maxAttempts` is ignored.
-    ///   - classify: whether an error of the try is worth another attempt.
+    ///   - classify: decides whether the try is retried after an error.
     ///   - confirmStep: the name of the confirm in the status; by default `<name>/confirm`. It is stored with each saga.
     ///   - reserve: reserves everything that the confirm will need, or throws `SagaAbort`.
     ///   - confirm: cannot reject the transaction: it is retried whatever it throws.

@@ -8,7 +8,7 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     /// The name is stored with each saga, so do not change it while stored sagas use it.
     public let name: String
     public let steps: [SagaStep<State>]
-    /// The steps of a stage run at the same time. The last stage is that of the confirms, if there are any.
+    /// The steps of a stage run concurrently. The last stage holds the confirms, if there are any.
     let stages: [[SagaStep<State>]]
     /// The initial step records of a new saga.
     let records: [SagaStepRecord]
@@ -55,11 +55,11 @@ public struct SagaCheckpoints: Hashable, Sendable {
     /// Each attempt is saved before it begins.
     public static let everyStep = SagaCheckpoints(name: "everyStep")
 
-    /// One save marks the coming steps as "may have run", up to the first confirm or other step without a compensation.
+    /// A single save marks the coming steps as "may have run", up to the first confirm or step without a compensation.
     ///
-    /// The saga saves again before that step, after a failure or a wait, after a step with `SagaContext.atCommit`, at its end,
-    /// and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`). After a crash it repeats the steps since the last save,
-    /// also those that had succeeded, and if it then fails, it compensates every marked step.
+    /// The saga saves again before that step, after a failure or a wait, after a step with `SagaContext.atCommit`, at
+    /// its end, and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`). After a crash it repeats all steps
+    /// since the last save, even those that had succeeded. If it then fails, it compensates every marked step.
     public static let decisions = SagaCheckpoints(name: "decisions")
 }
 
@@ -69,7 +69,7 @@ public struct SagaCheckpoints: Hashable, Sendable {
 /// `SagaContext.idempotencyKey`. A compensation may run for an action that never took effect; it must then succeed
 /// without doing anything.
 public struct SagaStep<State: Codable & Sendable>: Sendable {
-    /// Changes to the state are saved only if it returns.
+    /// The code of an action or a compensation. Its changes to the state are saved only if it does not throw.
     public typealias Body = @Sendable (inout State, SagaContext) async throws -> Void
 
     /// Stored with each saga, and part of the idempotency key.
@@ -81,16 +81,15 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     public let classify: @Sendable (any Error) -> RetryDecision
     let action: Body
     let compensation: Body?
-    /// Whether it is known never to change the state.
+    /// Whether the step is known never to change the state.
     package var onlyReadsState: Bool = false
     var role: SagaStepRole?
-    /// For a try: its confirm.
+    /// The confirm that belongs to this step, if it is a try.
     var confirm: (name: String, body: Body)?
-    /// For a confirm: the name of its try.
+    /// The name of the try that belongs to this step, if it is a confirm.
     var branch: String?
-    /// For a step that waits for a signal: throws if the JSON is not a valid payload.
+    /// Throws if the JSON is not a valid payload. Only a step that waits for a signal has it.
     var checkSignal: (@Sendable ([UInt8]) throws -> Void)?
-    /// The type of the signal's payload.
     var signalType: (any (Codable & Sendable).Type)?
 
     /// - Parameters:
@@ -102,7 +101,7 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     ///     instead. An attempt that was already scheduled still runs, however late, if no coordinator was running. nil:
     ///     no deadline.
     ///   - compensationRetry: the delays of the compensation, which is retried forever; `maxAttempts` is ignored.
-    ///   - classify: whether an error of the action is worth another attempt. `SagaAbort` never is.
+    ///   - classify: decides whether the action is retried after an error. `SagaAbort` is never retried.
     ///   - action: throws `SagaAbort` for a business failure (declined, out of stock).
     ///   - compensation: nil when there is nothing to undo.
     public init(
@@ -123,7 +122,7 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
 }
 
 extension RetryPolicy {
-    /// Unlimited attempts: after 0 to 1 s, then twice as long each time, up to a minute.
+    /// Retries forever. The backoff starts at 0 to 1 s and doubles with each attempt, up to a minute.
     public static let untilCompensated = RetryPolicy(
         maxAttempts: .max, baseDelay: .seconds(1), multiplier: 2, maxDelay: .seconds(60), jitter: .full)
 }

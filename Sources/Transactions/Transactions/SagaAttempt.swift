@@ -59,7 +59,7 @@ final class SagaAttempt: Sendable {
         self.context = context
     }
 
-    /// Whether only this process has written the state, which then has no members that it does not know.
+    /// Whether only this process has written the state, so that it cannot contain members of another version.
     var hasOwnState: Bool { saga.begun != nil }
 
     /// Returns the state that the attempt starts from.
@@ -131,7 +131,7 @@ final class SagaAttempt: Sendable {
         try await CrashScope.within(crashScope) { try await operation.body(self) }
     }
 
-    /// Accepts an outcome without the signal only if none has arrived meanwhile, and then blocks later signals.
+    /// Runs a signal step. A timeout counts only if no signal has arrived meanwhile, and then blocks later signals.
     @inline(never)
     private func receiveSignal() async throws -> SagaMachine.Outcome {
         do {

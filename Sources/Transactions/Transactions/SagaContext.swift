@@ -29,9 +29,9 @@ public struct SagaContext: Sendable, Hashable {
     /// `<sagaID>/<step>` for an action or a try, else followed by `/compensate`, `/confirm` or `/cancel`; the same for each
     /// attempt.
     public let idempotencyKey: String
-    /// From 1. It includes attempts that do not count towards `RetryPolicy.maxAttempts`, and so can exceed that.
+    /// The number of this attempt, from 1. It includes attempts that `RetryPolicy.maxAttempts` does not count.
     public let attempt: Int
-    /// Increases each time another coordinator takes the saga over: a service can reject a lower one than it has seen.
+    /// Increases each time another coordinator takes the saga over, so that a service can reject outdated calls.
     public let fencingToken: Int64
     var waiting = Waiting()
     var writes = SagaWrite.Collector()
@@ -58,7 +58,7 @@ public struct SagaContext: Sendable, Hashable {
         idempotencyKey = key
     }
 
-    /// The context of an action, or of a compensation if the key is that of one.
+    /// Creates the context of an action, or of a compensation if the key is `<sagaID>/<step>/compensate`.
     public init(sagaID: String, step: String, idempotencyKey: String, attempt: Int = 1, fencingToken: Int64 = 1) {
         self.sagaID = sagaID
         self.step = step

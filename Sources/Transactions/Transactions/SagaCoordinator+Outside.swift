@@ -31,7 +31,7 @@ extension SagaCoordinator {
         observers.withLock { $0.append(Observer(overdue: observer)) }
     }
 
-    /// The sagas with an overdue step, oldest first.
+    /// Returns the sagas with an overdue step, oldest first.
     ///
     /// - Parameter limit: 1 to 1,000; other values are clamped.
     public func overdue(limit: Int) async throws -> [SagaStatus] {
@@ -41,8 +41,8 @@ extension SagaCoordinator {
     /// Retries a compensation, cancel or confirm now, regardless of its backoff and the retry budget.
     ///
     /// - Parameters:
-    ///   - step: its name in the status.
-    ///   - person: who decided it. Like `reason`, it has 1 to 500 characters, and is stored and logged.
+    ///   - step: the name of the step, as the status shows it.
+    ///   - person: the operator's name. Like `reason`, it has 1 to 500 characters, and is stored and logged.
     /// - Throws: `SagaError`: `notFound`; `wrongPhase` unless the step is being compensated, cancelled or confirmed;
     ///   `invalidArgument`. Or `SQLError`.
     public func retry(step: String, of id: String, by person: String, reason: String) async throws {
@@ -53,7 +53,7 @@ extension SagaCoordinator {
     /// attempted again, and the saga continues. An attempt in flight may still take effect.
     ///
     /// - Parameters:
-    ///   - step: as for `retry`, and so are `person` and `reason`.
+    ///   - step: the same as for `retry`, as are `person` and `reason`.
     ///   - body: the caller's own writes, in the same transaction.
     /// - Throws: as `retry`, or what `body` throws.
     public func resolve(

@@ -70,13 +70,13 @@ extension SagaCoordinator {
             if let poll = store.database.sharedPoll {
                 group.addTask { await poll.whenDue(in: "apus_sagas", by: self.clock, self.wake) }
             }
-            var nextLook = time.now()
-            var nextSave = nextLook + settings.pollInterval
+            var nextPoll = time.now()
+            var nextSave = nextPoll + settings.pollInterval
             // A child that throws cancels the group but not this task, so the loop needs `hasExpired`.
             while !mustLeave, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 execute(active.withLock { $0.takeReady() }, in: &group)
-                if active.withLock({ exchange(&$0.wantsLook, with: false) }) || time.now() >= nextLook {
-                    nextLook = await startDue(in: &group)
+                if active.withLock({ exchange(&$0.wantsLook, with: false) }) || time.now() >= nextPoll {
+                    nextPoll = await startDue(in: &group)
                 }
                 if time.now() >= nextSave {
                     nextSave = time.now() + settings.pollInterval
@@ -84,7 +84,7 @@ extension SagaCoordinator {
                 }
                 let end: MonotonicTime? = finishingEnd
                 if let end, active.withLock({ $0.isIdle(until: end) }) { break }
-                await waitForNews(until: min(nextLook, nextSave, end ?? nextSave))
+                await waitForNews(until: min(nextPoll, nextSave, end ?? nextSave))
             }
             await waitForActive(in: &group)
             group.cancelAll()
@@ -116,7 +116,7 @@ extension SagaCoordinator {
                 return active.room > 0
             }
             execute(found.sagas, in: &group)
-            // Without a free slot, the next saga that leaves triggers a query.
+            // Without a free slot, the next execution that finishes triggers a query.
             if hasBacklog { return hasRoom ? time.now() : later }
             return min(later, nextDue ?? later)
         } catch {
@@ -128,7 +128,8 @@ extension SagaCoordinator {
         }
     }
 
-    /// One pass per poll replaces a timer per step, and bounds the extra saves when overload makes every saga slow.
+    /// Saves the skipped progress of slow sagas. Doing so once per poll needs no timer per step, and bounds the extra
+    /// saves when overload makes every saga slow.
     private func saveSlowSagas(in group: inout ThrowingDiscardingTaskGroup<any Error>) {
         let limit = clock.now() - settings.maxUnsavedTime.milliseconds
         for progress in active.withLock({ Array($0.sagas.values) }) {
@@ -149,9 +150,9 @@ extension SagaCoordinator {
         var hasEnded = false
         if let definition { hasEnded = await SagaExecution(saga, definition: definition, coordinator: self).run() }
         saga.pass?.end()
-        let (isNews, count) = changeCapacity { ($0.leave(saga.record.id, hasEnded: hasEnded), $0.ids.count) }
+        let (mustNotify, count) = changeCapacity { ($0.leave(saga.record.id, hasEnded: hasEnded), $0.ids.count) }
         metrics.counted(active: count)
-        if isNews { announceNews() }
+        if mustNotify { announceNews() }
     }
 
     func announceNews() {

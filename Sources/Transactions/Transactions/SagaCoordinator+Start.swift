@@ -10,7 +10,7 @@ extension SagaCoordinator {
         _ saga: Saga<State>, id: String, state: State, in connection: any SQLConnection
     ) throws {
         let row = try store.newRow(record(of: saga, id: id, state: state), isClaimed: false)
-        // Not deferred like `insert`: the caller's body expects the error here.
+        // Unlike `insert`, this runs the statement now, because the caller expects a duplicate ID to throw here.
         try connection.execute(store.insertion(of: row, due: row.createdAt))
         traces.remember(id, startedIn: SagaTraces.active)
     }
@@ -68,7 +68,7 @@ extension SagaCoordinator {
     }
 
     private enum Start {
-        /// It has a slot here, and runs from memory once its row is committed.
+        /// The saga has a slot here, and runs from memory once its row is committed.
         case admitted(ClaimedSaga, session: Int)
         case queued(id: String, hasTrace: Bool)
     }

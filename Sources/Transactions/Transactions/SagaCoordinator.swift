@@ -48,10 +48,10 @@ public final class SagaCoordinator: Service {
     /// Creates the saga tables. Apply them with `SQLDatabase.migrate` first; they have their own group.
     public static let migrations: [SQLMigration] = SagaStore.migrations
 
-    /// An optional migration, after `migrations`, by which sagas store their progress compactly and need fewer index entries.
+    /// An optional migration, after `migrations`, that stores progress compactly and needs fewer index entries.
     ///
-    /// Apply it to a new database, or once every program that uses the database has it: the others can neither migrate the
-    /// database nor read such sagas. It rebuilds an index, and blocks writes meanwhile.
+    /// Apply it to a new database, or once every program that uses the database includes it: older programs can neither
+    /// migrate the database nor read such sagas. It rebuilds an index, and blocks writes meanwhile.
     public static let compactMigration: SQLMigration = SagaStore.compactMigration
 
     public let owner: String
@@ -171,7 +171,7 @@ public final class SagaCoordinator: Service {
     /// Whether a new saga would have to queue here.
     public var isSaturated: Bool { active.withLock { $0.hasBacklog || $0.room <= 0 } }
 
-    /// Nil when there is no such saga, or it was purged.
+    /// Returns nil if there is no such saga, or if it was purged.
     public func status(of id: String) async throws -> SagaStatus? {
         try await store.status(of: id, known: Set(names), at: clock.now())
     }
@@ -184,7 +184,7 @@ public final class SagaCoordinator: Service {
         active.withLock { $0.sagas[id] }?.status(owner: owner)
     }
 
-    /// The newest sagas first.
+    /// Returns the most recent sagas, newest first.
     ///
     /// - Parameter limit: 1 to 1,000; other values are clamped.
     public func recent(limit: Int) async throws -> [SagaStatus] {

@@ -10,7 +10,7 @@ final class SagaDefinition: Sendable {
 
     /// The action of a step, or its compensation.
     final class Operation: Sendable {
-        /// The name in the context, which for a confirm is that of its try.
+        /// The value of `SagaContext.step`. A confirm uses the name of its try.
         let branch: String
         let timeout: Duration
         let classify: @Sendable (any Error) -> RetryDecision
@@ -64,7 +64,7 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // Nothing could undo the effect of an earlier attempt.
+                // Without a compensation, nothing could undo the effect of an earlier attempt.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }

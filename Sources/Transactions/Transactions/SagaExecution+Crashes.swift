@@ -10,7 +10,7 @@ extension ClaimedSaga {
 }
 
 extension SagaExecution {
-    /// Returns the crashes of a saga that was read from the database. Only one that was interrupted costs a query.
+    /// Returns the crash history of a saga that was read from the database. Only an interrupted saga costs a query.
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }

@@ -6,7 +6,7 @@ import Logging
 
 /// Runs one claimed saga: performs the actions of its state machine, and feeds the results back to it.
 ///
-/// It belongs to one task at a time. Its decisions are synchronous and not inlined, so that the frames of its
+/// Only one task uses it at a time. Its decisions are synchronous and not inlined, so that the frames of its
 /// asynchronous functions stay small: a task allocates memory for frames beyond its first kilobyte.
 final class SagaExecution {
     /// The result of an attempt, or of a timer that runs while other attempts do.
@@ -50,7 +50,7 @@ final class SagaExecution {
     private var storedState: [UInt8]
     private var wakes = Set<Int64>()
     private var writing: Writing?
-    /// The result of an attempt whose task was cancelled, for the next task.
+    /// The result of an attempt whose task was cancelled by its timeout. The next task handles it.
     private var unheard: Report?
     /// Nil until the execution has finished.
     private var hasEnded: Bool?
@@ -94,7 +94,7 @@ final class SagaExecution {
     }
 
     private func supervise() async -> Bool {
-        // Safe: this task waits while the other one uses it.
+        // Safe: this task is suspended while the `DeadlineTask` uses the execution.
         nonisolated(unsafe) let execution = self
         while true {
             await DeadlineTask.run { await execution.drive(in: $0) }
@@ -175,7 +175,7 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // A peer has counted the crashes that this step has caused there.
+            // The step keeps crashing the service that it calls, which has counted the crashes and asks to park it.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }
@@ -250,7 +250,7 @@ final class SagaExecution {
     private func makeSave(_ claim: SagaMachine.Claim) throws -> SagaStore.Save {
         saga.progress.beginSave()
         var record = machine.recordToSave
-        // The end is stored as wall-clock time, because it is a date for others to read and no wait depends on it.
+        // The end time is converted to wall-clock time, because it is only displayed and no wait depends on it.
         record.endedAt = record.endedAt.map { $0 - coordinator.clock.lead }
         return try SagaStore.Save(
             record, token: saga.fencingToken, claim: claim, writesState: record.state != storedState,

@@ -38,7 +38,7 @@ public struct SagaInspector: Sendable {
     ///
     /// A coordinator makes the attempts at its next poll. Timers and waits for signals are not shortened.
     ///
-    /// - Parameter person: who decided it. Like `reason`, it has 1 to 500 characters, and is stored with the steps.
+    /// - Parameter person: the operator. Like `reason`, it has 1 to 500 characters, and is stored with the steps.
     /// - Throws: `SagaError`: `notFound`; `wrongPhase` if the saga is stuck or is not waiting for a retry;
     ///   `invalidArgument`. Or `SQLError`.
     public func retry(_ id: String, by person: String, reason: String) async throws {

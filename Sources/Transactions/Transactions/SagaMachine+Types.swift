@@ -9,7 +9,7 @@ extension SagaMachine {
         /// Counted from the first attempt of the action; no attempt is scheduled later.
         var deadline: Duration?
         var role: SagaStepRole?
-        /// For a try: the name of the step that confirms it.
+        /// The name of the step that confirms this one, if it is a try.
         var confirmStep: String?
 
         /// Returns whether this plan can run a stored step. Plain steps may become a try and its confirm if both exist.
@@ -46,7 +46,7 @@ extension SagaMachine {
         /// The record was read and claimed. `postponed` has the minimum delay of each due step for which the retry
         /// budget allows no attempt.
         case claimed(postponed: [Int: Duration] = [:])
-        /// In place of `claimed` or `finished`, for a saga that keeps crashing a process.
+        /// Sent instead of `claimed` or `finished` for a saga that keeps crashing a process.
         case parked(reason: String)
         /// The time of a `wake` has come.
         case woke(postponed: [Int: Duration] = [:])
@@ -69,7 +69,7 @@ extension SagaMachine {
         case wake(at: Int64)
         /// This step has become overdue.
         case alert(index: Int)
-        /// The last action.
+        /// End this execution. It is always the last action.
         case leave(Departure)
     }
 

@@ -8,11 +8,11 @@ import ApusResilience
 /// event changes nothing.
 struct SagaMachine: Sendable {
     private enum Stage: Hashable, Sendable {
-        /// To `saving`, by `claimed`.
+        /// Changes to `saving` on the event `claimed`.
         case idle
-        /// To `working` or `left`, by `saved`.
+        /// Changes to `working` or `left` on the event `saved`.
         case saving(revision: Int, next: [Action])
-        /// To `saving`, by `woke`, or by `finished` unless the save is skipped.
+        /// Changes to `saving` on the event `woke`, and on `finished` unless the save is skipped.
         case working
         case left
     }
@@ -26,7 +26,7 @@ struct SagaMachine: Sendable {
     private let overdueAfter: Duration
     private var stage = Stage.idle
     private var running: [Work] = []
-    /// Outcomes that arrived during a save. They are applied afterwards, so that the record does not change under it.
+    /// Outcomes that arrived during a save. They are applied afterwards, so that the record does not change meanwhile.
     private var unheard: [(work: Work, outcome: Outcome)] = []
     private var isStopping = false
     private var isSaveRequested = false
@@ -41,7 +41,7 @@ struct SagaMachine: Sendable {
         self.plans = plans
     }
 
-    /// The record with its marks. `record` has none, so that steps known not to have begun are not compensated.
+    /// The record with its "may have run" marks. `record` has none, so that steps that never began are not compensated.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -91,7 +91,7 @@ struct SagaMachine: Sendable {
         return SagaState.merge(changed, from: work.state, into: record.state) != nil
     }
 
-    /// Checks a claimed record. Returns nil if the saga can continue, and otherwise the actions that leave it.
+    /// Checks a claimed record. Returns nil if the saga can continue, and otherwise the actions that end the execution.
     private mutating func resume() -> [Action]? {
         if record.phase.isFinal || record.phase == .stuck {
             stage = .left

@@ -62,7 +62,6 @@ struct SagaMetrics: Sendable {
         counter.increment()
     }
 
-    /// Counts an attempt that the retry budget has postponed.
     func postponed(_ saga: String, step: String, operation: SagaOperation) {
         Counter(
             label: "apus_saga_postponed_total",
@@ -88,7 +87,7 @@ struct SagaMetrics: Sendable {
         gaugeLabels.withLock { $0 = [("partition", String(partition))] }
     }
 
-    /// Withdraws its counts, which another coordinator reports from now on.
+    /// Removes this coordinator's share from the gauges, because another coordinator reports these sagas from now on.
     func stopped() {
         counted(overdue: 0)
         counted(stuck: 0)

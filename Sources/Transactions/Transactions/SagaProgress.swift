@@ -6,7 +6,7 @@ struct SagaProgress: Sendable {
     struct Unsaved: Sendable {
         let record: SagaRecord
         let fencingToken: Int64
-        /// Returns true once the execution has begun a save of its own, which this one must not overwrite.
+        /// Returns true once the execution has begun a newer save, which this progress must not overwrite.
         let isOutdated: @Sendable () -> Bool
     }
 

@@ -49,7 +49,7 @@ private enum CompactSteps {
     static let usualStepBytes = 32
     static let malformed = SQLError(.typeMismatch, "the steps of a saga are in no known format")
 
-    // The flags are stored: the position in `phases`, plus 8 times that in `roles`, plus the three bits.
+    // The stored flags are the index in `phases`, plus 8 times the index in `roles`, plus the three bits below.
     private static let phases: [SagaStepPhase] = [
         .pending, .running, .succeeded, .failed, .compensating, .compensated, .skipped,
     ]

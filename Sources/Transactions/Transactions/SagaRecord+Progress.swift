@@ -22,7 +22,7 @@ extension SagaRecord {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }
 
-    /// Returns the record in which the pending ones of the first `count` steps are marked as "may have run".
+    /// Returns a copy in which the pending steps among the first `count` are marked as "may have run".
     func marking(first count: Int) -> SagaRecord {
         var record = self
         for index in 0..<count where steps[index].phase == .pending {
@@ -32,7 +32,7 @@ extension SagaRecord {
         return record
     }
 
-    /// The earliest time at which a step that is still overdue became so.
+    /// The time at which the longest-overdue step became overdue; nil if no step is overdue now.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
     /// - Throws: `notFound` or `wrongPhase`.
@@ -92,7 +92,7 @@ extension SagaStepRecord {
     /// Whether a compensation, cancel or confirm has begun. These are retried until they succeed.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether it may have run although no attempt was saved.
+    /// Whether the step may have run although no attempt was saved.
     ///
     /// The mark is stored as a failure with an unknown outcome and no attempt. Releases that predate marks also run
     /// such a step in order, and compensate it if the saga fails.

@@ -15,7 +15,7 @@ struct SagaRecord: Hashable, Sendable {
     var isSkipped: Bool = false
 }
 
-/// Members that the first release did not store are optional.
+/// The stored record of a step. Members that the first release did not store are optional.
 struct SagaStepRecord: Hashable, Sendable, Codable {
     struct Intervention: Hashable, Sendable, Codable {
         let kind: SagaIntervention.Kind
@@ -34,7 +34,7 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     var error: String?
     var startedAt: Int64?
     var endedAt: Int64?
-    /// Set while it waits for its next attempt, and only then.
+    /// The time of the next attempt. It is set only while the step waits for that attempt.
     var retryAt: Int64?
     var role: SagaStepRole?
     /// True if it runs at the same time as the step before it.

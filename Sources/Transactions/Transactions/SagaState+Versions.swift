@@ -3,7 +3,7 @@ import ApusSQL
 
 /// Preserves the members of a state that only another version of its type knows.
 extension SagaState {
-    /// Returns `after`, keeping what the code left unchanged in `stored`: unknown members and the digits of numbers.
+    /// Returns `after`, but keeps the unknown members and the exact numbers of `stored` that the code did not change.
     ///
     /// - Parameters:
     ///   - before: `stored`, decoded as `State` and encoded again.

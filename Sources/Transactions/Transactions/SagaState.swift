@@ -44,7 +44,7 @@ enum SagaState {
 
     /// Applies to `current` what a step changed in `base`, member by member. All three are as `encode` writes them.
     ///
-    /// - Returns: nil if both changed the same member, even to the same value: each may have added one to it.
+    /// - Returns: nil if both changed the same member, even to the same value, as both may have incremented it.
     static func merge(_ changed: [UInt8], from base: [UInt8], into current: [UInt8]) -> [UInt8]? {
         if current == base { return changed }
         if changed == base { return current }

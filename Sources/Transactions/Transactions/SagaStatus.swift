@@ -28,7 +28,7 @@ public enum SagaStepPhase: String, Hashable, Sendable, Codable {
     case failed
     /// Includes the waits between attempts. Followed by `compensated`.
     case compensating
-    /// Final.
+    /// The step was undone. Final.
     case compensated
     /// Never begun, because a step before it failed. Final.
     case skipped
@@ -44,7 +44,7 @@ public enum SagaStepRole: String, Hashable, Sendable, Codable {
     case timer
 }
 
-/// What an operator did about a compensation, cancel or confirm.
+/// The record of an operator's action on a compensation, cancel or confirm.
 public struct SagaIntervention: Hashable, Sendable, Codable {
     public enum Kind: String, Hashable, Sendable, Codable {
         case retried
@@ -63,9 +63,9 @@ public struct SagaStatus: Hashable, Sendable, Codable, Identifiable {
     public let name: String
     public let phase: SagaPhase
     public let steps: [SagaStepStatus]
-    /// Why it is compensated, or stuck.
+    /// The reason why the saga is compensated or stuck.
     public let error: String?
-    /// The instance that works on it now; nil while it waits or has ended.
+    /// The instance that is running the saga; nil while the saga waits, and after it has ended.
     public let owner: String?
     public let fencingToken: Int64
     public let startedAt: Date
@@ -86,7 +86,7 @@ public struct SagaStepStatus: Hashable, Sendable, Codable {
     public let startedAt: Date?
     /// When the last attempt of the action ended, or that of its compensation if it was compensated.
     public let endedAt: Date?
-    /// When the next attempt is due, while it waits for it.
+    /// The time of the next attempt, while the step is waiting for one.
     public let retryAt: Date?
     public let role: SagaStepRole?
     /// Set while its compensation, cancel or confirm is overdue (`SagaCoordinator.Settings.overdueAfter`).

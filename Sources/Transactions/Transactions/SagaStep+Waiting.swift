@@ -4,7 +4,7 @@ public import Foundation
 
 /// A message from outside to one saga, such as an approval: `SagaStep.wait` takes it, `SagaCoordinator.send` sends it.
 public struct SagaSignal<Payload: Codable & Sendable>: Sendable {
-    /// Also the name of the step that waits for it.
+    /// The name of the signal, and of the step that waits for it.
     public let name: String
 
     public init(_ name: String) {
@@ -13,12 +13,12 @@ public struct SagaSignal<Payload: Codable & Sendable>: Sendable {
 }
 
 extension SagaStep {
-    /// A durable timer: the step ends `duration` after it began, even if the clock is set back. Meanwhile the saga is only a row.
+    /// Returns a durable timer that ends `duration` after it began, even if the clock is set back. It occupies no task.
     public static func sleep(_ name: String, for duration: Duration) -> SagaStep {
         timer(name) { _, waiting in waiting.since + duration.milliseconds }
     }
 
-    /// A durable timer that ends at a time which the state gives.
+    /// Returns a durable timer that ends at the date that `date` computes from the state.
     public static func sleep(_ name: String, until date: @escaping @Sendable (State) -> Date) -> SagaStep {
         timer(name) { state, waiting in
             let milliseconds = (date(state).timeIntervalSince1970 * 1000).rounded(.up)
@@ -26,7 +26,7 @@ extension SagaStep {
         }
     }
 
-    /// Waits for a signal, which may also be sent before the saga gets here. Meanwhile the saga is only a row.
+    /// Waits for a signal, which may also be sent before the saga gets here. The waiting saga occupies no task.
     ///
     /// - Parameters:
     ///   - timeout: counted from the start of this step; nil waits forever. A signal that has arrived by the time a
@@ -79,7 +79,7 @@ extension SagaStep {
         SagaWait(reason, pause: .milliseconds(min(end - max(waiting.now, 0), longestPauseMilliseconds)))
     }
 
-    /// Only a failure to read the database is retried.
+    /// Returns a timer or signal step. Only a failure to read the database is retried.
     private static func waiting(
         _ name: String, as role: SagaStepRole,
         _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void

@@ -61,7 +61,7 @@ extension SagaStore {
         }
     }
 
-    /// Statements of one shape have the same text, and so become one on PostgreSQL.
+    /// The form of an update. Updates of one shape have the same SQL text, so PostgreSQL runs them as one statement.
     fileprivate enum Shape: CaseIterable {
         case kept, released, other
     }
@@ -91,7 +91,7 @@ extension SagaStore {
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)
         do {
-            // Each save goes through the batch first, which puts it behind the older saves of its saga.
+            // Each save goes through the batch first, which orders it after the older saves of its saga.
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
@@ -125,7 +125,7 @@ extension SagaStore {
             try write(Array(calls.indices))
             return results
         }
-        // Savepoints are used, because halving the batch takes more commits than there are sagas if many writes fail.
+        // Savepoints isolate the failures. If many writes fail, halving the batch would take more commits than sagas.
         if try savepoints.inSavepoint({ try write(Array(calls.indices)) }) == nil { return results }
         try write(calls.indices.filter { !fallible[$0] })
         for index in calls.indices where fallible[index] {

@@ -34,13 +34,12 @@ final class ClaimedSaga: Sendable {
         progress = SagaProgress(fencingToken: fencingToken)
     }
 
-    /// The attributes of its spans.
     var attributes: [TelemetryAttribute] { [.init("saga.name", record.name), .init("saga.id", record.id)] }
 }
 
-/// Stores sagas. `due_at_ms` is the time from which anybody may claim one: immediately, when its next attempt is due,
-/// when its claim expires, or `never` once it has ended or is stuck. Queries on that column also say `ended_at_ms IS
-/// NULL`, which is the condition of its index after `compactMigration`.
+/// Stores sagas. `due_at_ms` is the time from which any coordinator may claim one: immediately, when its next attempt
+/// is due, when its claim expires, or `never` once it has ended or is stuck. Queries on that column also include
+/// `ended_at_ms IS NULL`, which is the condition of its index after `compactMigration`.
 final class SagaStore: Sendable {
     static let never = Int64.max
     static let clockTable = "apus_saga_clock"

@@ -28,7 +28,7 @@ struct SagaTraces: Sendable {
         known.withLock { ($0.young[id], $0.old[id]) = (nil, nil) }
     }
 
-    /// The span for one execution.
+    /// Returns the span for one execution: a child of the span that started the saga, if that is known.
     func span(of id: String) -> TraceContext {
         if let start = known.withLock({ $0.young[id] ?? $0.old[id] }) { return start.child() }
         return .root()

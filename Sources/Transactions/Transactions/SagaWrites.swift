@@ -68,7 +68,7 @@ struct SagaWrite: Sendable {
         var list: Locked<[SagaWrite]>?
         var ticket = 0
 
-        /// Removes and returns those of this attempt.
+        /// Removes and returns the writes of this attempt.
         func take() -> [SagaWrite] {
             list?.withLock { all in
                 if all.allSatisfy({ $0.ticket == ticket }) { return exchange(&all, with: []) }
@@ -95,19 +95,19 @@ struct SagaWrite: Sendable {
     let ticket: Int
     private let crashScope: CrashScope? = CrashScope.current
 
-    /// Runs the writes of several attempts: the first of each, then the second of each, so that each attempt's keep their order.
+    /// Runs the writes of several attempts in rounds, one of each attempt per round, to keep each attempt's order.
     ///
     /// - Parameter shared: the same connection, unless the writes have the transaction to themselves.
     static func run(_ attempts: [[SagaWrite]], in connection: any SQLConnection, shared: (any SQLSavepoints)?) throws {
         for position in 0..<(attempts.reduce(0) { max($0, $1.count) }) {
             var groups: [(body: Body, writes: [SagaWrite])] = []
-            var places: [ObjectIdentifier: Int] = [:]
+            var groupIndices: [ObjectIdentifier: Int] = [:]
             for writes in attempts where position < writes.count {
                 let write = writes[position]
-                if let place = places[ObjectIdentifier(write.body)] {
-                    groups[place].writes.append(write)
+                if let index = groupIndices[ObjectIdentifier(write.body)] {
+                    groups[index].writes.append(write)
                 } else {
-                    places[ObjectIdentifier(write.body)] = groups.count
+                    groupIndices[ObjectIdentifier(write.body)] = groups.count
                     groups.append((write.body, [write]))
                 }
             }
@@ -120,7 +120,7 @@ struct SagaWrite: Sendable {
                     }
                 }
             } catch let error where !(error is SQLError || error is CancellationError) {
-                // The engine must still recognize its own errors, to repeat the transaction after a conflict.
+                // Only foreign errors are wrapped: the engine needs its own to retry the transaction after a conflict.
                 throw SagaWriteError(cause: error)
             }
         }

@@ -1,11 +1,11 @@
 import ApusPrimitives
 import ApusSQL
 
-/// The conditions for a table of sagas or workflows. They use `MIN`, for which PostgreSQL always takes the index.
+/// The poll conditions for a table of sagas or workflows. They use `MIN`, for which PostgreSQL always uses the index.
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due run, until the task is cancelled.
     ///
-    /// It ignores runs due over 10 s ago, which maintenance finds: an old snapshot keeps all ended runs in the index.
+    /// Runs due over 10 s ago are left to maintenance, because an old snapshot keeps all ended runs in the index.
     func whenDue(in table: String, by clock: SteadyClock, _ wake: () -> Void) async {
         while !Task.isCancelled {
             await wait { hasDue(in: "\($0).\(table)", "BETWEEN \(clock.now() - 10_000) AND \(clock.now())") }
@@ -13,7 +13,7 @@ extension SharedPolling {
         }
     }
 
-    /// Returns when a run is scheduled, is stuck, or can be purged. The caller then claims too, which resumes runs and stores the clock.
+    /// Waits until a run is scheduled, stuck or purgeable. The caller's next claim resumes runs and stores the clock.
     func waitForMaintenance(of table: String, retention: Duration, by clock: SteadyClock) async {
         await wait { schema in
             let name: String = "\(schema).\(table)"

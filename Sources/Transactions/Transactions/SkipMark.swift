@@ -2,16 +2,16 @@ import ApusSQL
 
 /// The marker with which processes leave a saga or a workflow run to another version of the program.
 ///
-/// It is stored as `skipped PROCESS,PROCESS REASON` in a column that is otherwise null while nobody has the claim: `run` for a
-/// saga, and `awaits` for a workflow. Earlier releases ignore it. The processes that it lists no longer query the run, so that
-/// they neither spin on it nor fill their pages with it.
+/// It is stored as `skipped PROCESS,PROCESS REASON` in a column that is otherwise null for an unclaimed run: `run` for
+/// a saga, and `awaits` for a workflow. Earlier releases ignore it. The listed processes no longer query the run, so
+/// that they neither spin on it nor fill their pages with it.
 package struct SkipMark: Sendable {
-    /// Beyond this number the oldest process is forgotten. If that is still alive, it examines the run again.
+    /// The maximum number of listed processes. Beyond it the oldest is dropped, and may then examine the run again.
     static let maxProcesses: Int = 64
     private static let prefix: String = "skipped "
 
     let processes: [String]
-    /// Why the last of them cannot continue the run.
+    /// The reason why the last listed process cannot continue the run.
     package let reason: String
 
     /// Returns nil for any other content of the column.

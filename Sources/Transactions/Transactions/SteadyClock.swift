@@ -6,7 +6,7 @@ import ApusSQL
 /// The latest reading is kept in the database, so that the time does not go back at a restart either, and so that all
 /// processes of the database follow the one that is furthest ahead.
 final class SteadyClock: Sendable {
-    /// Smaller differences are the usual disagreement of clocks. It is also the interval at which the time is stored.
+    /// The clock skew that is ignored as normal. It is also the interval at which the time is stored.
     private static let toleranceMilliseconds: Int64 = 1_000
 
     let wall: @Sendable () -> Int64

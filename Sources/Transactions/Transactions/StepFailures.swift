@@ -3,8 +3,8 @@ import ApusResilience
 
 /// The stored failures of a step of a saga or workflow. Times are in milliseconds since 1970.
 ///
-/// `RetryPolicy.maxAttempts` limits these, rather than the attempts that have begun, so that neither a restart nor an
-/// unavailable peer uses up the attempts of a healthy step.
+/// `RetryPolicy.maxAttempts` limits the failures rather than the attempts that have begun, so that neither a restart
+/// nor an unavailable peer uses up the attempts of a healthy step.
 struct StepFailures: Hashable, Sendable, Codable {
     /// For a step without a deadline, the longest outage during which failures do not count as attempts.
     private static let maxFreeOutage: Duration = .seconds(60)

@@ -5,7 +5,6 @@ import ApusSQL
 /// Finds out from the database whether another process executes the sagas or workflows that this one only enqueues.
 struct WorkerEvidence: Sendable {
     let database: any SQLDatabase
-    /// The table of the sagas or workflows.
     let table: String
     let clock: SteadyClock
     let owner: String

@@ -38,9 +38,9 @@ extension SQLConnection {
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {
         var rows: [BarrierRow] = []
-        // By bytes, as the database compares: `String` treats canonically equivalent IDs as equal.
+        // IDs are compared by bytes, as in the database. `String` treats canonically equivalent IDs as equal.
         var positions: [[UInt8]: Int] = [:]
-        let places = calls.map { call -> Result<Int, BarrierError> in
+        let lookups = calls.map { call -> Result<Int, BarrierError> in
             do throws(BarrierError) { try call.validate() } catch { return .failure(error) }
             var key = Array(call.transactionID.utf8)
             key.append(0)
@@ -59,12 +59,12 @@ extension SQLConnection {
             rows[position].isStored = true
         }
         try prepare(
-            places.indices.filter { index in
-                guard var row = try? rows[places[index].get()] else { return false }
+            lookups.indices.filter { index in
+                guard var row = try? rows[lookups[index].get()] else { return false }
                 return row.take(calls[index]) { true } == .accepted
             })
-        let outcomes = try places.enumerated().map { index, place -> BarrierOutcome in
-            switch place {
+        let outcomes = try lookups.enumerated().map { index, lookup -> BarrierOutcome in
+            switch lookup {
             case .success(let position): try rows[position].take(calls[index]) { try accept(index) }
             case .failure(let error): .rejected(error)
             }

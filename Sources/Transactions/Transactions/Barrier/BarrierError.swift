@@ -10,8 +10,8 @@ public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
 
         /// An action that comes after its compensation, or a try after its cancel. Its coordinator no longer waits for it.
         public static let late = Code(rawValue: "late")
-        /// No coordinator sends this: a confirm without a try, both a confirm and a cancel, or a saga's operation for a
-        /// branch of a TCC. Two transactions share an ID, or the barrier's row was lost.
+        /// A sequence that no coordinator sends: a confirm without a try, both a confirm and a cancel, or a saga's
+        /// operation for a branch of a TCC. Either two transactions share an ID, or the barrier's row was lost.
         public static let contradiction = Code(rawValue: "contradiction")
         /// An ID or the operation is missing or malformed.
         public static let invalidCall = Code(rawValue: "invalidCall")

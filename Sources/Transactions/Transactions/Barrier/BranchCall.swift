@@ -10,7 +10,7 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
     /// The name of the step or branch. A call that needs two SQL transactions in one database takes two names.
     public var branch: String
     public var operation: SagaOperation
-    /// As `SagaContext.fencingToken`; 0 if the caller has none. The barrier does not need it.
+    /// The caller's `SagaContext.fencingToken`, or 0 if it has none. The barrier does not need it.
     public var fencingToken: Int64
 
     public init(_ operation: SagaOperation, transactionID: String, branch: String, fencingToken: Int64 = 0) {
@@ -20,7 +20,7 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
         self.fencingToken = fencingToken
     }
 
-    /// The call that a step or a branch makes with its `context`.
+    /// Creates the call that a step or a branch makes with its `context`.
     public init(_ context: SagaContext) {
         self.init(
             context.operation, transactionID: context.sagaID, branch: context.step, fencingToken: context.fencingToken)
@@ -49,9 +49,8 @@ extension SagaOperation {
         self = operation
     }
 
-    /// Whether it is an action or a try, which a participant may reject.
+    /// True for an action or a try, which a participant may reject.
     package var isFirst: Bool { origin == nil }
-    /// Whether it is a compensation or a cancel.
     package var undoes: Bool { self == .compensation || self == .cancel }
 
     /// The operation that must have taken effect before this one has anything to do; nil for `action` and `try`.

@@ -4,17 +4,17 @@ import Logging
 
 /// Decides which sagas of a database its only coordinator may touch. The rest are copies that a resharding is moving.
 package protocol SagaGate: Sendable {
-    /// Whether the database may have such copies.
+    /// Whether a resharding is in progress, so that the database may contain copies of sagas.
     var isMoving: Bool { get }
     /// Returns the partition key of a saga, which must never change.
     func key(of id: String, state: [UInt8]) -> String?
-    /// Keeps the sagas of a key in this database. Returns nil if they are elsewhere, or are being handed over.
+    /// Pins the sagas of a key to this database. Returns nil if they are elsewhere, or are being handed over.
     func enter(_ key: String?) -> (any SagaPass)?
     /// Notifies the coordinator of the changes of the gate, until the task is cancelled.
     func watch(for coordinator: SagaCoordinator) async
 }
 
-/// Keeps a saga in its database from before its claim until its execution leaves. Releasing the pass also ends it.
+/// Pins a saga to its database from before its claim until its execution stops. Deallocating the pass also ends it.
 package protocol SagaPass: Sendable {
     func end()
 }

@@ -8,7 +8,7 @@ extension SagaStore {
         var skipped: [String: String?] = [:]
     }
 
-    /// During a move, claims for sagas that become due are this far apart, since most of those may be copies.
+    /// The minimum interval between claims during a resharding, when most sagas that become due may be copies.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }
@@ -45,7 +45,7 @@ extension SagaStore {
         }
     }
 
-    /// Ends the claims that match a condition on the sagas that get a pass, and returns their number.
+    /// Releases the claims on the sagas that match `condition` and get a pass, and returns their number.
     func releaseAdmitted(where condition: SQLQuery, at now: Int64) async throws -> Int {
         try await updateAdmitted(
             "owner = NULL, run = NULL, due_at_ms = \(now)",

@@ -19,13 +19,13 @@ package enum RunKind: String, Sendable, Codable, CaseIterable {
 
 /// The paths and names that the console and the components share.
 package enum RunAPI {
-    /// A `RunQuery` returns a `RunListing`.
+    /// Takes a `RunQuery` and returns a `RunListing`.
     package static let listPath: String = "/internal/apus/runs/list"
-    /// A `RunReference` returns an array with one `RunDetail`, or none.
+    /// Takes a `RunReference` and returns an array with one `RunDetail`, or none.
     package static let detailPath: String = "/internal/apus/runs/detail"
-    /// A `RunRequest` returns no content.
+    /// Takes a `RunRequest` and returns no content.
     package static let actionPath: String = "/internal/apus/runs/action"
-    /// It is not `Authorization`, which a host verifies as the token of a user.
+    /// The header of the operator's token. `Authorization` is not used, because a host verifies it as a user's token.
     package static let tokenHeader: String = "apus-operator-token"
     /// The control plane stores the token of each component with runs under this prefix and the component's name.
     package static let componentPrefix: String = "apus/runs/components/"

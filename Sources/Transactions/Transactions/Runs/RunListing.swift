@@ -11,7 +11,7 @@ package struct RunListing: Sendable, Codable {
 }
 
 extension RunListing {
-    /// Merges the pages of several databases. The result ends where the first of them ends, so that paging skips no run.
+    /// Merges the pages of several databases, up to the newest of their end positions, so that paging skips no run.
     package init(merging pages: [RunListing], for query: RunQuery) {
         self.init(names: Set(pages.flatMap(\.names)).sorted(), exactMatches: pages.flatMap(\.exactMatches))
         let end: RunPosition? = pages.compactMap(\.next).max()

@@ -16,7 +16,7 @@ package struct RunQuery: Sendable, Codable {
     package var isUnfinishedOnly: Bool = false
     /// The `RunListing.next` of the previous page.
     package var before: RunPosition?
-    /// 1 to 200; other values are clamped.
+    /// The page size, from 1 to 200; other values are clamped.
     package var limit: Int
 
     package init(limit: Int) {

@@ -34,7 +34,7 @@ package struct RunRequest: Sendable, Codable {
     package let payload: String
     package let by: String
     package let reason: String
-    /// True rejects the request if the run is no longer stuck, because an action on all stuck runs lists them first.
+    /// If true, the request is rejected unless the run is still stuck. Bulk actions set it, as their list may be stale.
     package var requiresStuck: Bool?
 
     package init(requestID: String, run: RunReference, action: RunAction, payload: String, by: String, reason: String) {

@@ -5,7 +5,7 @@ package struct RunSummary: Hashable, Sendable, Codable {
     package let status: RunStatus
     /// The step that the run is executing or waiting for.
     package let step: String?
-    /// The error that holds the run up now, or else the one that ended it.
+    /// The error that currently blocks the run, or else the error that ended it.
     package let error: String?
     package let startedAt: Int64
     package let endedAt: Int64?
@@ -20,7 +20,7 @@ package struct RunSummary: Hashable, Sendable, Codable {
 package enum RunStatus: String, Sendable, Codable, CaseIterable {
     case running, waiting, retrying, compensating, overdue, stuck
     case succeeded, compensated, failed, cancelled
-    /// Only steps have these two.
+    /// These two statuses apply only to steps.
     case pending, skipped
 
     package var isUnfinished: Bool {
@@ -28,7 +28,7 @@ package enum RunStatus: String, Sendable, Codable, CaseIterable {
     }
 }
 
-/// A place in the order in which runs have started.
+/// A position in the list of runs ordered by start time, which serves as the cursor for paging.
 package struct RunPosition: Comparable, Hashable, Sendable, Codable {
     package let startedAt: Int64
     package let id: String

@@ -100,11 +100,11 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // It has nothing to undo, and no coordinator may be left that would end it.
+                // The saga has nothing to undo, and is ended here because no remaining coordinator may know it.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }
-            // A compensation must not overtake an attempt in flight, so it waits for the claim as a takeover does.
+            // A compensation must not overtake an attempt in flight, so the saga is due only when its claim expires.
             let expiry: Int64? = try connection.queryValue(
                 "SELECT due_at_ms FROM apus_sagas WHERE id = \(id) AND owner IS NOT NULL")
             try SagaStore.overrule(record, at: expiry ?? intervention.at, in: connection)

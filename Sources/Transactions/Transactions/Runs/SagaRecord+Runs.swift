@@ -1,7 +1,7 @@
 import ApusResilience
 
 extension SagaRecord {
-    /// The error of a cancelled saga. Applications may show it to their users, so it has neither the operator nor the reason.
+    /// The error of a cancelled saga. Users may see it, so it names neither the operator nor the reason.
     private static let cancellation: String = "cancelled by an operator"
 
     /// Changes the record for an operator's action. A signal is only checked, because it is stored in a table of its own.
@@ -63,7 +63,7 @@ extension SagaRecord {
         let open: [Int] = openSteps
         for (index, step) in steps.enumerated() where step.phase == .succeeded || open.contains(index) {
             if plans[step.name] == nil, step.phase == .succeeded, step.role == nil {
-                // It has to be undone, or may be a point of no return.
+                // The unknown step may need to be undone, or may be a point of no return.
                 throw needsOtherVersion("this one lacks the step \(step.name)")
             }
             guard step.role != .confirm, plans[step.name]?.isPointOfNoReturn != true else {
@@ -78,7 +78,7 @@ extension SagaRecord {
             // A pending step has not begun, so its code is not needed.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // The error of a parked step tells the next claim that its crashes have been dealt with.
+            // A parked step keeps its error, from which the next claim learns that its crashes have been handled.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

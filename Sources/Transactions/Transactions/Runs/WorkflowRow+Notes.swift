@@ -2,7 +2,7 @@ import ApusSQL
 
 /// The failed attempts and the interventions of a run, which a replay does not need.
 ///
-/// They are rows among its signals that have no name, count as taken, and are kept until the run is purged.
+/// They are stored as nameless rows in the table of signals, count as consumed, and are kept until the run is purged.
 extension WorkflowRow {
     private static let attemptsPrefix: String = "apus.attempts/"
 

@@ -3,7 +3,7 @@ import ApusSQL
 import Logging
 
 extension WorkflowWorker: RunEngine {
-    /// The most events of a history that `run(withID:)` returns.
+    /// The maximum number of history events that `run(withID:)` returns.
     static let maxShownEvents: Int = 200
 
     package var runKind: RunKind { .workflow }
@@ -58,7 +58,7 @@ extension WorkflowWorker: RunEngine {
         let pass: (any SagaPass)? = gate?.enter(id)
         defer { pass?.end() }
         if gate != nil, pass == nil { throw SagaError(.wrongPhase, "the run \(id) is moving to another partition") }
-        let result: (workflow: String, turn: WorkflowRow.Turn?)?
+        let result: (workflow: String, transition: WorkflowRow.Turn?)?
         do {
             if request.action.kind == .signal { try await checkPayload(of: request) }
             result = try await store.database.transaction { [self] connection in
@@ -77,7 +77,7 @@ extension WorkflowWorker: RunEngine {
                 "workflow": "\(result.workflow)", "workflow_id": "\(id)", "by": "\(request.by)",
                 "reason": "\(request.reason)",
             ])
-        if let turn = result.turn { ended(id, of: result.workflow, as: .cancelled, in: turn) }
+        if let transition = result.transition { ended(id, of: result.workflow, as: .cancelled, in: transition) }
         wake()
     }
 
@@ -94,7 +94,7 @@ extension WorkflowWorker: RunEngine {
         return status
     }
 
-    /// Returns the end of a run that was cancelled.
+    /// Applies the action. Returns the run's final transition if it was cancelled, and otherwise nil.
     private func commit(_ request: RunRequest, to status: WorkflowStatus, in row: WorkflowRow) throws
         -> WorkflowRow.Turn?
     {

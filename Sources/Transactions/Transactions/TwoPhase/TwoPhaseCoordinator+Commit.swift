@@ -166,7 +166,8 @@ extension TwoPhaseCoordinator {
         }
     }
 
-    /// Harmless if another coordinator's recovery was faster, but the only trace of a branch that was ended by hand or lost.
+    /// Reports a branch that was no longer prepared. That is harmless if another coordinator's recovery was faster,
+    /// but this report is the only trace of a branch that was ended by hand or lost.
     private func reportVanished(_ branch: TwoPhaseTransaction.Branch, _ fate: TwoPhaseStatus.Fate) {
         let database = branch.participant.name
         Counter(

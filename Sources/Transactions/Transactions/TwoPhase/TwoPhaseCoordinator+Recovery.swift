@@ -15,8 +15,8 @@ extension TwoPhaseCoordinator {
         }
     }
 
-    /// The names of up to 1,000 branches that the log has decided to commit in databases that this coordinator does not have, by
-    /// database. Only a coordinator that has the database ends them.
+    /// Returns, by database, the names of up to 1,000 branches that are decided to commit in databases that this
+    /// coordinator does not have. Only a coordinator that has the database can end them.
     ///
     /// - Throws: `SQLError`.
     public func decisionsElsewhere() async throws -> [String: [String]] {
@@ -79,7 +79,7 @@ extension TwoPhaseCoordinator {
 
     private func settle(_ participant: TwoPhaseParticipant) async throws {
         let run = try await currentRun()
-        // Read before the search: a branch is prepared before it is decided, so one that the search misses has been committed.
+        // Read the decisions first. A decided branch was prepared, so if the search misses it, it has committed.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity
@@ -98,7 +98,7 @@ extension TwoPhaseCoordinator {
             suspect((try? decided.get()) ?? [], in: participant)
             throw error
         }
-        // Read after the search: a transaction whose branch was found, and that is not active now, has ended here.
+        // Read the active transactions after the search, so that a found branch without one is known to be in doubt.
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []

@@ -11,7 +11,7 @@ public import ServiceLifecycle
 /// "Transaction Management in the R* Distributed Database Management System", 1986).
 ///
 /// Each branch is prepared in its database, the decision to commit is written to the log, and then the branches are committed.
-/// `run` ends what a crash or a failure has left prepared, so it must run beside the callers of `transaction`.
+/// `run` ends the branches that a crash or a failure has left prepared, so it must run while `transaction` is used.
 ///
 /// Coordinators can share a log. A decision can be written only under a run that is still registered in the log, and
 /// recovery rolls back another coordinator's branch only after evicting that run. So atomicity depends on no clock.

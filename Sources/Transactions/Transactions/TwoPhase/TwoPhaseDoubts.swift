@@ -3,9 +3,9 @@ import ApusPrimitives
 /// Tracks the in-doubt branches of one database, and decides what recovery does with each. It does no I/O.
 struct TwoPhaseDoubts {
     enum Step: Equatable {
-        /// Its coordinator may still be at work.
+        /// The branch's coordinator may still be working on it.
         case wait
-        /// Its coordinator seems to be gone: evict its run, and read the log again.
+        /// The branch's coordinator seems to be gone: evict its run, and read the log again.
         case strikeOut
         case commit
         case rollBack
@@ -40,8 +40,8 @@ struct TwoPhaseDoubts {
     mutating func ended(_ branch: String) { doubts[branch] = nil }
 
     /// - Parameters:
-    ///   - branch: one that no call of this coordinator was still handling when `view` was read.
-    ///   - isOwn: whether `run` was this coordinator's then. A run is given up if its decision may still be in flight.
+    ///   - branch: a branch that no call of this coordinator was still handling when `view` was read.
+    ///   - isOwn: whether `run` was this coordinator's current run then. If so, no decision of it is still in flight.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, patience: Duration,
         at now: MonotonicTime
@@ -50,7 +50,7 @@ struct TwoPhaseDoubts {
         let isOrphan = isOwn || !view.liveRuns.contains(run)
         if view.decided.contains(branch) {
             doubts[branch]?.fate = .commit
-            // Its coordinator gets until the next search, because the second of two concurrent commits is rejected.
+            // Give its coordinator until the next search to commit it, as the second of two concurrent commits fails.
             return isOrphan || doubt.sightings > 1 ? .commit : .wait
         }
         guard isOrphan else { return now - doubt.since >= patience ? .strikeOut : .wait }

@@ -18,7 +18,7 @@ struct TwoPhaseID: Hashable, Sendable {
         (self.run, self.sequence) = (run, sequence)
     }
 
-    /// Nil unless `name` is that of a branch under the log of `run`.
+    /// Parses the name of a branch. Returns nil unless the branch belongs to the same log as `run`.
     init?(branch name: String, besides run: TwoPhaseRun) {
         let numbers = name.dropFirst(run.prefix.count).split(separator: ":").compactMap { Int64($0) }
         guard numbers.count == 3 else { return nil }

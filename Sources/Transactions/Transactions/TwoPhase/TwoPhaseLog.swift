@@ -7,7 +7,7 @@ struct TwoPhaseLog: Sendable {
     struct Decision: Sendable {
         let branch: String
         let database: String
-        /// As `PreparingDatabase.preparingIdentity`.
+        /// The database's `PreparingDatabase.preparingIdentity`.
         let identity: String
     }
 

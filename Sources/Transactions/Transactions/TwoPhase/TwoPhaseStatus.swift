@@ -19,6 +19,6 @@ public struct TwoPhaseStatus: Hashable, Sendable {
     public let database: String
     /// Why recovery did not finish, for example because the database or the log is unavailable. Nil if it did.
     public let failure: String?
-    /// The oldest first; without the transactions that this coordinator has been running for less than its `timeout`.
+    /// The branches, oldest first, except those of transactions that have run here for less than `Settings.timeout`.
     public let waiting: [Branch]
 }

@@ -42,11 +42,11 @@ public final class TwoPhaseTransaction: Sendable {
     ) async throws -> T {
         var index: Int?
         do {
-            let (place, branch) = try add(database)
-            index = place
+            let (position, branch) = try add(database)
+            index = position
             let identity = try await branch.participant.identity()
             let value = try await branch.participant.database.prepare(as: branch.name, body)
-            state.withLock { $0.branches[place].phase = .prepared(identity: identity) }
+            state.withLock { $0.branches[position].phase = .prepared(identity: identity) }
             return value
         } catch {
             var failure = error

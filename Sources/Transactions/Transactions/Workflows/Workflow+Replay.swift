@@ -12,7 +12,7 @@ extension Workflow {
             throw WorkflowError(.invalid, "\(status.id) is a run of \(status.workflow), not of \(name)")
         }
         let isOpen = status.phase != .completed && status.phase != .failed
-        let flaw: String? =
+        let mismatch: String? =
             switch await definition.play(history, in: nil).ending {
             case .stuck(let reason): reason
             case .runaway: WorkflowExecution.runaway
@@ -22,7 +22,9 @@ extension Workflow {
                 status.phase == .completed ? "the run completed, but the code throws \"\(error)\"" : nil
             case .parked, .yields, .startsOver: isOpen ? nil : "the run \(status.phase) there, but the code continues"
             }
-        if let flaw { throw WorkflowError(.cannotReplay, "\(name) cannot replay the run \(status.id): \(flaw)") }
+        if let mismatch {
+            throw WorkflowError(.cannotReplay, "\(name) cannot replay the run \(status.id): \(mismatch)")
+        }
     }
 
     /// Calls `replay` for each history of this workflow that `WorkflowWorker.export` has written to `folder`.
@@ -32,7 +34,7 @@ extension Workflow {
     ///   not a history, or if the directory has none of this workflow, so that a wrong path does not pass.
     @discardableResult public func replay(historiesIn folder: String) async throws -> Int {
         let files = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-        var (count, flaws) = (0, [String]())
+        var (count, failures) = (0, [String]())
         for file in files.sorted() where file.hasSuffix(".json") {
             let history = try WorkflowHistory(path: "\(folder)/\(file)")
             guard history.status.workflow == name else { continue }
@@ -40,10 +42,10 @@ extension Workflow {
             do {
                 try await replay(history)
             } catch let error as WorkflowError {
-                flaws.append("\(file): \(error)")
+                failures.append("\(file): \(error)")
             }
         }
-        guard flaws.isEmpty else { throw WorkflowError(.cannotReplay, flaws.joined(separator: "\n")) }
+        guard failures.isEmpty else { throw WorkflowError(.cannotReplay, failures.joined(separator: "\n")) }
         guard count > 0 else { throw WorkflowError(.invalid, "there is no history of \(name) in \(folder)") }
         return count
     }
@@ -81,7 +83,7 @@ extension WorkflowHistory {
         do {
             self = try JSONDecoder().decode(Self.self, from: Data(contentsOf: URL(filePath: path)))
         } catch {
-            throw WorkflowError(.invalid, "\(path) is no history of a workflow: \(error)")
+            throw WorkflowError(.invalid, "\(path) is not a workflow history: \(error)")
         }
         guard format == Self.currentFormat else {
             throw WorkflowError(

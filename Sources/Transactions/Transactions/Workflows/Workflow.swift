@@ -45,7 +45,7 @@ public struct WorkflowSignal<Payload: Codable & Sendable>: Sendable {
     }
 }
 
-/// A workflow that another has started.
+/// A handle to a workflow run that another run has started.
 public struct WorkflowChild<Output: Sendable>: Sendable {
     /// `<parent>/<createdAt>/<generation>/<workflow>/<n>` for the parent's nth child of this workflow. An ID of more
     /// than 1,000 bytes is replaced by its prefix and a hash.
@@ -61,9 +61,9 @@ public struct WorkflowStepContext: Hashable, Sendable {
     /// `<workflowID>/<createdAt>/<generation>/<step>/<n>` for the nth step of this name; the same for each attempt.
     /// In an `App`, a digest replaces a key that has over 255 bytes, or any character other than visible ASCII.
     public let idempotencyKey: String
-    /// From 1. It also counts attempts that a crash interrupted.
+    /// The number of this attempt, from 1. It also counts attempts that a crash interrupted.
     public let attempt: Int
-    /// Increases each time a worker claims the run: a service can reject a lower one than it has seen.
+    /// Increases each time a worker claims the run, so that a service can reject outdated calls.
     public let fencingToken: Int64
 }
 

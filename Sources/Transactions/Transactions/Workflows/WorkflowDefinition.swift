@@ -46,7 +46,7 @@ struct WorkflowDefinition: Sendable {
     func play(_ history: WorkflowHistory, in execution: WorkflowExecution?) async -> Pass {
         let task = Locked<Task<Void, Never>?>(nil)
         return await withTaskCancellationHandler {
-            // A task of its own, so that a runaway body can be left behind.
+            // The body gets a task of its own, so that it can be abandoned if it never returns.
             await withCheckedContinuation { continuation in
                 let started = Task {
                     let steps = WorkflowSteps(history, inputType: inputType, execution: execution) {

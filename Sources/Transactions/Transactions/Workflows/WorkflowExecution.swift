@@ -50,7 +50,7 @@ struct WorkflowExecution: Sendable {
             })
     }
 
-    /// Saves the progress. It retries while the claim is held, or a step whose result is unsaved would run again.
+    /// Saves the progress. It retries while the claim is held, because a step whose result is lost would run again.
     @discardableResult func write(
         _ progress: WorkflowProgress, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
     ) async throws -> WorkflowRow.Turn {
@@ -92,7 +92,7 @@ struct WorkflowExecution: Sendable {
         }
     }
 
-    /// Returns the error of the span, or nil if the pass has met none.
+    /// Runs one pass and stores its outcome. Returns the error for the span, or nil if there was none.
     private func advance(_ definition: WorkflowDefinition) async -> String? {
         do {
             let pass = try await playUnlessParked(definition)
@@ -127,19 +127,19 @@ struct WorkflowExecution: Sendable {
             if case .startsOver = pass.ending {
                 try await write(pass.unsaved) { try $0.startOver(input: json) }
             } else {
-                let turn = try await write(pass.unsaved) { try $0.end(as: .completed, output: json) }
-                worker.ended(claim.id, of: claim.workflow, as: .completed, in: turn)
+                let transition = try await write(pass.unsaved) { try $0.end(as: .completed, output: json) }
+                worker.ended(claim.id, of: claim.workflow, as: .completed, in: transition)
             }
         case .failed(let error):
-            let turn = try await write(pass.unsaved) { try $0.end(as: .failed, error: error) }
-            worker.ended(claim.id, of: claim.workflow, as: .failed, in: turn)
+            let transition = try await write(pass.unsaved) { try $0.end(as: .failed, error: error) }
+            worker.ended(claim.id, of: claim.workflow, as: .failed, in: transition)
             logger.notice("the workflow failed", metadata: ["error": "\(error)"])
         case .yields:
             try await write(pass.unsaved) { try $0.release(as: .queued, until: $0.now) }
         case .stuck(let reason):
             try await stick(pass, reason, until: retry)
         case .runaway:
-            // Its interruption may have parked it already, and so given up the claim.
+            // The interruption may already have parked the run and released the claim, so `write` cannot be used.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

@@ -2,11 +2,11 @@ package import ApusSQL
 
 /// Decides which runs of a database its worker may touch, as a `SagaGate` does for sagas.
 package protocol WorkflowGate: Sendable {
-    /// Keeps a run in this database. Returns nil if the run is elsewhere, or is being handed over.
+    /// Pins a run to this database. Returns nil if the run is elsewhere, or is being handed over.
     func enter(_ id: String) -> (any SagaPass)?
     /// Runs `body`, which executes the run.
     func execute(_ id: String, _ body: () async -> Void) async
-    /// Is called in the transaction that creates a run.
+    /// Called in the transaction that creates a run.
     func didInsert(_ id: String, in connection: any SQLConnection) throws
     /// Returns the idempotency key of a step, given the text that identifies the step.
     func idempotencyKey(for step: String) -> String

@@ -8,9 +8,9 @@ public struct WorkflowHistory: Hashable, Sendable, Codable {
             case signal
             /// A child was started.
             case child
-            /// A child's result was taken.
+            /// The result of a child was received.
             case result
-            /// The run has taken the new side of `WorkflowSteps.changed`.
+            /// `WorkflowSteps.changed` returned true, so the run follows the new code.
             case change
         }
 
@@ -35,6 +35,6 @@ public struct WorkflowHistory: Hashable, Sendable, Codable {
 }
 
 extension WorkflowHistory.Event.Kind {
-    /// For messages: `step "charge"`.
+    /// Returns a description for messages, such as `step "charge"`.
     func named(_ name: String) -> String { "\(self == .result ? "the result of child" : rawValue) \"\(name)\"" }
 }

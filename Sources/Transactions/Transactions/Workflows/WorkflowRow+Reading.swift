@@ -12,7 +12,7 @@ extension WorkflowRow {
         return status
     }
 
-    /// Nil until the run has ended.
+    /// Returns the output or the error of the run, or nil if it has not ended.
     func result() throws -> Result<String, WorkflowError>? {
         let status = try existingStatus()
         switch status.phase {
@@ -24,12 +24,12 @@ extension WorkflowRow {
         }
     }
 
-    /// - Throws: `WorkflowError`: `notFound`, and `invalid` for a damaged one.
+    /// - Throws: `WorkflowError`: `notFound`, or `invalid` for a damaged history.
     func history() throws -> WorkflowHistory {
         let status = try existingStatus()
         guard let run = try connection.queryOne("SELECT input, pending FROM apus_workflows WHERE id = \(id)"),
             try run.decode("pending", as: String?.self) == nil || status.pending != nil
-        else { throw WorkflowError(.invalid, "what the run \(id) has begun cannot be decoded") }
+        else { throw WorkflowError(.invalid, "the pending call of the run \(id) cannot be decoded") }
         let rows = try connection.query("SELECT * FROM apus_workflow_events WHERE run = \(id) ORDER BY number")
         let events = try zip(1..., rows).map { number, row in
             guard try row.decode("number", as: Int.self) == number,

@@ -1,9 +1,9 @@
 import ApusSQL
 
-/// One run inside a transaction.
+/// Reads and changes one run inside a transaction.
 ///
-/// The transaction that parks a run also checks for what the run awaits, and the transaction that delivers it also
-/// wakes the run. Transactions are serializable, so no wake-up is lost.
+/// The transaction that parks a run also checks for the awaited signal or result, and the transaction that delivers
+/// one also wakes the run. Transactions are serializable, so no wake-up is lost.
 struct WorkflowRow {
     typealias Event = WorkflowHistory.Event
 

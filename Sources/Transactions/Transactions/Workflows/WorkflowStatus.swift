@@ -25,9 +25,9 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
         public var since: Int64
         /// When a timer fires, the wait for a signal times out, or the next attempt is due.
         public var until: Int64?
-        /// For a step: the number of attempts that have begun.
+        /// The number of attempts that have begun, if this is a step.
         public var attempts = 0
-        /// For a step: the error of its last failed attempt.
+        /// The error of the last failed attempt, if this is a step.
         public var error: String?
         var failures: StepFailures?
     }
@@ -35,14 +35,14 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
     public let id: String
     public let workflow: String
     public let phase: Phase
-    /// From 1; each `WorkflowSteps.startOver` adds one.
+    /// Starts at 1, and each `WorkflowSteps.startOver` increments it.
     public let generation: Int
     public let pending: Pending?
-    /// Why it is stuck, has failed or was cancelled.
+    /// The reason why the run is stuck, has failed or was cancelled.
     public let error: String?
     /// The ID of the run that started this one, as long as that run can still ask for the result.
     public let parent: String?
-    /// The worker that has claimed it.
+    /// The worker that has claimed the run.
     public let owner: String?
     public let createdAt: Int64
     public let endedAt: Int64?

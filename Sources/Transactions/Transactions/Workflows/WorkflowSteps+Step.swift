@@ -22,7 +22,7 @@ extension WorkflowSteps {
         try await step(name, retry: retry, timeout: timeout, coding: WorkflowCoding(), body)
     }
 
-    /// A step that needs no context.
+    /// Runs a step that needs no context.
     public func callAsFunction<Value: Codable & Sendable>(
         _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
         _ body: @Sendable () async throws -> Value
@@ -30,7 +30,7 @@ extension WorkflowSteps {
         try await step(name, retry: retry, timeout: timeout, coding: WorkflowCoding()) { _ in try await body() }
     }
 
-    /// A step without a result.
+    /// Runs a step without a result.
     public func callAsFunction(
         _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
         _ body: @Sendable (WorkflowStepContext) async throws -> Void
@@ -38,7 +38,7 @@ extension WorkflowSteps {
         try await step(name, retry: retry, timeout: timeout, coding: .nothing, body)
     }
 
-    /// A step without a result that needs no context.
+    /// Runs a step that has no result and needs no context.
     public func callAsFunction(
         _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
         _ body: @Sendable () async throws -> Void

@@ -57,15 +57,15 @@ extension WorkflowSteps {
         return try outcome(of: event, by: child.coding)
     }
 
-    /// `start`, then `result(of:)`.
+    /// Starts a child and waits for its result, like `start` followed by `result(of:)`.
     public func run<Input, Output>(_ workflow: Workflow<Input, Output>, input: Input) async throws -> Output {
         try await result(of: start(workflow, input: input))
     }
 
-    /// Runs the workflow again from its beginning, with `input` and an empty history: for loops that never end. The id stays,
-    /// and so do the signals that were not taken, and the members of the input that only another version knows.
+    /// Restarts the workflow with `input` and an empty history. Use it for loops that never end. The run keeps its ID,
+    /// its unconsumed signals, and the members of the input that only another version knows.
     ///
-    /// - Parameter input: of the workflow's input type; with another the run is stuck.
+    /// - Parameter input: must have the workflow's input type, or the run becomes stuck.
     public func startOver<Input: Codable & Sendable>(with input: Input) async throws -> Never {
         try await checkInterruption()
         guard Input.self == inputType else {
@@ -105,7 +105,7 @@ extension WorkflowSteps {
             progress.pending = .init(
                 kind: kind, name: name, since: worker.clock.now(), until: duration.map(worker.moment))
         }
-        // The timeout was removed from the code, which could no longer handle a stored one.
+        // If a new version of the code has removed the timeout, it could not handle the expiry of the stored one.
         if duration == nil { progress.pending?.until = nil }
         return progress.pending?.until
     }

@@ -1,4 +1,4 @@
-/// All that a workflow can do besides computing: steps, timers, signals and children. Call it to run a step.
+/// The durable operations of a workflow: steps, timers, signals and children. Call it as a function to run a step.
 ///
 /// It is not `Sendable`: a workflow does one thing at a time, and uses children for concurrent work.
 ///
@@ -53,7 +53,7 @@ public final class WorkflowSteps {
 
     /// Changes a workflow that has stored runs: `if step.changed("fraud-check") { … } else { … }`.
     ///
-    /// The call, and its old side, can be removed once no run is left that got false.
+    /// The call and its `else` branch can be removed once no run is left that got false.
     ///
     /// - Returns: false for a run that had passed this point before the call was there, true for all others; the same at every
     ///   replay, and for every call with this name.
@@ -75,7 +75,9 @@ public final class WorkflowSteps {
         if let event = recorded.popFirst() { return event }
         guard let execution else { throw interrupt(.parked) }
         let settings = execution.worker.settings
-        if let flaw = WorkflowStore.flaw(ofName: name) { throw interrupt(.stuck("the name of a \(kind) \(flaw)")) }
+        if let problem = WorkflowStore.flaw(ofName: name) {
+            throw interrupt(.stuck("the name of a \(kind) \(problem)"))
+        }
         guard progress.position + progress.events.count < settings.maxHistoryEvents,
             historyBytes < settings.maxHistoryBytes
         else {
@@ -86,7 +88,7 @@ public final class WorkflowSteps {
         return try await live(execution)
     }
 
-    /// `<name>/<n>` at the nth call for this kind and name.
+    /// Returns `<name>/<n>` for the nth call with this kind and name.
     func label(_ kind: Event.Kind, _ name: String) -> String {
         occurrences[kind.named(name), default: 0] += 1
         return "\(name)/\(occurrences[kind.named(name), default: 0])"
@@ -103,15 +105,15 @@ public final class WorkflowSteps {
     @discardableResult func commit(
         in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
     ) async throws -> Event? {
-        let turn: WorkflowRow.Turn
+        let transition: WorkflowRow.Turn
         do {
-            turn = try await execution.write(progress, change)
+            transition = try await execution.write(progress, change)
         } catch let error as WorkflowError {
             throw interrupt(.stuck(error.message))
         } catch {
             throw interrupt(.abandoned(error))
         }
-        guard case .goesOn(let event) = turn else { throw interrupt(.parked) }
+        guard case .goesOn(let event) = transition else { throw interrupt(.parked) }
         if let event { append(event) }
         progress.position += progress.events.count
         progress.events = []

@@ -84,7 +84,7 @@ struct WorkflowStore: Sendable {
     }
 
     static func check(_ name: String, as role: String) throws {
-        if let flaw = flaw(ofName: name) { throw WorkflowError(.invalid, "\(role) \(flaw)") }
+        if let problem = flaw(ofName: name) { throw WorkflowError(.invalid, "\(role) \(problem)") }
     }
 
     /// The `+ 0` keeps SQLite from choosing the index of the due times, in which all ended and delayed runs would match.
@@ -94,7 +94,7 @@ struct WorkflowStore: Sendable {
     ///
     /// - Parameters:
     ///   - active: runs that this worker is still executing; a jump of the clock can make them due.
-    ///   - skippedBefore: a run that this worker has left to the others until this time is claimed again.
+    ///   - skippedBefore: a run that this worker skipped at or before this time is claimed again.
     /// - Returns: the claims, and when the next run is due.
     func claim(
         _ names: [String], except active: Set<String>, limit: Int, at now: Int64, until expiry: Int64,
@@ -163,12 +163,12 @@ struct WorkflowStore: Sendable {
             guard count == 1 else { throw ClaimLost() }
             let row = WorkflowRow(id: claim.id, connection: connection, now: now)
             try row.append(progress.events, after: progress.position)
-            let turn = try change(row)
-            if case .goesOn(let event?) = turn {
+            let transition = try change(row)
+            if case .goesOn(let event?) = transition {
                 try row.append([event], after: progress.position + progress.events.count)
                 try connection.execute("UPDATE apus_workflows SET pending = NULL WHERE id = \(claim.id)")
             }
-            return turn
+            return transition
         }
     }
 

@@ -59,13 +59,14 @@ extension WorkflowWorker {
     /// - Throws: `WorkflowError.Code.notFound`, `SQLError`.
     @discardableResult public func cancel(_ id: String, reason: String) async throws -> Bool {
         defer { wake() }
-        let end: (workflow: String, turn: WorkflowRow.Turn)? = try await store.database.transaction { connection in
+        let end: (workflow: String, transition: WorkflowRow.Turn)? = try await store.database.transaction {
+            connection in
             let row = self.row(id, connection)
             let status = try row.existingStatus()
             guard !status.phase.isFinal else { return nil }
             return (status.workflow, try row.end(as: .cancelled, error: SagaState.message(reason)))
         }
-        if let end { ended(id, of: end.workflow, as: .cancelled, in: end.turn) }
+        if let end { ended(id, of: end.workflow, as: .cancelled, in: end.transition) }
         return end != nil
     }
 
@@ -86,12 +87,12 @@ extension WorkflowWorker {
         }
     }
 
-    /// Nil when there is no such run, or it was purged.
+    /// Returns nil if there is no such run, or if it was purged.
     public func status(of id: String) async throws -> WorkflowStatus? {
         try await store.database.read { try self.row(id, $0).status() }
     }
 
-    /// The newest runs first.
+    /// Returns the most recent runs, newest first.
     ///
     /// - Parameters:
     ///   - limit: 1 to `maxListed`; other values are clamped.

@@ -43,7 +43,7 @@ extension WorkflowWorker {
                 "UPDATE apus_workflows SET token = token + 1, pending = NULL, ended_at_ms = NULL WHERE id = \(id)")
         }
         if delay > .zero { _ = try row.park(until: moment(after: delay)) }
-        // The claim normally waits for this transaction. Otherwise the next poll finds the run.
+        // The worker's claim normally waits for this transaction to commit. If not, the next poll finds the run.
         wake()
     }
 

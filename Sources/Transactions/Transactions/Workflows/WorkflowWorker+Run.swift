@@ -108,12 +108,12 @@ extension WorkflowWorker {
             do {
                 let now = clock.now()
                 let limited: [String] = state.withLock { $0.admission?.limits.keys.sorted() ?? [] }
-                let troubles = try await store.countTroubles(
+                let counts = try await store.countTroubles(
                     dueBefore: now - settings.claimTTL.milliseconds, limited: limited)
-                for (index, count) in [troubles.stuck, troubles.overdue].enumerated() {
+                for (index, count) in [counts.stuck, counts.overdue].enumerated() {
                     gauges[index].add(count - exchange(&added[index], with: count))
                 }
-                isClear = troubles == (0, 0)
+                isClear = counts == (0, 0)
                 let limit = now - settings.retention.milliseconds
                 while try await store.purge(before: limit, limit: Self.purgeBatch) == Self.purgeBatch {}
             } catch {

@@ -27,7 +27,7 @@ public final class WorkflowWorker: Service {
         public var stuckRetryInterval: Duration = .seconds(60)
         /// How long ended runs, and the keys of signals that were taken, are kept.
         public var retention: Duration = .seconds(7 * 86_400)
-        /// A run that has this many events, or bytes in them, is stuck at its next call.
+        /// A run whose history has reached this many events, or `maxHistoryBytes`, becomes stuck at its next call.
         public var maxHistoryEvents = 10_000
         public var maxHistoryBytes = 16 << 20
         /// The maximum size of the JSON of an input, a result or a signal.
@@ -55,7 +55,7 @@ public final class WorkflowWorker: Service {
 
     struct State {
         var definitions: [String: WorkflowDefinition] = [:]
-        /// The ids of the runs that it is executing.
+        /// The IDs of the runs that this worker is executing.
         var active: Set<String> = []
         var isStopping = false
         var hasTakenOver: Bool = false
@@ -104,7 +104,7 @@ public final class WorkflowWorker: Service {
         }
     }
 
-    /// Looks for due runs now instead of at the next poll.
+    /// Checks for due runs now instead of at the next poll.
     public func wake() {
         _ = news.trySend(())
     }
@@ -126,10 +126,10 @@ public final class WorkflowWorker: Service {
         return json
     }
 
-    func ended(_ id: String, of workflow: String, as phase: WorkflowStatus.Phase, in turn: WorkflowRow.Turn) {
+    func ended(_ id: String, of workflow: String, as phase: WorkflowStatus.Phase, in transition: WorkflowRow.Turn) {
         Counter(label: "apus_workflow_total", dimensions: [("workflow", workflow), ("outcome", phase.rawValue)])
             .increment()
-        guard case .ended(let count) = turn, count > 0 else { return }
+        guard case .ended(let count) = transition, count > 0 else { return }
         Counter(label: "apus_workflow_dropped_signals_total", dimensions: [("workflow", workflow)]).increment(by: count)
         logger.warning(
             "the workflow ended without consuming all its signals",
