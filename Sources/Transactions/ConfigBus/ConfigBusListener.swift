@@ -6,8 +6,8 @@ import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 
-/// Connects a service's config center to RabbitMQ. A center without a store gets its settings from a `ConfigBusRelay`;
-/// any center reads them again at a refresh event of Spring Cloud Bus.
+/// Connects a service's config center to RabbitMQ. A center without a store gets its settings from a `ConfigBusRelay`.
+/// With or without a store, the center reloads its settings at a refresh event of Spring Cloud Bus.
 ///
 ///     host.add(broker, ConfigBusListener(host.config, broker: broker, logger: host.logger))
 public final class ConfigBusListener: Service {
@@ -21,7 +21,7 @@ public final class ConfigBusListener: Service {
     private let logger: Logger
     private let answers = Locked(0)
 
-    /// The caller runs the center and the broker.
+    /// Creates a listener. The caller has to run the center and the broker.
     public init(_ center: ConfigCenter, broker: RabbitMQBroker, logger: Logger) {
         self.center = center
         self.broker = broker

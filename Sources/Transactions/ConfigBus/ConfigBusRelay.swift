@@ -18,7 +18,7 @@ public final class ConfigBusRelay: Service {
     private typealias Folders = [ConfigScope: SettingsFolder]
 
     private static let holder = "config-bus"
-    /// Further requests are dropped; listeners repeat them.
+    /// The maximum number of pending requests. Further ones are dropped, and their listeners repeat them.
     private static let maximumRequests = 10_000
 
     private let manager: ConfigManager
@@ -27,7 +27,7 @@ public final class ConfigBusRelay: Service {
     private let requested = Locked<Set<ConfigScope>>([])
     private let work = Broadcast<Void>()
 
-    /// The caller runs the manager and the broker.
+    /// Creates a relay. The caller has to run the manager and the broker.
     public init(_ manager: ConfigManager, broker: RabbitMQBroker, logger: Logger) {
         self.manager = manager
         self.broker = broker

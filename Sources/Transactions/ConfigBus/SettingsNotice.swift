@@ -10,7 +10,7 @@ struct SettingsNotice: Codable {
     static let requests = "request"
 
     var scope: ConfigScope
-    /// nil in a request.
+    /// The settings, or nil in a request.
     var folder: SettingsFolder?
 
     /// Uses a checksum, as names can exceed a routing key's length or contain wildcards. Receivers compare the scope.

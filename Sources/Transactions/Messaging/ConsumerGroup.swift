@@ -8,7 +8,7 @@ public struct ConsumerGroup: Hashable, Sendable {
     public var topic: String
     /// The number of deliveries before a message becomes a dead letter, and the backoff (at most a day).
     public var retry: RetryPolicy
-    /// A delivery that is not settled within it counts as failed. 1 ms to a day.
+    /// The time after which an unsettled delivery counts as failed, from 1 ms to a day.
     public var ackTimeout: Duration
 
     public init(

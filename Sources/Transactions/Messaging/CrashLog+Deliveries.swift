@@ -16,7 +16,7 @@ extension CrashLog {
     ///
     /// A replayed dead letter gets three new attempts. Only retries read the crash log.
     ///
-    /// - Parameter deliveries: those of one call of the handler, in which a retry is always alone.
+    /// - Parameter deliveries: the deliveries of one call of the handler. A retry is always the only one of its call.
     /// - Throws: `PoisonMessage` with the cause of the crashes; the error of `handler`.
     public func guarding<Value>(
         _ deliveries: [Delivery], of group: ConsumerGroup, _ handler: () async throws -> Value

@@ -1,8 +1,8 @@
 /// The calls by which the console reads and operates the events of a component, through its private port.
 package enum EventAPI {
-    /// A `Selection` returns a `Listing`.
+    /// Takes a `Selection` and returns a `Listing`.
     package static let listPath: String = "/internal/apus/events/list"
-    /// A `Request` returns an array with the number of dead letters that it has affected.
+    /// Takes a `Request` and returns an array with the number of affected dead letters.
     package static let actionPath: String = "/internal/apus/events/action"
     /// The control plane stores the token of each subscribing component under this prefix and the component's name.
     package static let componentPrefix: String = "apus/events/components/"
@@ -62,7 +62,7 @@ package enum EventAPI {
         package let id: String
         package let key: String?
         package let unixMilliseconds: Int64
-        /// The reason why it is a dead letter; nil if it is none.
+        /// The reason why the message is a dead letter; nil if it is still queued.
         package let cause: String?
         /// Nil unless the selection has an ID.
         package let payload: String?

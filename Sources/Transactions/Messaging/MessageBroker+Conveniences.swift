@@ -33,7 +33,7 @@ extension MessageBroker {
         let total = try await status(of: group).deadLetters
         guard total > 0, let source = group.deadLetters else { return 0 }
         return try await withConsumer(of: source, credit: min(total, 256)) { consumer in
-            var (count, refusal) = (0, (any Error)?.none)
+            var (count, rejection) = (0, (any Error)?.none)
             while count < total {
                 var letters = Array(try await consumer.receive(within: .seconds(10)).prefix(total - count))
                 if letters.isEmpty { break }
@@ -41,14 +41,14 @@ extension MessageBroker {
                 for index in letters.indices.reversed() {
                     letters[index].message.headers[Message.reasonHeader] = nil
                     do { try MessageLimits.check([letters[index].message]) } catch {
-                        refusal = error
+                        rejection = error
                         letters.remove(at: index)
                     }
                 }
                 try await publish(letters.map(\.message), to: group.topic, options: .init(onlyGroup: group.name))
                 try await consumer.settle(letters, .ack)
             }
-            if let refusal { throw refusal }
+            if let rejection { throw rejection }
             return count
         }
     }
@@ -60,14 +60,14 @@ extension MessageConsumer {
         try await settle(deliveries.map(\.tag), verdict)
     }
 
-    /// As `receive()`, but empty when nothing came in time.
+    /// Like `receive()`, but returns an empty array if nothing arrives within `limit`.
     public func receive(within limit: Duration) async throws -> [Delivery] {
         try await receive { try await Task.sleep(for: limit) }
     }
 
-    /// As `receive()`, but empty if `end` returns first.
+    /// Like `receive()`, but returns an empty array if `end` returns first.
     func receive(until end: @escaping @Sendable () async throws -> Void) async throws -> [Delivery] {
-        // Not a `Deadline`, which would drop deliveries that arrive just as it passes.
+        // A `Deadline` is not used, because it would drop deliveries that arrive just as it passes.
         try await withThrowingTaskGroup(of: [Delivery].self) { tasks in
             tasks.addTask { try await receive() }
             tasks.addTask {

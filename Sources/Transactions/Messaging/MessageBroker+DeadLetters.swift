@@ -1,5 +1,5 @@
 extension MessageBroker {
-    /// The number of a group's oldest dead letters that can be listed and selected, which is what RabbitMQ prefetches.
+    /// The maximum number of a group's oldest dead letters that can be listed and selected. It is RabbitMQ's prefetch.
     package static var maxListedDeadLetters: Int { 256 }
 
     /// Returns the oldest dead letters of a group.
@@ -14,14 +14,14 @@ extension MessageBroker {
         return try await takeDeadLetters(of: group, count: total, where: { _ in true }, { _ in })
     }
 
-    /// Deletes one of `deadLetters(of:)`, after giving it back to the group alone if `replays`.
+    /// Deletes one of `deadLetters(of:)`. If `replays` is true, it is first published again for this group only.
     ///
     /// - Returns: false if there is none with this ID.
     package func removeDeadLetter(id: String, of group: ConsumerGroup, replays: Bool) async throws -> Bool {
         let letters: [Message] = try await deadLetters(of: group).map(\.message)
         guard let source = group.deadLetters, let target = letters.first(where: { $0.id == id }) else { return false }
         func isRelated(_ letter: Message) -> Bool { letter.id == id || (letter.key != nil && letter.key == target.key) }
-        // It is delivered only after earlier letters with its key, so that key's other letters are requeued in order.
+        // A letter is delivered only after earlier ones with its key, so all others with that key are requeued too.
         let related: [Message] = letters.filter(isRelated)
         var isFound: Bool = false
         _ = try await takeDeadLetters(of: group, count: related[0].id == id ? 1 : related.count, where: isRelated) {

@@ -17,14 +17,14 @@ public protocol MessageBroker: Sendable {
     @discardableResult
     func publish(_ messages: [Message], to topic: String, options: PublishOptions) async throws -> PublishReceipt
 
-    /// Joins a declared group while `body` runs. What it leaves unsettled goes to the other members.
+    /// Joins a declared group while `body` runs. Deliveries that it leaves unsettled go to the other members.
     ///
-    /// - Parameter credit: how many unsettled deliveries it holds at most; 1...10,000.
+    /// - Parameter credit: the maximum number of unsettled deliveries that the consumer holds; 1...10,000.
     func withConsumer<Value: Sendable>(
         of group: ConsumerGroup, credit: Int, _ body: (any MessageConsumer) async throws -> Value
     ) async throws -> Value
 
-    /// The oldest messages that the group has not finished, without consuming them: at most `limit` (1...10,000), and 3 MiB.
+    /// Returns the group's oldest unfinished messages without consuming them: at most `limit` (1...10,000), and 3 MiB.
     func peek(_ group: ConsumerGroup, limit: Int) async throws -> [Delivery]
 
     /// Returns the topics sorted by name, without the dead-letter topics.
@@ -36,7 +36,7 @@ public protocol MessageConsumer: Sendable {
     /// Waits for at least one delivery, and returns as many as are ready and within the credit. No two have the same key.
     func receive() async throws -> [Delivery]
 
-    /// Deliveries that were settled before, or are past the `ackTimeout`, are ignored.
+    /// Applies a verdict to deliveries. Those that were already settled, or are past the `ackTimeout`, are ignored.
     func settle(_ tags: [Delivery.Tag], _ verdict: Verdict) async throws
 }
 

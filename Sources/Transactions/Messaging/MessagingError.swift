@@ -11,16 +11,16 @@ public struct MessagingError: Error, Sendable, CustomStringConvertible {
         public static let tooLarge = Code(rawValue: "too large")
         /// The topic or group was not declared, or the messages are no longer kept.
         public static let notFound = Code(rawValue: "not found")
-        /// It was declared with settings that cannot change.
+        /// The topic was already declared with other settings, which cannot be changed.
         public static let conflict = Code(rawValue: "conflict")
         /// The topic has seen a later holder of the lock.
         public static let fenced = Code(rawValue: "fenced")
-        /// This engine cannot do it.
+        /// This engine does not support the operation.
         public static let unsupported = Code(rawValue: "unsupported")
         public static let permissionDenied = Code(rawValue: "permission denied")
         /// Too many calls or bytes are already waiting for the broker.
         public static let overloaded = Code(rawValue: "overloaded")
-        /// The disk or a queue has no room.
+        /// The disk or a queue is full.
         public static let full = Code(rawValue: "full")
         public static let unavailable = Code(rawValue: "unavailable")
         /// Another process has the directory open.

@@ -6,7 +6,7 @@ public enum Durability: Int, Comparable, Codable, Sendable {
     case written
     /// Synced to the broker's disk.
     case synced
-    /// Synced by a majority of the replicas of a quorum queue, of which a single server has one.
+    /// Synced by a majority of the replicas of a quorum queue. On a single server, the queue has one replica.
     case quorum
 
     public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
@@ -14,7 +14,7 @@ public enum Durability: Int, Comparable, Codable, Sendable {
 
 /// The options of a `publish`.
 public struct PublishOptions: Hashable, Codable, Sendable {
-    /// What `publish` does when the broker's `maxPendingBytes` are already pending.
+    /// The behavior of `publish` when the broker's `maxPendingBytes` are already pending.
     public enum WhenBusy: String, Codable, Sendable {
         /// Waits until there is room, or the task is cancelled.
         case wait

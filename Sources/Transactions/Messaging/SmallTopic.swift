@@ -54,13 +54,13 @@ public struct SmallTopic: Sendable {
                     compares: [.unchanged(counter, since: last?.modRevision ?? .zero)], success: writes, failure: [])
                 if try await store.txn(request, fencedBy: token).succeeded { return offset }
             }
-            throw MessagingError(.overloaded, "other publishers came first \(Self.maxRaces) times")
+            throw MessagingError(.overloaded, "lost the race against other publishers \(Self.maxRaces) times")
         }
     }
 
     /// Calls `handler` for each message until the task is cancelled, and waits while the store is unavailable.
     ///
-    /// - Parameter start: nil for the oldest that is kept.
+    /// - Parameter start: the first offset to read; nil starts at the oldest message that is kept.
     /// - Throws: what `handler` throws; `MessagingError` with `notFound` when messages were dropped before it got them, or the
     ///   store has lost them; a `CoordinationError` that is not retryable.
     public func follow(from start: Int? = nil, _ handler: (_ offset: Int, Message) async throws -> Void) async throws {

@@ -67,7 +67,7 @@ public struct Subscriber: Service {
 
     package var topic: String { group.topic }
 
-    /// Whether its handler has recently thrown `UnreadableMessage`.
+    /// Whether the handler has recently thrown `UnreadableMessage`.
     package var hasUnreadableMessages: Bool { waiting.hasUnreadable }
 
     /// - Throws: a `MessagingError` that is not retryable, such as `notFound` for the topic.
@@ -119,17 +119,17 @@ public struct Subscriber: Service {
 
     /// - Parameter failure: gets the error of an acknowledgement.
     private func dispatch(from consumer: any MessageConsumer, failure: Signal<Void>) async throws {
-        // Bounds the handlers too: the broker renews the credit of a timed-out delivery, whose handler may still run.
-        let places = Semaphore(permits: credit)
+        // The credit does not bound the handlers: a timed-out delivery frees its credit, but its handler may still run.
+        let slots = Semaphore(permits: credit)
         try await withThrowingDiscardingTaskGroup { handlers in
             while !Task.isShuttingDownGracefully {
                 do {
                     let deliveries = try await cancelWhenGracefulShutdown { try await consumer.receive() }
                     let deadline = Deadline(after: group.ackTimeout, from: waiting.time.now())
                     for batch in batches(of: deliveries) {
-                        try await places.acquire(batch.count)
+                        try await slots.acquire(batch.count)
                         handlers.addTask {
-                            defer { places.release(batch.count) }
+                            defer { slots.release(batch.count) }
                             do {
                                 try await settle(batch, failures: handle(batch, by: deadline), with: consumer)
                             } catch {
@@ -180,7 +180,7 @@ public struct Subscriber: Service {
             if !failures.isEmpty { try Task.checkCancellation() }
             return failures
         } catch is UnreadableMessage where batch.count > 1 {
-            // Only separate calls tell which messages must wait.
+            // The error concerns the whole batch, so only separate calls show which messages must wait.
             var errors: [Int: any Error] = [:]
             for index in batch.indices { errors[index] = try await failures(in: [batch[index]], by: deadline)[0] }
             return errors

@@ -4,24 +4,24 @@ import ApusPrimitives
 public struct Topic: Hashable, Sendable {
     /// Letters, digits and `._-/`; at most 64 bytes.
     public var name: String
-    /// 1...64, fixed once declared. A stuck key holds up only its own partition.
+    /// The number of partitions, 1...64, fixed once declared. A stuck key blocks only its own partition.
     public var partitions: Int
-    /// Older messages leave the topic, consumed or not. 1 ms to 10 years; nil keeps them.
+    /// The age at which messages leave the topic, consumed or not, from 1 ms to 10 years; nil keeps them.
     public var maxAge: Duration?
-    /// Positive. Beyond it the embedded log drops the oldest messages, and RabbitMQ rejects new ones.
+    /// The size limit, above 0. Beyond it the embedded log drops the oldest messages, and RabbitMQ rejects new ones.
     public var maxBytes: Int?
 
     public init(_ name: String, partitions: Int = 4, maxAge: Duration? = .seconds(7 * 86_400), maxBytes: Int? = nil) {
         (self.name, self.partitions, self.maxAge, self.maxBytes) = (name, partitions, maxAge, maxBytes)
     }
 
-    /// The CRC-32C of the key (in NFC), or else of the ID, modulo the partitions.
+    /// Returns the CRC-32C of the key (in NFC), or else of the ID, modulo the number of partitions.
     public func partition(of message: Message) -> Int {
         var key = (message.key ?? message.id).normalizedName
         return Int(key.withUTF8 { CRC32C.checksum($0) }) % max(1, partitions)
     }
 
-    /// Only dead-letter topics have a colon.
+    /// Returns whether `name` is that of a dead-letter topic. Only those contain a colon.
     package static func holdsDeadLetters(_ name: String) -> Bool { name.utf8.contains(UInt8(ascii: ":")) }
 
     package func validate() throws(MessagingError) {

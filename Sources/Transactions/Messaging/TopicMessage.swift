@@ -13,7 +13,7 @@ public struct Message: Hashable, Sendable {
     /// The message is appended to its topic at this time, at most a year ahead. Nil in a delivered message.
     public var notBefore: Date?
 
-    /// - Parameter id: nil makes a unique one.
+    /// - Parameter id: nil generates a unique ID.
     public init(
         id: String? = nil, key: String? = nil, body: [UInt8], headers: [String: String] = [:], notBefore: Date? = nil
     ) {
@@ -36,7 +36,7 @@ public struct Message: Hashable, Sendable {
         return message
     }
 
-    /// The header of a dead letter that says why it is one.
+    /// The header that contains the reason why a message became a dead letter.
     public static let reasonHeader = "dead-letter-reason"
 
     /// An upper bound of its size in a log.

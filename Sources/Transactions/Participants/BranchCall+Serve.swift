@@ -10,7 +10,7 @@ extension BranchCall {
     /// Reads the call from a request to a `ServiceHost`, and maps the errors of `body` to the contract's statuses.
     ///
     /// - Parameter body: throws `SagaAbort` to reject the call (409), and `SagaWait` while it is in progress (425).
-    /// - Throws: `Problem`: those two; 409 for a call that the barrier rejects; 400 for a request that is not a call.
+    /// - Throws: `Problem`: 409 or 425 as above; 409 if the barrier rejects the call; 400 if the request is not a call.
     public static func serve<Answer>(_ request: Request, _ body: (BranchCall) async throws -> Answer) async throws
         -> Answer
     {

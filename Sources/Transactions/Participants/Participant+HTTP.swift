@@ -15,7 +15,7 @@ extension Participant where Request: Encodable {
     ///   - url: `http` or `https`.
     ///   - others: for operations that have a URL of their own.
     ///   - headers: sent with each call, such as `Authorization`.
-    ///   - client: nil uses one for the whole process. Your own must not follow redirects.
+    ///   - client: nil uses a client that the whole process shares. A custom client must not follow redirects.
     /// - Throws: `invalidCall` for an invalid URL.
     public static func http(
         _ url: String, others: [SagaOperation: String] = [:], headers: [String: String] = [:], client: HTTPClient? = nil
@@ -27,7 +27,7 @@ extension Participant where Request: Encodable {
         }
     }
 
-    /// As `http`, at a service that `client` finds by name, with its balancing and its breakers.
+    /// Like `http`, but for a service that `client` discovers by name, with its load balancing and its breakers.
     ///
     /// - Parameter others: for operations that have a path of their own.
     /// - Throws: `invalidCall` for a path that does not begin with "/".

@@ -48,7 +48,7 @@ enum CallField: String, CaseIterable {
 }
 
 extension SagaWait {
-    /// - Parameter pause: what the participant asks for; it is kept between 0.1 s and an hour.
+    /// - Parameter pause: the delay that the participant requested. It is clamped to between 0.1 s and an hour.
     init(stillRunning reason: String, pause: Duration?) {
         self.init(reason, pause: min(max(pause ?? .seconds(1), .milliseconds(100)), .seconds(3_600)))
     }

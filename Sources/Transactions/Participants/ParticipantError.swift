@@ -2,7 +2,7 @@ import ApusGRPC
 import ApusRPC
 public import ApusResilience
 
-/// Why a call of a participant did not succeed.
+/// The error of a call to a participant.
 public struct ParticipantError: Error, Sendable, CustomStringConvertible {
     /// The kind of error. Later versions may add codes.
     public struct Code: RawRepresentable, Hashable, Sendable {
@@ -17,7 +17,7 @@ public struct ParticipantError: Error, Sendable, CustomStringConvertible {
         public static let refused = Code(rawValue: "refused")
         /// Any other response, or none: the call may have taken effect.
         public static let failed = Code(rawValue: "failed")
-        /// It succeeded, but its reply does not decode.
+        /// The call succeeded, but its reply does not decode.
         public static let invalidReply = Code(rawValue: "invalidReply")
         /// An address or an ID that cannot be sent.
         public static let invalidCall = Code(rawValue: "invalidCall")

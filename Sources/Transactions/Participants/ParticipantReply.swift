@@ -20,7 +20,7 @@ public struct ParticipantReply: Hashable, Sendable {
         do {
             return try decode()
         } catch {
-            throw ParticipantError(.invalidReply, "the reply is no \(Value.self): \(error)", cause: error)
+            throw ParticipantError(.invalidReply, "the reply is not a valid \(Value.self): \(error)", cause: error)
         }
     }
 }

@@ -9,7 +9,7 @@ extension SagaStep {
     ///
     /// - Parameters:
     ///   - deadline: an hour by default, because "still running" costs no attempt. With nil it is polled forever.
-    ///   - request: builds the payload of each call. It must give the compensation all that it gave the action.
+    ///   - request: builds the payload of each call. The compensation's must contain everything that the action's did.
     ///
     /// The other parameters are those of `init(_:retry:timeout:deadline:compensationRetry:classify:action:compensation:)`.
     public init<Request>(

@@ -40,7 +40,7 @@ struct PartitionStatus: Sendable {
     let consumers: Int
     /// The size of the log from the oldest unfinished message on.
     let bytes: Int
-    /// The age of that message in milliseconds, or 0.
+    /// The age of the oldest unfinished message in milliseconds, or 0 if there is none.
     let age: Int
 }
 
@@ -62,7 +62,7 @@ extension BrokerTables {
 
     /// Selects the head and the owner of partitions, with up to 256 rows or about 128 KiB of their log from `start` on.
     ///
-    /// The column `place` counts the items from 1.
+    /// The column `place` is the index in `items`, counted from 1.
     func fetch(_ items: [(group: GroupKey, partition: Int, start: Int)]) -> SQLQuery {
         let columns: [[String]] = [
             items.map(\.group.topic), items.map(\.group.name), items.map { "\($0.partition)" },

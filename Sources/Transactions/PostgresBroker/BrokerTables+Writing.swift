@@ -3,7 +3,7 @@ import ApusSQL
 import Foundation
 
 extension BrokerTables {
-    /// A row of this size takes no further message, since a read that begins within a row fetches all of it.
+    /// The size at which a row is full. Rows are kept small, since a read that begins within one fetches all of it.
     private static let chunkBytes: Int = 32 << 10
     /// The rows that one statement deletes, or that one transaction moves into the log.
     private static let maxBatchRows: Int = 256

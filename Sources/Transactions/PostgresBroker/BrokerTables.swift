@@ -4,8 +4,8 @@ import ApusSQL
 
 /// The broker's tables, as one process uses them.
 ///
-/// No statement may slow down while an old snapshot keeps dead rows from being vacuumed. So a row that changes has a growing
-/// number at the end of its primary key, and is read from that end, and rows that are deleted are scanned from a watermark.
+/// No statement may slow down while an old snapshot keeps dead rows from being vacuumed. So the primary key of a
+/// changing row ends in a growing number and is read from the highest, and scans for deletion start at a watermark.
 struct BrokerTables: Sendable {
     private static let migration = SQLMigration(
         "create", group: "apus_broker",
@@ -80,7 +80,7 @@ struct BrokerTables: Sendable {
         "SELECT pg_advisory_xact_lock(hashtextextended(\(channel + " " + topic), 0))"
     }
 
-    /// Wakes the other processes for new messages of a topic, or with nil for any other change.
+    /// Notifies the other processes of new messages in `topic`, or of any other change if it is nil.
     func notify(of topic: String?) -> SQLQuery { "SELECT pg_notify(\(channel), \(process + " " + (topic ?? "")))" }
 
     /// Appends the row of `chunk (only_group, count, messages)`, if it has one. Needs the topic's lock.

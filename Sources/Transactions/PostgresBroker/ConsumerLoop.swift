@@ -9,7 +9,7 @@ import Metrics
 
 /// Serves all consumers of a process while it has any. Each cycle batches their writes and reads into one transaction.
 actor ConsumerLoop {
-    /// How long verdicts and deliveries gather before a cycle. While verdicts keep arriving, it is repeated.
+    /// How long a cycle waits in order to batch verdicts and deliveries. The wait repeats while verdicts keep arriving.
     private static let linger: Duration = .milliseconds(2)
     private static let maxLingers: Int = 5
     private static let pollInterval: Duration = .milliseconds(250)
@@ -22,7 +22,7 @@ actor ConsumerLoop {
     /// Sorted by key, so that all processes take locks in one order.
     private var sessions: [GroupSession] = []
     private var lastMember: Int = 0
-    /// The calls of `settle` since the last cycle began.
+    /// The number of calls of `settle` since the last cycle began.
     private var verdicts: Int = 0
     private var isRunning: Bool = false
     private var wakeUp = Signal<Void>()
@@ -33,14 +33,14 @@ actor ConsumerLoop {
 
     init(_ tables: BrokerTables, logger: Logger) { (self.tables, self.logger) = (tables, logger) }
 
-    /// Returns the number of a new member. One without credit only lets old messages expire.
+    /// Adds a member and returns its number. A member without credit receives nothing, and only expires old messages.
     func join(_ group: ConsumerGroup, of topic: Topic, credit: Int) -> Int {
         let session: GroupSession = sessions.first { $0.key == group.key } ?? GroupSession(group, of: topic)
         sessions = (sessions.filter { $0 !== session } + [session]).sorted { $0.key.text < $1.key.text }
         lastMember += 1
         (session.dispatcher.group, session.topic, session.members[lastMember]) = (group, topic, credit)
         announces = true
-        // It serves other callers too, so it must not inherit the deadline or the cancellation of this one.
+        // The loop serves other callers too, so it must not inherit this caller's deadline or cancellation.
         if !exchange(&isRunning, with: true) { Task.detached { await self.run() } }
         return lastMember
     }
@@ -93,7 +93,7 @@ actor ConsumerLoop {
         try await nextCycle.value
     }
 
-    /// Notes that a topic has new messages, or any topic for nil. An empty name stands for any other change.
+    /// Handles a notification of new messages in `topic`, or in any topic if nil. An empty name means any other change.
     func notice(_ topic: String?) {
         if topic == "" { heartbeat.due = .now }
         for session in sessions where topic == nil || topic == session.key.topic {
@@ -109,7 +109,7 @@ actor ConsumerLoop {
 
     private func run() async {
         let listener = Task.detached { [tables] in
-            // If this fails for good, the heartbeat still finds all changes.
+            // If listening fails permanently, the heartbeat still finds all changes.
             try? await tables.database.changes(on: tables.channel, pollingEvery: Self.pollInterval) { payload in
                 guard payload?.hasPrefix(tables.process + " ") != true else { return }
                 await self.notice(payload.map { String($0.drop { $0 != " " }.dropFirst()) })
@@ -185,7 +185,7 @@ actor ConsumerLoop {
         return true
     }
 
-    /// Returns the one read for all groups. With `assigns` it covers all their partitions, and decides who owns them.
+    /// Returns a single read for all groups. With `assigns` it covers all their partitions, and decides who owns them.
     private func fetch(assigns: Bool) -> BrokerStep? {
         let items: [(session: GroupSession, partition: Int, start: Int?)] = sessions.flatMap { session in
             session.leases.indices.map { (session: session, partition: $0, start: session.start(of: $0)) }

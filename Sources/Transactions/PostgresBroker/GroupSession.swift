@@ -22,11 +22,11 @@ final class GroupSession {
     var topic: Topic
     /// The credit of each member.
     var members: [Int: Int] = [:]
-    /// The members that have met a failure of the database.
+    /// The members that were interrupted by a failure of the database.
     var interrupted: Set<Int> = []
     /// The partitions that this process owns, indexed by partition.
     private(set) var leases: [OwnedPartition?]
-    /// Sent, and replaced, when a member may be able to take something.
+    /// Fires, and is replaced, when a member may be able to take a delivery.
     var changed = Signal<Void>()
     /// The partitions to take over, with the version that was seen.
     private var claims: [Int: Int] = [:]
@@ -72,7 +72,7 @@ final class GroupSession {
         lease?.isDirty = true
     }
 
-    /// Passes dead letters to their partitions, and forgets the messages of draining partitions that nobody holds.
+    /// Passes dead letters to their partitions, and discards the undelivered messages of draining partitions.
     private func shed() {
         while !dispatcher.deadLetters.isEmpty {
             for letter in exchange(&dispatcher.deadLetters, with: []) {
@@ -147,7 +147,7 @@ final class GroupSession {
 
     /// Decides whether to claim or release a partition. All processes compute the same owner from the same members.
     ///
-    /// - Parameter processes: the live ones of the group, sorted.
+    /// - Parameter processes: the group's live processes, sorted.
     func assign(_ partition: Int, _ row: SQLRow, among processes: [String], as process: String, maySteal: Bool) throws {
         let shift: Int = try leases[partition]?.shift ?? row.decode("shift")
         let place: Int = Int(CRC32C.checksum(Array(key.text.utf8))) + partition + shift

@@ -2,11 +2,11 @@ import ApusMessaging
 import ApusSQL
 import Foundation
 
-/// Renews the one lease of a process, and learns the other processes, the server's time and the next delayed message.
+/// Renews the lease of a process, and reads the other processes, the server's time and the next delayed message.
 final class Heartbeat {
     private static let interval: Duration = .seconds(1)
     private static let leaseMilliseconds: Int = 6_000
-    /// Every so many heartbeats scan from the beginning, for rows that a slow commit or a clock step left behind the watermark.
+    /// The number of heartbeats between full scans, which find rows that a slow commit or a clock step left behind.
     private static let fullScanPeriod: Int = 300
 
     var due: ContinuousClock.Instant = .now
@@ -42,7 +42,7 @@ final class Heartbeat {
         due = .now + Self.interval
         return BrokerStep(statements: [query]) { [self] rows in
             let time: UnixTime = try rows[0].decode("now")
-            // The estimate moves only as far as this round trip proves it wrong.
+            // The estimated skew is corrected only as far as needed to agree with this round trip.
             skew = min(max(skew, time - Date().unixTime), time - sent)
             if count > 0, time - last > Self.leaseMilliseconds / 2 { graceEnd = time + Self.leaseMilliseconds / 2 }
             (last, count, delayedDue) = (time, count + 1, try rows[0].decode("due"))

@@ -3,7 +3,7 @@ import ApusSQL
 
 /// A partition that this process owns for a group: its progress, and what is read ahead.
 final class OwnedPartition {
-    /// A smaller message counts as this much, which bounds the number of open messages.
+    /// The minimum number of bytes that a message counts for, which bounds the number of open messages.
     private static let minWeight: Int = 1 << 10
 
     let group: GroupKey
@@ -52,7 +52,7 @@ final class OwnedPartition {
         return min(progress.open.first(from: restored) ?? progress.next, resumed ?? progress.next)
     }
 
-    /// Admits the messages of a read from `start`, and makes dead letters of those from before `expiry`.
+    /// Admits the messages that were read from `start` on. Those older than `expiry` become dead letters.
     func load(_ chunks: [LogChunk], from start: Int, expiry: UnixTime, into dispatcher: Dispatcher) throws {
         // Once a key's message is skipped, its later ones must be skipped too.
         var stopped: Set<String> = Set(progress.parked.filter { $0.value < start }.keys)
@@ -97,7 +97,7 @@ final class OwnedPartition {
         if position >= progress.next { progress.parkedCount += 1 }
         if let key {
             if stopped.contains(key) { return false }
-            // A key's share shrinks as the window fills, and the reserve is only for the first message of each key.
+            // A key's share of the window shrinks as that fills, and the reserve is only for each key's first message.
             if let weight = keyWeights[key], weight >= (room - reserve) / 8 {
                 progress.parked[key] = position
                 stopped.insert(key)

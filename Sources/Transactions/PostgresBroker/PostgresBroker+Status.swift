@@ -52,7 +52,7 @@ extension PostgresBroker {
         }
     }
 
-    /// Returns no partitions for a topic that was not declared.
+    /// Returns the partitions of a topic, or an empty array if it was not declared.
     func survey(of topic: String) async throws -> [PartitionStatus] {
         let statuses: [PartitionStatus]? = try await tables.survey(of: topic)[topic]
         known.withLock { $0[topic] = statuses }

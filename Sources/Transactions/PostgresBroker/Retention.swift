@@ -16,7 +16,7 @@ actor Retention {
         (self.broker, outage) = (broker, Outage("apply the retention of messages", logger: broker.logger))
     }
 
-    /// Runs one round, and returns the status from before it.
+    /// Runs one round, and returns the topics' status as it was before the round.
     func apply() async throws -> [TopicStatus] {
         let survey: [String: [PartitionStatus]] = try await broker.tables.survey()
         broker.known.withLock { $0 = survey }

@@ -1,6 +1,6 @@
 /// Builds any delay from queues with fixed, doubling delays: a message waits in the queue of each set bit of its delay.
 ///
-/// A queue expires only its oldest message, so with one time to live for each message a long delay would hold up short ones.
+/// A queue expires only its oldest message, so with a TTL for each message a long delay would block shorter ones.
 /// Source: the delayed delivery of NServiceBus's RabbitMQ transport.
 struct DelayLadder: Hashable {
     static let stepMilliseconds = 100
@@ -10,7 +10,7 @@ struct DelayLadder: Hashable {
 
     /// Sends `content` through the ladder, for `milliseconds` rounded up to a step.
     ///
-    /// - Returns: the rungs that it waits on.
+    /// - Returns: the rungs, or delay queues, in which the message will wait.
     static func delay(_ content: inout AMQPContent, by milliseconds: Int) -> [DelayLadder] {
         let steps = (max(0, milliseconds) + stepMilliseconds - 1) / stepMilliseconds
         let rungs = (0..<Int.bitWidth - steps.leadingZeroBitCount).filter { steps & 1 << $0 != 0 }

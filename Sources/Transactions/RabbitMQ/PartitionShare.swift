@@ -9,29 +9,29 @@ import ApusPrimitives
 /// The shares may not cover all partitions, because members on a lost node are counted until it returns, and two members can
 /// take the same partition. A partition that stays vacant is therefore adopted beyond the share.
 ///
-/// A member offers a partition with a message that it cannot read to the others, and takes it back only if nobody else does.
+/// A member that cannot read a message offers its partition to the others, and takes it back only if it stays vacant.
 struct PartitionShare: Sendable {
     private struct State {
         var members: Int = 1
-        /// How many partitions it has adopted since the number of members changed.
+        /// The number of partitions that this member has adopted since the number of members changed.
         var adopted: Int = 0
         var rounds: Int = 0
-        /// For how many scans in a row each partition has been left vacant.
+        /// The number of consecutive scans that have found each partition vacant.
         var vacant: [Int: Int] = [:]
-        /// How often it has offered each partition since the number of members changed, and the round of the next offer.
+        /// For each partition, the offers since the number of members changed, and the round of the next offer.
         var offers: [Int: (count: Int, next: Int)] = [:]
 
         func hasOffered(_ partition: Int) -> Bool { rounds < (offers[partition]?.next ?? 0) }
     }
 
-    /// The same for all members: one that took only some of the requeued messages would requeue them behind the rest.
+    /// The prefetch of all members. One with a smaller prefetch would requeue some messages behind later ones.
     static let prefetch = 256
     /// Leaves members that are below their share enough time to take a vacant partition first.
     private static let roundsPerScan: Int = 4
-    /// One minute. It doubles with each offer, which pauses the partition and counts as a return of its messages.
+    /// Initially one minute. It doubles each time, as an offer pauses the partition and requeues its messages.
     private static let roundsBetweenOffers: Int = 120
     private static let maxDoublings: Int = 8
-    /// The others adopt a partition at their second scan.
+    /// Gives the other members time to adopt an offered partition, which they do at their second scan.
     private static let scansBeforeTakingBack: Int = 3
 
     private let consumer: RabbitConsumer

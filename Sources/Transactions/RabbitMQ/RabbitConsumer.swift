@@ -6,9 +6,9 @@ import Foundation
 
 /// A member of a group: it prefetches from the partitions that it owns, and a `Dispatcher` keeps their keys in order.
 ///
-/// After a nack, a message with a key waits here unacknowledged, so that none overtakes it; one without waits on the server.
+/// After a nack, a message with a key waits here unacknowledged, to keep the order. One without waits on the server.
 struct RabbitConsumer: MessageConsumer {
-    /// The returns that cost no attempt, because the server also counts one when a partition changes its owner.
+    /// The number of requeues that cost no attempt, because the server also counts one when a partition moves.
     private static let forgivenReturns = 3
     private static let attemptsHeader = "apus-attempts"
 

@@ -42,7 +42,7 @@ extension RabbitMQBroker {
                 do {
                     groups.append(try await status(of: group, partitions: topic.partitions))
                 } catch let error as MessagingError where error.code == .notFound {
-                    // An operator has deleted its queues.
+                    // An operator has deleted the group's queues, so it is left out.
                 }
             }
             topics.append(TopicStatus(name: name, partitions: topic.partitions, groups: groups))

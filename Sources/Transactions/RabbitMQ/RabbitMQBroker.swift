@@ -7,7 +7,7 @@ public import ServiceLifecycle
 
 /// A `MessageBroker` on quorum queues of RabbitMQ 3.10 or later. It connects when it is used, and again after a failure.
 public struct RabbitMQBroker: MessageBroker, Service {
-    /// For everything but publishing, because a resource alarm blocks every connection that publishes.
+    /// The connection for everything but publishing, because a resource alarm blocks every connection that publishes.
     let control: RabbitLink
     private let publishing: RabbitLink
     private let window: PublishWindow
@@ -34,7 +34,7 @@ public struct RabbitMQBroker: MessageBroker, Service {
         await close()
     }
 
-    /// Later calls throw `closed`. Consumers have connections of their own, which end with them.
+    /// Closes the connections. Later calls throw `closed`. Each consumer has its own connection, which ends with it.
     public func close() async {
         await publishing.close()
         await control.close()
@@ -89,7 +89,8 @@ public struct RabbitMQBroker: MessageBroker, Service {
         }
     }
 
-    /// Supports only the first 256 dead letters, while nobody replays them, as RabbitMQ counts a peek as a delivery.
+    /// Returns up to 256 dead letters, unless they are being replayed. Other groups are not supported, because
+    /// RabbitMQ counts a peek as a delivery.
     public func peek(_ group: ConsumerGroup, limit: Int) async throws -> [Delivery] {
         try MessageLimits.check(credit: limit)
         _ = try await lookUp { try $0.group(group.name, of: group.topic) }
@@ -100,7 +101,7 @@ public struct RabbitMQBroker: MessageBroker, Service {
         return try await control.dialer.withConnection { connection in
             let queue = try await connection.withChannel { try await $0.declare(queue: group.queue(0), .existing) }
             guard queue.consumers == 0 else {
-                throw MessagingError(.unavailable, "somebody is reading the dead letters")
+                throw MessagingError(.unavailable, "another consumer is reading the dead letters")
             }
             guard queue.messages > 0 else { return [] }
             var (letters, bytes) = ([Delivery](), 0)
@@ -136,7 +137,7 @@ public struct RabbitMQBroker: MessageBroker, Service {
         do {
             try await channel.publish(waves, isMandatory: isMandatory, finally: leave)
         } catch let error as MessagingError where error.code == .notFound {
-            // The server may have lost what was declared.
+            // The server may have lost the delay queues, so their next use declares them again.
             known.withLock { $0.rungs = [] }
             throw error
         } catch var error as MessagingError where error.code == .conflict && error.message.contains("message size ") {

@@ -18,7 +18,7 @@ package enum BrokerMetrics {
         }
     }
 
-    /// The failures that are the broker's and not the publisher's.
+    /// The error codes for which the broker is at fault, rather than the publisher.
     private static let faults: [MessagingError.Code] = [.full, .overloaded, .failed]
 
     package static func published(to topic: String) -> Counter {

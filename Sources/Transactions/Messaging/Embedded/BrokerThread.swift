@@ -41,7 +41,7 @@ final class BrokerThread {
 
     /// Does the same as `run` without blocking, for a simulation, which has only one thread.
     ///
-    /// - Parameter wakes: gets an element whenever `queue` has something to take.
+    /// - Parameter wakes: gets an element whenever `queue` has jobs to take.
     func run(_ queue: WorkQueue<Job>, wakes: Wakes, failed: (MessagingError) -> Void) async {
         let time: TimeSource = .continuous
         var jobs: [Job] = []

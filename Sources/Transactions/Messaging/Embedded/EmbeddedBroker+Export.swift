@@ -6,13 +6,13 @@ import HeapModule
 package typealias BacklogVisitor = ([Message], ConsumerGroup) async throws -> Void
 
 extension EmbeddedBroker {
-    /// Reads the unfinished and delayed messages and the dead letters of all groups. Nobody may consume meanwhile.
+    /// Reads the unfinished and delayed messages and the dead letters of all groups. No consumer may run meanwhile.
     package func export(_ visit: BacklogVisitor) async throws {
         let groups: [ConsumerGroup] = try await topics().flatMap { topic in
             topic.groups.map { ConsumerGroup($0.name, topic: topic.name) }
         }
         for group in groups + groups.compactMap(\.deadLetters) {
-            // These are read first, so that one that becomes due in between is seen twice instead of never.
+            // Delayed messages are read first, so that one that becomes due in between is seen twice instead of never.
             let delayed: [Message] = try await perform { try $0.folder.topic(group.topic).delayed(for: group.name) }
             var next: Int = 0
             while true {

@@ -42,9 +42,9 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
         startThread(on: folder, wakes: wakes, logger: logger)
     }
 
-    /// - Parameter wakes: is given in a simulation, where a task takes the place of the thread.
+    /// - Parameter wakes: non-nil in a simulation, which uses a task instead of the thread.
     private func startThread(on opened: TopicFolder, wakes: BrokerThread.Wakes?, logger: Logger) {
-        // Safe: from here on, only the new thread touches it.
+        // Safe: from here on, only the new thread accesses the topics.
         nonisolated(unsafe) let folder: TopicFolder = opened
         let failed: @Sendable (MessagingError) -> Void = { [stopped] failure in
             logger.critical("the message log failed", metadata: ["error": "\(failure.message)"])

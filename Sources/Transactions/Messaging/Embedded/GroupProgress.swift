@@ -4,7 +4,7 @@ package import ApusPrimitives
 package struct GroupProgress {
     package struct Retry: Sendable {
         package var attempts: Int
-        /// 0 while the last attempt has no verdict.
+        /// The end of the backoff, or 0 while the last attempt has no verdict.
         package var due: UnixTime
 
         package init(attempts: Int, due: UnixTime = 0) { (self.attempts, self.due) = (attempts, due) }

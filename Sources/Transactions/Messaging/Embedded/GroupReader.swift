@@ -21,7 +21,7 @@ final class GroupReader {
 
     private var progress: GroupProgress { topic.state.groups[name] ?? GroupProgress(group: dispatcher.group) }
 
-    /// Forgets what was read ahead.
+    /// Discards the messages that were read ahead.
     func reset() {
         dispatcher.discard(keepingHeld: false) { _ in true }
         let start = topic.state.lag(of: name) == 0 ? topic.end : topic.state.first
@@ -30,7 +30,7 @@ final class GroupReader {
 
     /// Reads ahead and reserves space for `take`. Everything published must be committed.
     ///
-    /// - Returns: whether something is ready.
+    /// - Returns: whether a message is ready for delivery.
     func prepare(for member: Int, credit: Int) throws -> Bool {
         let wanted = credit - dispatcher.held(by: member)
         do {
@@ -44,13 +44,13 @@ final class GroupReader {
         return true
     }
 
-    /// Takes deliveries and records their attempts first, so that a message that crashes the process uses them up.
+    /// Takes deliveries and records their attempts first, so that an attempt counts even if it crashes the process.
     func take(for member: Int, credit: Int, at now: UnixTime) -> [Delivery] {
         let deliveries = dispatcher.take(for: member, credit: credit, at: now)
         var firsts: [Int] = []
         let hasRetries: Bool = topic.state.groups[name]?.retries.isEmpty == false
         for index in deliveries.indices {
-            // After a postponement, the entry of a first attempt says 0 and must be replaced.
+            // After a postponement, the log has an entry with 0 attempts, which the first attempt must replace.
             let hasEntry: Bool = hasRetries && topic.state.groups[name]?.retries[deliveries[index].tag.message] != nil
             if deliveries[index].attempt == 1, !hasEntry {
                 firsts.append(deliveries[index].tag.message)
@@ -80,7 +80,7 @@ final class GroupReader {
         if !finished.isEmpty { topic.record(.finished(group: name, OffsetSet(finished))) }
     }
 
-    /// `target` must be committed before this topic is.
+    /// Appends the dead letters to `target`, which must be committed before this topic is.
     func moveDeadLetters(to target: TopicLog, at now: UnixTime) throws -> [Delivery] {
         let letters = dispatcher.deadLetters
         try topic.reserve(letters.count * Self.rangeBytes, for: .consuming)
@@ -127,7 +127,7 @@ final class GroupReader {
         if start.position.segment > mark.position.segment { mark = start } else { mark.offset = start.offset }
     }
 
-    /// - Returns: false when no partition with room has anything to read.
+    /// - Returns: false if every partition has either a full window or nothing left to read.
     private func readAhead() throws -> Bool {
         let window = max(1, topic.limits.readAheadBytes / marks.count)
         let isOpen = marks.indices.map { marks[$0].offset < topic.state.nextOffset && dispatcher.bytes[$0] < window }

@@ -19,7 +19,7 @@ final class TopicFolder {
     private var readers: [GroupReader] = []
     private var lastNumber = 0
     private var lastUpkeep: UnixTime = 0
-    /// Whether something has failed, and is to be retried at the next maintenance.
+    /// Whether background work has failed, and is to be retried at the next maintenance.
     private var isStuck = false
     private var outage: Outage
     private var clock: WaitClock
@@ -41,7 +41,7 @@ final class TopicFolder {
         try installation.recordAll(SegmentedLog.parts(in: folder, prefix: Self.prefix))
     }
 
-    /// Makes the topics usable without the segments that the operator has given up.
+    /// Makes the topics usable without the segments whose loss the operator has accepted.
     private func continueAfterLoss() throws {
         for log in logs {
             try log.skipLostMessages()
@@ -73,7 +73,7 @@ final class TopicFolder {
             }
             try open(topic, number: lastNumber + 1)
             try installation.add([.log(DiskFolder.name(Self.prefix(of: lastNumber), 0))])
-            // The file may be one that a failed declaration left.
+            // The existing file may be left over from a failed declaration.
             return try declare(topic)
         }
         try topic.checkPartitions(against: log.state.topic)

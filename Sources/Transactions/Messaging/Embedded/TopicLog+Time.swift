@@ -4,7 +4,7 @@ import HeapModule
 
 /// Releases delayed messages, and applies retention.
 extension TopicLog {
-    /// The number of bytes that one iteration reads for this work, so that publishers are not kept waiting.
+    /// The maximum number of bytes that one iteration reads for delays or retention, so that publishers do not wait.
     private static let turnBytes = 4 << 20
 
     func releaseScheduled(at now: UnixTime) throws {
@@ -83,7 +83,7 @@ extension TopicLog {
         }
     }
 
-    /// Removes the segments that hold nothing any more. Everything recorded must be committed.
+    /// Removes the segments whose content is no longer needed. All recorded entries must have been committed.
     func sweep() throws(DiskError) {
         guard needsSweep else { return }
         let pinned = Set(state.scheduled.unordered.lazy.map(\.position.segment))

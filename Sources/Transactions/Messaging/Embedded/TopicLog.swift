@@ -6,7 +6,7 @@ import Metrics
 
 /// A topic on disk. A change first reserves its space, then is recorded, and is written by the next `commit`.
 final class TopicLog {
-    /// Sets the spare space to leave: a full disk rejects publishers first, and retention, which frees space, last.
+    /// Determines how much spare space a write leaves: a full disk stops publishers first, and retention last.
     enum Purpose: Int {
         case retention = 0
         case consuming = 1
@@ -18,7 +18,7 @@ final class TopicLog {
 
     let log: SegmentedLog
     let limits: EmbeddedBrokerLimits
-    /// Segments that were needed but missing at the start, which the `Installation` allows only if they were given up.
+    /// The needed segments that were missing at startup. `Installation` allows that only if their loss was accepted.
     let lostSegments: Set<Int>
     private(set) var state: TopicState
     private var pending = ByteWriter()
@@ -26,10 +26,10 @@ final class TopicLog {
     private lazy var published: Counter = BrokerMetrics.published(to: state.topic.name)
     /// Set when a segment may have become obsolete.
     var needsSweep = true
-    /// How far the `WaitClock` is ahead of the wall clock. Due times are by the former, the times of messages by the latter.
+    /// How far the `WaitClock`, which due times use, is ahead of the wall clock, which the times of messages use.
     var clockLead = 0
 
-    /// - Parameter topic: for a log that is not there yet.
+    /// - Parameter topic: the settings to use if the log does not exist yet.
     init(_ topic: Topic, in installation: Installation, prefix: String, limits: EmbeddedBrokerLimits) throws {
         var state = TopicState(topic: topic)
         log = try SegmentedLog(

@@ -12,12 +12,12 @@ struct TopicState {
     var nextOffset = 0
     var lastTime: UnixTime = 0
     var bytes = 0
-    /// The beginnings of the segments after that of `first`.
+    /// The start of each segment after the one that contains `first`.
     var segments: [LogMark] = []
     var scheduled = Heap<LogMark>()
     var nextScheduled = 0
     var groups: [String: GroupProgress] = [:]
-    /// The greatest token of each lock.
+    /// The greatest fencing token of each lock.
     var fences: [String: Int] = [:]
 
     func lag(of group: String) -> Int { nextOffset - (groups[group]?.finished.count ?? nextOffset) }

@@ -4,7 +4,7 @@ import DequeModule
 
 /// Assigns messages to a group's members, for every engine. It handles key order, credits, timeouts and attempts.
 ///
-/// It is a state machine without I/O or a clock, over the messages that its engine has read ahead, by `tag.message`.
+/// It is a state machine without I/O or a clock. It holds the messages that were read ahead, keyed by `tag.message`.
 package final class Dispatcher {
     private enum Stage: Equatable {
         /// Waits until the earlier messages with its key are removed.
@@ -13,9 +13,9 @@ package final class Dispatcher {
         case ready
         /// Waits out a backoff, and then becomes `ready`.
         case resting
-        /// An ack removes it. A nack, a timeout or the member's leaving makes it `resting`, `ready` or `dead`.
+        /// Delivered to a member. An ack removes it. If it fails or the member leaves, it is retried or becomes `dead`.
         case held(member: Int)
-        /// The engine removes it once the dead letter is stored.
+        /// A dead letter. The engine removes it once it is stored in the dead-letter topic.
         case dead
     }
 
@@ -46,7 +46,7 @@ package final class Dispatcher {
     }
 
     package var group: ConsumerGroup
-    /// The engine must store these, and then `remove` them.
+    /// The new dead letters. The engine must store them, and then call `remove` for each.
     package var deadLetters: [Delivery] = []
     /// The earliest time at which `advance` may have something to do.
     package private(set) var nextDue = UnixTime.max
@@ -103,7 +103,7 @@ package final class Dispatcher {
         let timeout = now + group.ackTimeout.wholeMilliseconds
         while holding.count < credit, !holding.isExclusive, let entry = ready.first {
             bytes += entry.byteCount
-            // A message that kills its consumer must not take others with it: the last attempt is made alone.
+            // The last attempt is made alone, so that a message that crashes its consumer does not fail other messages.
             let isSuspect = entry.wasLost && isLast(entry.delivery.attempt + 1)
             if isSuspect && holding.count > 0 || bytes > MessageLimits.maxBatchBytes && !taken.isEmpty { break }
             ready.removeFirst()

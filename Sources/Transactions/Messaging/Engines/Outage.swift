@@ -6,7 +6,7 @@ package struct Outage: Sendable {
     private let logger: Logger
     private var reason: String?
 
-    /// - Parameter work: completes "cannot …".
+    /// - Parameter work: the rest of the log message "cannot …".
     package init(_ work: String, logger: Logger) { (self.work, self.logger) = (work, logger) }
 
     package mutating func note(_ error: any Error) {

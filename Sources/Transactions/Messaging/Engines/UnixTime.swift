@@ -1,7 +1,7 @@
 import ApusPrimitives
 package import Foundation
 
-/// Milliseconds since 1970. Delays outlast a process, so they go by the wall clock.
+/// Milliseconds since 1970. Delays can outlast a process, so they are measured by the wall clock.
 package typealias UnixTime = Int
 
 extension Date {

@@ -37,14 +37,14 @@ enum BrokerCalls {
     static let receive = RPCMethod<Receive, [UInt8]>("Broker.Receive")
     static let settle = RPCMethod<Settle, NoContent>("Broker.Settle")
 
-    /// A consumer may settle each of its deliveries in a call of its own.
+    /// The frame settings, which allow a consumer to settle each of its deliveries in a separate call.
     static var settings: FrameSettings {
         var settings = FrameSettings()
         settings.maxCalls = MessageLimits.maxCredit
         return settings
     }
 
-    /// Turns the errors of a broker into problems, which `MessagingError.init(_:from:)` turns back.
+    /// Converts the errors of a broker to `Problem`s, which `MessagingError.init(_:from:)` converts back.
     static func answering<Value>(_ body: () async throws -> Value) async throws -> Value {
         do {
             return try await body()
@@ -54,8 +54,8 @@ enum BrokerCalls {
             throw Problem(
                 "messaging", status: 409, detail: error.message,
                 extensions: ["code": .string(code.rawValue), "mayHaveHappened": .bool(error.mayHaveHappened)])
-        } catch let flaw as ByteReader.Malformed {
-            throw Problem(status: 400, detail: flaw.description)
+        } catch let malformed as ByteReader.Malformed {
+            throw Problem(status: 400, detail: malformed.description)
         }
     }
 }

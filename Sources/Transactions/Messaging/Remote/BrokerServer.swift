@@ -32,7 +32,7 @@ public struct BrokerServer: Service {
     /// The certificate that callers must have; nil trusts every caller.
     package var certificate: SharedCertificate?
 
-    /// - Parameter port: 0 takes a free one.
+    /// - Parameter port: 0 picks a free port.
     public init(
         _ broker: any ReplayableBroker, host: String = "127.0.0.1", port: Int = RemoteBroker.defaultPort,
         logger: Logger = Logger(label: "apus.messages")
@@ -40,7 +40,7 @@ public struct BrokerServer: Service {
         (self.broker, address, self.logger) = (broker, (host, port), logger.lateBound)
     }
 
-    /// The bound port. It waits until `run` listens.
+    /// The bound port. Reading it waits until `run` is listening.
     public var port: Int { get async throws { try await bound.value } }
 
     /// - Throws: the error of binding the port.

@@ -26,7 +26,7 @@ public struct RemoteBroker: ReplayableBroker, Service {
         await close()
     }
 
-    /// Later calls throw `closed`.
+    /// Closes the connection. Later calls throw `closed`.
     public func close() async {
         await connection.withLock { exchange(&$0, with: (nil, true)).client }?.close()
     }

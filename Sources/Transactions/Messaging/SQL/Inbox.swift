@@ -28,7 +28,7 @@ public struct Inbox: Sendable {
         (self.database, consumer) = (database, Self.consumer(group.name, of: group.topic))
     }
 
-    /// Returns a migration, for after `migrations`, by which the group called `name` skips what `group` has handled.
+    /// Returns a migration, to follow `migrations`, that makes the group `name` skip what `group` has handled.
     ///
     /// It copies the IDs once, so stop the consumers of `group` before it runs.
     public static func migration(from group: ConsumerGroup, to name: String) -> SQLMigration {
@@ -38,7 +38,7 @@ public struct Inbox: Sendable {
             SELECT CAST(\(new) AS TEXT), id, received_at_ms FROM apus_inbox
             WHERE consumer = \(old) ON CONFLICT DO NOTHING
             """
-        // The name lets a component see whose IDs it takes over. Migrations of one group must differ in their text.
+        // The name shows a component whose IDs it inherits. Each migration of a migration group needs a distinct text.
         return SQLMigration(
             "\(old) to \(new)", group: "apus-inbox-\(old)-\(name)", compatibility: .compatible, statements: [copy])
     }
@@ -89,7 +89,7 @@ public struct Inbox: Sendable {
         }
     }
 
-    /// Returns the query that has a row if a message has had its effect.
+    /// Returns a query that yields a row if the message has already been handled.
     ///
     /// - Throws: `PoisonMessage` for a message without an ID.
     package func lookUp(of message: Message) throws -> SQLQuery {
@@ -97,13 +97,13 @@ public struct Inbox: Sendable {
         return "SELECT 1 FROM apus_inbox WHERE consumer = \(consumer) AND id = \(Array(message.id.utf8))"
     }
 
-    /// Returns whether a message has had its effect. It is part of the API of 0.2.0.
+    /// Returns whether the message has already been handled. It is kept because it is part of the API of 0.2.0.
     package func contains(_ message: Message, in connection: any SQLConnection) throws -> Bool {
         try !connection.query(lookUp(of: message)).isEmpty
     }
 
     private static func checkID(of message: Message) throws {
-        if message.id.isEmpty { throw PoisonMessage("the message has no ID to recognize a repetition by") }
+        if message.id.isEmpty { throw PoisonMessage("the message has no ID by which to detect a duplicate") }
     }
 
     /// Deletes the IDs older than `age`, in short transactions. Choose an age above the topic's `maxAge`.

@@ -21,14 +21,14 @@ public enum Outbox {
 
     /// An optional migration, after `migrations`, by which each call of `add` writes one row for all its messages.
     ///
-    /// Apply it once every program that uses the database has it: the others can neither migrate the database nor relay such
-    /// rows. Transactions that add to the same topic then conflict on PostgreSQL, unless its `writesTakeTurns`.
+    /// Apply it once every program that uses the database includes it: older ones can neither migrate the database nor
+    /// relay such rows. On PostgreSQL, transactions that add to one topic then conflict, unless `writesTakeTurns`.
     public static let batchMigration = SQLMigration("batches", group: "apus-outbox", statements: [])
 
     /// The table `apus_outbox_set_aside`, for a relay that sets messages aside. It is in a group of its own.
     public static let setAsideMigration: SQLMigration = SetAsideTable.migration
 
-    /// A database binds it around the body of a transaction, to learn whether the commit should wake a relay.
+    /// Set by `add`. A database binds it around a transaction's body, to learn whether the commit should wake a relay.
     @TaskLocal package static var hasAdded: Locked<Bool>?
 
     /// Adds a message to the transaction. Messages with the same key are published in the order of their commits.
@@ -53,7 +53,7 @@ public enum Outbox {
         try connection.execute(each: insertions)
     }
 
-    /// Adds a message with a new ID and no key. It is alone in its lane, so its statement reads nothing and can be shared.
+    /// Adds a message with a new ID and no key. It needs no ordering, so its statement reads nothing and can be shared.
     package static func add(body: [UInt8], to topic: String, in connection: any SQLConnection) throws {
         let (messages, now) = try prepare([Message(body: body)], for: topic)
         let id = Array(messages[0].id.utf8)
@@ -75,11 +75,11 @@ public enum Outbox {
             try MessageLimits.check(message)
             guard !message.id.isEmpty else { throw MessagingError(.invalid, "a message in the outbox needs an ID") }
         }
-        // The clock only makes the relay fair; the order comes from the positions that are in the table.
+        // The timestamp only makes the relay fair. The order of messages comes from the positions already in the table.
         return (messages, Date().unixTime * 1000)
     }
 
-    /// How many messages wait for the relay, including those that are set aside in this database.
+    /// Returns the number of messages that wait for the relay, including those that are set aside in this database.
     public static func count(in database: any SQLDatabase) async throws -> Int {
         try await database.read { connection in
             let prefix = OutboxRow.lanePrefix

@@ -15,14 +15,14 @@ struct OutboxBatch: Sendable {
         }
     }
 
-    /// The messages that their destination would reject again.
+    /// The messages that the destination has rejected, and would reject again.
     struct Rejection: Sendable {
         var rows: [Row] = []
         /// The latest reason.
         var error: (any Error)?
     }
 
-    /// Large, because each step of a pass queues behind a busy process's requests, and must outpace what they add.
+    /// The limit is high, because each step of the relay queues behind the process's requests, yet must outpace them.
     static let maxRows: Int = 2_000
 
     let topic: String
@@ -90,7 +90,7 @@ struct OutboxBatch: Sendable {
                 rejection.error = error
             }
         }
-        // The error does not name the message, so a rejected range is halved. The next range is the last of the stack.
+        // The error does not name the message, so a rejected range is bisected. `ranges` is the stack of pending ones.
         var ranges: [Range<Int>] = messages.isEmpty ? [] : [messages.indices]
         while let range = ranges.popLast() {
             do {

@@ -4,7 +4,7 @@ public import ApusSQL
 public import Logging
 public import ServiceLifecycle
 
-/// Publishes what is in a database's `Outbox`, and then deletes it.
+/// Publishes the messages in a database's `Outbox`, and then deletes them.
 ///
 /// A crash between the two, or a second relay, publishes a message again with the same ID: an `Inbox` drops that.
 public struct OutboxRelay: Service {
@@ -54,7 +54,7 @@ public struct OutboxRelay: Service {
     private var setAside: SetAsideTable?
     private var partitioning: Partitioning?
 
-    /// - Parameter interval: how long it waits once the outbox is empty.
+    /// - Parameter interval: the polling interval while the outbox is empty.
     public init(
         from database: any SQLDatabase, to broker: any MessageBroker, interval: Duration = .milliseconds(100),
         logger: Logger = Logger(label: "apus.outbox")
@@ -62,7 +62,7 @@ public struct OutboxRelay: Service {
         self.init(from: database, interval: interval, logger: logger) { try await broker.publish($0, to: $1) }
     }
 
-    /// A relay for a broker that has to be found first, or for any other destination.
+    /// Creates a relay for a broker that has to be discovered first, or for any other destination.
     public init(from database: any SQLDatabase, interval: Duration, logger: Logger, publish: @escaping Publish) {
         self.init(database, needing: Outbox.migrations, named: "Outbox.migrations", interval, logger, publish)
     }
@@ -173,7 +173,7 @@ public struct OutboxRelay: Service {
                 } else {
                     try await publish(batch.messages(), topic)
                 }
-                // By ID too: another relay may have deleted these rows, and a later commit may have a lower position.
+                // Match IDs too: another relay may have deleted the rows, and a later commit may have a lower position.
                 let range: SQLQuery = "position BETWEEN \(batch.rows[0].position) AND \(batch.last)"
                 try await database.execute(
                     "DELETE FROM apus_outbox WHERE topic = \(topic) AND \(range) AND id IN (\(list: batch.ids))")

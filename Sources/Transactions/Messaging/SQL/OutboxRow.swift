@@ -5,10 +5,10 @@ import ApusSQL
 ///
 /// It shares the table and the positions with rows of one message, so the relay takes both kinds in one order.
 struct OutboxRow {
-    /// A lane that begins with this byte belongs to no key, because UTF-8 lacks it.
+    /// The prefix of such a row's `lane` column. No message key begins with it, because UTF-8 never has this byte.
     /// Two bytes for the number of messages follow, and then the ID of the row.
     static let lanePrefix: [UInt8] = [0xFF]
-    /// Bounds the groups of `Outbox.count`.
+    /// The maximum number of messages in a row. It also bounds the groups in the query of `Outbox.count`.
     static let maxMessages = 1000
     /// Replaces the length of a message's ID, so that a relay of an earlier release fails instead of misreading.
     private static let marker = -1

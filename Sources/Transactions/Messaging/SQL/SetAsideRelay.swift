@@ -14,7 +14,7 @@ struct SetAsideRelay {
     private static let backoff: Int = 5
     /// The backoff for a topic with a full group, where each attempt is a duplicate for the other groups.
     private static let fullBackoff: Int = 30
-    /// The iterations between two passes over the rejected messages. A pass ends each iteration at its first rejection.
+    /// The iterations between two passes over the rejected messages. A rejection pauses a pass for one iteration.
     private static let passBackoff: Int = 600
 
     let table: SetAsideTable

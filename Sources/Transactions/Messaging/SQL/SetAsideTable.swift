@@ -6,8 +6,8 @@ import Metrics
 
 /// The messages that have left an outbox without being published.
 ///
-/// A topic has two queues. The messages that wait for a subscriber keep their order, and later ones of the topic join them.
-/// Rejected messages hold nothing up, like dead letters.
+/// A topic has two queues. Messages that wait for a subscriber keep their order, and later ones of the topic queue
+/// behind them. Rejected messages, like dead letters, block no others.
 struct SetAsideTable: Sendable {
     struct Queue: Hashable, Sendable {
         let topic: String
@@ -47,7 +47,6 @@ struct SetAsideTable: Sendable {
 
     private var metrics: any MetricsFactory { ApusObservability.lateBoundMetrics }
 
-    /// Returns the queues that have messages.
     func queues() async throws -> [Queue] {
         try await database.read { connection in
             var queues: [Queue] = []
@@ -98,7 +97,7 @@ struct SetAsideTable: Sendable {
             ])
     }
 
-    /// Returns the oldest rows behind `cursor`, which is 0 or the `last` of an earlier batch.
+    /// Returns the oldest rows after `cursor`, which is 0 or the `last` of an earlier batch.
     func batch(of queue: Queue, after cursor: Int = 0, limit: Int) async throws -> OutboxBatch {
         try await database.read { connection in
             try OutboxBatch(
@@ -109,7 +108,7 @@ struct SetAsideTable: Sendable {
 
     /// Deletes a batch that was published, except for `rejected` of its messages.
     func remove(_ batch: OutboxBatch, from queue: Queue, rejected: Int = 0) async throws {
-        // By ID too: another relay may have emptied the queue, which restarts its running total.
+        // Match the IDs too: another relay may have emptied the queue, which restarts its running total.
         try await database.execute(
             "DELETE \(queue.source) AND total_bytes <= \(batch.last) AND id IN (\(list: batch.ids))")
         let count: Int = batch.rows.reduce(0) { $0 + $1.messageCount } - rejected

@@ -1,4 +1,4 @@
-/// A member that stops receiving when it is no longer needed. It then throws `CancellationError`, like one that shuts down.
+/// A consumer that stops receiving when it is no longer needed. It then throws `CancellationError`, as at a shutdown.
 struct GuestConsumer: MessageConsumer {
     let base: any MessageConsumer
     let isNeeded: @Sendable () -> Bool

@@ -43,9 +43,9 @@ extension SQLError {
         // A statement that is always too slow must run out of attempts.
         case .interrupted: false
         case .closed, .outcomeUnknown: true
-        // A handler can cause these itself, but not in the statements of an inbox.
+        // A handler's own statements can cause these, so they count as an outage only in a statement of the inbox.
         case .readOnly, .permissionDenied: sql?.contains(/apus_(keyed_)?inbox/) == true
-        // Without a statement, it is about one value that the handler could not decode.
+        // Without a statement, the error concerns a single value that the handler could not decode.
         case .corrupt: sql != nil
         default: retry != .never
         }

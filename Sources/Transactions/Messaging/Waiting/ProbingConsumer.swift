@@ -4,7 +4,7 @@ import ApusResilience
 
 /// Keeps a delivery from using an attempt when its handler fails or hangs while its database does not respond.
 ///
-/// The error does not tell: a database that hangs looks like a slow handler, and a handler may wrap the database's error.
+/// It probes the database, because a hung database looks like a slow handler, and a handler may wrap its error.
 struct ProbingConsumer: MessageConsumer {
     private struct Held: Sendable {
         let delivery: Delivery

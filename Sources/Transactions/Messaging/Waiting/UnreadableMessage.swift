@@ -2,7 +2,7 @@
 ///
 /// The message costs no attempt, its key waits for it, and it is offered to the other members of the group.
 public struct UnreadableMessage: Error, CustomStringConvertible {
-    /// 45 minutes.
+    /// The default of `maxWait`: 45 minutes.
     public static let defaultMaxWait: Duration = .seconds(45 * 60)
 
     public let description: String
@@ -11,7 +11,7 @@ public struct UnreadableMessage: Error, CustomStringConvertible {
     /// A subscriber that finds an older message waits a tenth of this time, so that a backlog can still reach another version.
     public let maxWait: Duration
 
-    /// - Parameter maxWait: zero makes it a dead letter immediately.
+    /// - Parameter maxWait: zero makes the message a dead letter immediately.
     public init(_ reason: String, maxWait: Duration = defaultMaxWait) {
         description = reason
         self.maxWait = maxWait

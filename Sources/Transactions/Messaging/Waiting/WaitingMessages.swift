@@ -4,12 +4,12 @@ import ApusPrimitives
 import Foundation
 import Metrics
 
-/// Decides on the failed deliveries of one subscriber, and remembers since when it has met unreadable messages.
+/// Chooses the verdicts for a subscriber's failed deliveries, and tracks how long it has had unreadable messages.
 struct WaitingMessages: Sendable {
-    /// Several times the longest backoff of an unreadable message.
+    /// How long an unreadable message is remembered, which is several times its longest backoff.
     private static let memory: Duration = .seconds(60)
     private static let firstDelay: Duration = .milliseconds(25)
-    /// Bounds `heads`. The messages of further keys get the backoff for their age.
+    /// The maximum size of `heads`. Messages with further keys get the backoff for their age.
     private static let maxKeys: Int = 1_024
 
     /// The clock of all waits and timeouts of the subscriber.
@@ -29,7 +29,7 @@ struct WaitingMessages: Sendable {
         guard let postponement = Postponement(after: error) else {
             return error is PoisonMessage ? .reject(reason: "\(error)") : .nack(reason: "\(error)")
         }
-        // The broker stores the time, so the limit survives restarts.
+        // The broker stores the message's time, so a limit on its age survives restarts.
         let age: Duration = .milliseconds(Date().unixTime - delivery.time.unixTime)
         if let limit = (error as? UnreadableMessage)?.maxWait, noteUnreadable() >= limit / 10, age >= limit {
             return .reject(reason: "no subscriber could read it in time: \(error)")

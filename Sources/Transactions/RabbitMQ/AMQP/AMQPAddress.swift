@@ -5,7 +5,7 @@ import Foundation
 /// An `amqp://` or `amqps://` URL as RabbitMQ's URI specification defines it, extended by a comma-separated list of hosts.
 struct AMQPAddress: Sendable {
     private static let maxHosts: Int = 32
-    /// It does not quote the URL, which may contain a password.
+    /// The error for an invalid URL. It does not quote the URL, which may contain a password.
     private static let malformed: MessagingError = MessagingError(
         .invalid,
         "not a URL like amqp://user:password@host:5672/vhost, or amqp://user:password@host1,host2/vhost with up to "

@@ -61,7 +61,7 @@ struct AMQPChannel: Sendable {
     /// Enables publisher confirms with `no-wait`, because a blocked connection would get no reply.
     func selectConfirms() { post(.selectConfirms, [.bits(1)]) }
 
-    /// Sends each wave once the one before it is confirmed, and returns with the last confirm.
+    /// Sends each wave once the previous one is confirmed, and returns after the last confirm.
     ///
     /// - Parameter finally: called once the messages are confirmed or have failed, even if the caller has given up.
     func publish(_ waves: [[AMQPContent]], isMandatory: Bool, finally: @escaping @Sendable () -> Void) async throws {

@@ -4,7 +4,7 @@ import ApusPrimitives
 import DequeModule
 import NIOCore
 
-/// What a channel waits for: replies, confirms and the rest of a message. It lives on its connection's event loop.
+/// Tracks the replies, confirms and partial messages that a channel awaits. It is confined to its event loop.
 final class AMQPChannelState {
     /// Messages that were published together.
     final class Batch {
@@ -25,7 +25,7 @@ final class AMQPChannelState {
     private var confirmedThrough = 0
     private var incoming = AMQPContent()
     private var incomingBytes = 0
-    /// Nil for a message that is returned.
+    /// The delivery tag of the incoming message; nil if the server is returning that message.
     private var incomingTag: Int?
 
     init(failure: Locked<MessagingError?>, onEvent: @escaping AMQPChannel.Listener) {
@@ -48,10 +48,10 @@ final class AMQPChannelState {
         guard incoming.body.count >= incomingBytes else { return }
         let content = exchange(&incoming, with: AMQPContent())
         if let incomingTag { return onEvent(.success((incomingTag, content))) }
-        let refusal = MessagingError(
+        let rejection = MessagingError(
             .notFound,
             "no group of '\(content.exchange)' gets the message, and RabbitMQ would drop it; declare one first")
-        returned[content.id, default: []].append(refusal)
+        returned[content.id, default: []].append(rejection)
     }
 
     func end(_ error: MessagingError) {
@@ -100,9 +100,9 @@ final class AMQPChannelState {
     private func confirm(_ tag: Int, andEarlier: Bool, _ failure: MessagingError?) {
         for tag in stride(from: andEarlier ? confirmedThrough + 1 : tag, through: min(tag, published), by: 1) {
             guard let (id, batch) = unconfirmed.removeValue(forKey: tag) else { continue }
-            let refusal = returned[id]?.popLast()
+            let rejection = returned[id]?.popLast()
             if returned[id]?.isEmpty == true { returned[id] = nil }
-            (batch.failure, batch.waiting) = (batch.failure ?? refusal ?? failure, batch.waiting - 1)
+            (batch.failure, batch.waiting) = (batch.failure ?? rejection ?? failure, batch.waiting - 1)
             if batch.waiting == 0 { batch.done(batch.failure) }
         }
         while confirmedThrough < published, unconfirmed[confirmedThrough + 1] == nil { confirmedThrough += 1 }

@@ -24,7 +24,7 @@ struct AMQPContent: Sendable {
 
     var message: Message {
         var own = headers.filter { !MessageLimits.isReserved(header: $0.key) }.compactMapValues(\.text)
-        // The server's own dead letters: rejected by a foreign consumer, or past the topic's age.
+        // The server itself dead-letters messages that a foreign consumer rejects, or that exceed the topic's age.
         if let cause = headers["x-first-death-reason"]?.text, exchange.hasSuffix(":dead") {
             own[Message.reasonHeader] = own[Message.reasonHeader] ?? cause
         }

@@ -106,5 +106,5 @@ extension ByteBuffer {
 }
 
 extension MessagingError {
-    static let malformedFrame = MessagingError(.unavailable, "what it sent is not AMQP 0-9-1")
+    static let malformedFrame = MessagingError(.unavailable, "the received data is not AMQP 0-9-1")
 }

@@ -10,7 +10,7 @@ final class AMQPHandler: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = AMQPFrame
 
     let opened = Signal<Void>()
-    /// Why the connection has ended, and why the server is blocking publishers.
+    /// The error that ended the connection, and the alarm for which the server is blocking publishers.
     let status = Locked<(failure: MessagingError?, alarm: String?)>((nil, nil))
     private(set) var frameBytes = AMQPFrame.maxBytes
     var channels: [UInt16: AMQPChannelState] = [:]
@@ -125,9 +125,9 @@ final class AMQPHandler: ChannelInboundHandler, @unchecked Sendable {
             }
         case .openOK: opened.send()
         case .close:
-            let refusal = try Self.refusal(in: &payload)
+            let rejection = try Self.refusal(in: &payload)
             send { $0.write(.closeOK, [], on: 0) }
-            end(refusal.message, code: refusal.code)
+            end(rejection.message, code: rejection.code)
         case .closeOK: end("the connection was closed")
         case .blocked:
             let reason = try payload.text()

@@ -61,7 +61,7 @@ struct AMQPSettings: Sendable {
                 throw item.invalid("use plain, amqplain or external")
             }
             chosenMechanisms.append(mechanism)
-        // It has no effect, because the headers of a message must fit into one frame.
+        // `frame_max` is accepted but ignored, because the headers of a message must fit into one frame.
         case "frame_max": _ = try item.number(upTo: Int(UInt32.max), of: "bytes")
         default: return false
         }

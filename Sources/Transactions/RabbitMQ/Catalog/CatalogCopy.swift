@@ -17,7 +17,7 @@ struct CatalogCopy: Sendable {
         guard let queue = try await connection.ifFound({ try await $0.declare(queue: Self.name, .existing) }) else {
             return !catalog.isEmpty
         }
-        // The messages are not counted while somebody holds the lock.
+        // The message count is not usable while a consumer holds the lock.
         if queue.consumers > 0 { return catalog.isEmpty }
         return max(0, queue.messages - 1) != catalog.count
     }
@@ -30,7 +30,7 @@ struct CatalogCopy: Sendable {
         var count: Int = 0
         try await connection.read(Self.name, prefetch: Self.maxMessages, acks: false) { channel in
             holder = channel
-            // Only a delivery tells a consumer that it has become active, so there must be a message.
+            // A consumer learns that it has become active only from a delivery, so the queue must not be empty.
             if try await channel.declare(queue: Self.name, .durable, .orderedQueue(deadLettersTo: nil)).messages == 0 {
                 try await broker.send([RabbitCatalog.marker()], toQueue: Self.name)
             }

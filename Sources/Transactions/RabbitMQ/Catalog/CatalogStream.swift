@@ -12,7 +12,7 @@ struct CatalogStream: Sendable {
 
     /// Returns nil if this node has no running replica, and an empty catalog if the stream does not exist.
     ///
-    /// It waits for a publish only if the stream is empty, so that consumers can start during an alarm.
+    /// It publishes only if the stream is empty, so that consumers can start while an alarm blocks publishers.
     func read() async throws -> RabbitCatalog? {
         do {
             let last: Int = try await lastOffset()
@@ -45,7 +45,7 @@ struct CatalogStream: Sendable {
     /// Returns the offset of the first entry in the last chunk.
     private func lastOffset() async throws -> Int {
         try await withThrowingDiscardingTaskGroup { tasks in
-            // AMQP cannot tell an empty stream, such as one from imported definitions, from a slow one.
+            // In AMQP, an empty stream (such as one from imported definitions) looks the same as a slow one.
             tasks.addTask {
                 guard (try? await Task.sleep(for: Self.silenceBeforeMarker)) != nil else { return }
                 try? await broker.send([RabbitCatalog.marker()], toQueue: Self.name)

@@ -40,7 +40,7 @@ struct RabbitCatalog: Sendable {
         return catalog
     }
 
-    /// The first entry of a topic counts, and the last of a group. Invalid entries are ignored.
+    /// Adds an entry. For a topic the first entry wins, and for a group the last. Invalid entries are ignored.
     mutating func add(_ entry: Message) {
         if entry.id == "topic", let topic = try? Topic(packed: entry.body), topics[topic.name] == nil,
             (try? topic.validate()) != nil

@@ -30,7 +30,7 @@ extension RabbitMQBroker {
         return catalog
     }
 
-    /// Searches the catalog as last read, and then the current one.
+    /// Searches the cached catalog, and if that fails, reads the catalog again and searches it.
     func lookUp<Value>(_ find: (RabbitCatalog) throws -> Value) async throws -> Value {
         if let value = try? find(known.withLock { $0.catalog }) { return value }
         return try find(await readCatalog())
