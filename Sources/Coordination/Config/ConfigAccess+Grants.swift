@@ -1,7 +1,7 @@
 import ApusKV
 import ApusPrimitives
 
-/// For administrators only.
+/// The management of grants, which only administrators may use.
 extension ConfigAccess {
     /// Sets a holder's permissions in a namespace, or in all for `*`. From then on, the namespace requires a token.
     ///

@@ -2,14 +2,14 @@ public import ApusCoordination
 import ApusKV
 
 extension ConfigAccess {
-    /// The last 100 versions of a file, newest first.
+    /// Returns the last 100 versions of a file, newest first.
     public func history(of path: ConfigPath) async throws -> [ConfigRecord] {
         try require([.read], in: path.scope.namespace)
         return try await records(
             in: ManagedKeys.versions(before: .max, of: path, .record), limit: ConfigCenter.keptVersions)
     }
 
-    /// All changes in a namespace, newest first.
+    /// Returns the changes in a namespace, newest first.
     public func audit(of namespace: String, limit: Int = 100) async throws -> [ConfigRecord] {
         try require([.read], in: namespace)
         return try await limit > 0 ? records(in: .prefix(ManagedKeys.audit(of: namespace)), limit: limit) : []

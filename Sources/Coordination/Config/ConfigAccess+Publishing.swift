@@ -44,7 +44,7 @@ extension ConfigAccess {
         }
     }
 
-    /// Deletes a file; `rollback` brings it back.
+    /// Deletes a file. `rollback` can restore it.
     public func delete(_ path: ConfigPath, _ write: ConfigWrite = ConfigWrite()) async throws {
         _ = try await edit(path, .delete, needing: [.edit, .publish], write) { edit in
             guard edit.release.exists else { throw ConfigRefusal(.notFound, "there is no file \(path)") }
@@ -52,7 +52,7 @@ extension ConfigAccess {
         }
     }
 
-    /// Publishes the content of an earlier version to everybody, as a new version.
+    /// Publishes the content of an earlier version to all readers, as a new version.
     @discardableResult
     public func rollback(_ path: ConfigPath, to version: Int, _ write: ConfigWrite = ConfigWrite()) async throws -> Int
     {

@@ -48,7 +48,7 @@ extension ConfigAccess {
         try folder(of: path.scope).release(at: path)?.serial ?? 0
     }
 
-    /// The files of a namespace, or of all that the caller may read, by path.
+    /// Returns the files of a namespace, or of all namespaces that the caller may read, sorted by path.
     public func list(namespace: String? = nil) throws -> [ConfigSummary] {
         if let namespace { try require([.read], in: namespace) }
         let releases = try manager.contents.folders.values.flatMap(\.releases.values).filter {
@@ -134,6 +134,6 @@ extension ConfigAccess {
 extension ConfigRelease {
     var isSecret: Bool { document?.isSecret == true || gray?.document.isSecret == true }
 
-    /// nil for a deleted file.
+    /// The format of the file, or nil if it was deleted.
     var format: ConfigFormat? { (document ?? gray?.document)?.format }
 }

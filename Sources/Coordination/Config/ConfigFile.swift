@@ -27,7 +27,7 @@ public struct ConfigFile: Hashable, Sendable, CustomStringConvertible {
 
     /// Returns the items with those of the documents for these profiles.
     package func items(profiles: [String]) throws(ConfigRefusal) -> [ConfigItem] {
-        // Most files have no such documents, and need no second parsing.
+        // Most files have no profile-specific documents, and need not be parsed again.
         guard text.lowercased().contains("profile") else { return items }
         return ConfigFormat.merge(try format.documents(in: text, isStored: true), profiles: profiles)
     }
@@ -74,7 +74,7 @@ public struct ConfigWrite: Hashable, Sendable {
     public var expecting: Int?
     /// The `ConfigFile.md5` that the file must have; otherwise `ConfigRefusal` `.conflict`.
     public var expectingMD5: String?
-    /// Compared in the transaction of the write; a stale one is a `CoordinationError` `.fenced`.
+    /// A fencing token that the write's transaction checks. A stale one throws `CoordinationError` `.fenced`.
     public var fence: FencingToken?
 
     public init(note: String = "", expecting: Int? = nil, expectingMD5: String? = nil, fence: FencingToken? = nil) {
@@ -98,6 +98,6 @@ public struct ConfigRecord: Hashable, Codable, Sendable {
     public var version: Int?
     public var author: String
     public var note: String
-    /// By the writer's clock.
+    /// The time of the action, by the writer's clock.
     public var unixMilliseconds: Int64
 }

@@ -14,7 +14,7 @@ public struct ConfigImport: Sendable {
 
         /// The path relative to the imported directory.
         public var file: String
-        /// nil if it was skipped.
+        /// The path in the config center; nil if the file was skipped.
         public var path: ConfigPath?
         public var state: State
         /// Why the file was skipped, or what was assumed about it.
@@ -47,7 +47,7 @@ public struct ConfigImport: Sendable {
     ///
     /// - Throws: `ConfigRefusal` `.invalid` with a line for each bad file; then nothing is published.
     public func run(as access: ConfigAccess, note: String = "") async throws -> [Outcome] {
-        var (outcomes, flaws) = ([Outcome](), [String]())
+        var (outcomes, errors) = ([Outcome](), [String]())
         var sources: [ConfigPath: String] = [:]
         var changes: [(path: ConfigPath, content: ConfigFileContent, version: Int)] = []
         let files: [String] = try files()
@@ -74,17 +74,17 @@ public struct ConfigImport: Sendable {
                 let state: Outcome.State = isSame ? .unchanged : edit.version == 0 ? .new : .changed
                 outcomes.append(Outcome(file: file, path: path, state: state, warning: content.warning))
                 if !isSame { changes.append((path, content, edit.version)) }
-            } catch let refusal as ConfigRefusal where refusal.code == .invalid {
+            } catch let rejection as ConfigRefusal where rejection.code == .invalid {
                 // The root of a repository also has files that no client needs, such as a large picture.
                 if format == .text, !file.contains("/") {
-                    outcomes.append(Outcome(file: file, state: .skipped, warning: refusal.description))
+                    outcomes.append(Outcome(file: file, state: .skipped, warning: rejection.description))
                     continue
                 }
-                flaws.append("\(file): \(refusal)")
+                errors.append("\(file): \(rejection)")
             }
         }
-        guard flaws.isEmpty else {
-            throw ConfigRefusal.invalid((["nothing was imported"] + flaws).joined(separator: "\n"))
+        guard errors.isEmpty else {
+            throw ConfigRefusal.invalid((["nothing was imported"] + errors).joined(separator: "\n"))
         }
         guard outcomes.contains(where: { $0.state != .skipped }) else {
             throw ConfigRefusal.invalid("\(folder) has no settings files")
@@ -131,7 +131,7 @@ public struct ConfigImport: Sendable {
         guard names.count < 3, ConfigFormat(fileName: name) != .text else { return ConfigPath(scope, name) }
         var stem = String(Self.stem(of: name))
         let suffix: Substring = name.dropFirst(stem.count)
-        // Beside `order/order.yml`, `order/order-mysql.yml` must not apply to every environment.
+        // If `order/order.yml` exists, `order/order-mysql.yml` is a profile, and must not apply to every environment.
         let hasBase: Bool = names.count == 2 && stems.contains("\(names[0])/\(names[0])")
         let base: String? = (hasBase ? [Self.shared, names[0]] : [Self.shared]).first { stem.hasPrefix("\($0)-") }
         let profile: String? =

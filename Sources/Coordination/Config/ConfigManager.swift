@@ -50,7 +50,7 @@ public final class ConfigManager: Service {
         ConfigAccess(manager: self, caller: .client(tokenHash: token.map(AccessList.hash)), name: name)
     }
 
-    /// For clients that sign their requests with the SHA-256 of their token, in hexadecimal.
+    /// Returns access for a client that signs its requests with the SHA-256 of its token, in hexadecimal.
     package func access(name: String = "anonymous", signedWith isKey: (String) -> Bool) -> ConfigAccess {
         ConfigAccess(manager: self, caller: .client(tokenHash: accessList.holders.keys.first(where: isKey)), name: name)
     }

@@ -16,7 +16,7 @@ public struct ConfigRefusal: Error, Hashable, Sendable, CustomStringConvertible 
         /// The token lacks the permission.
         public static let denied = Code(rawValue: "denied")
         public static let notFound = Code(rawValue: "not found")
-        /// A concurrent change came first; read the file again.
+        /// The file was changed concurrently; read it again.
         public static let conflict = Code(rawValue: "conflict")
         /// This process lacks the key of a secret.
         public static let noKey = Code(rawValue: "no key")
@@ -35,7 +35,7 @@ public struct ConfigRefusal: Error, Hashable, Sendable, CustomStringConvertible 
         self.key = key
     }
 
-    /// `line 3: db.port: must be a whole number`
+    /// The error in the form `line 3: db.port: must be a whole number`.
     public var description: String {
         [line.map { "line \($0)" }, key, message].compactMap(\.self).joined(separator: ": ")
     }

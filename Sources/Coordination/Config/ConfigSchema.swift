@@ -13,7 +13,7 @@ import ApusText
 public struct ConfigSchema: Hashable, Codable, Sendable {
     /// Keys and their types.
     public let items: [ConfigItem]
-    /// The total size of the keys with wildcards; every key of a file may be compared with all of them.
+    /// The maximum total size of the keys with wildcards, because each key of a file may be compared with all of them.
     private static let maxPatternBytes = 8192
 
     /// - Throws: `.invalid`, with the line.
@@ -34,7 +34,7 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
         items = located.map(\.item)
     }
 
-    /// The settings that a service declares to its `ConfigCenter`.
+    /// Creates the schema of the settings that a service declares to its `ConfigCenter`.
     public init(defaults: [String: SettingValue]) {
         items = defaults.sorted { $0.key < $1.key }.map { ConfigItem(key: $0.key, value: $0.value.typeName) }
     }
@@ -47,8 +47,8 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
         func rule(_ key: String) -> Rule? { exact[key] ?? patterns.first { Wildcard.matches($0.key, key) }?.rule }
         for located in items where !located.item.isCondition {
             let item = located.item
-            let flaw = item.key.hasPrefix(HostKey.prefix) ? hostFlaw(of: item) : schema?.flaw(of: item, rule: rule)
-            if let flaw { throw .invalid(flaw, line: located.lines.lowerBound, key: item.key) }
+            let problem = item.key.hasPrefix(HostKey.prefix) ? hostFlaw(of: item) : schema?.flaw(of: item, rule: rule)
+            if let problem { throw .invalid(problem, line: located.lines.lowerBound, key: item.key) }
         }
     }
 

@@ -9,7 +9,6 @@ extension Command {
         throw CoordinationError(.invalidRequest, "the request has \(size) bytes, the limit is \(limit)")
     }
 
-    /// The total size of all keys and values.
     var contentBytes: Int {
         switch self {
         case .put(let request): request.contentBytes

@@ -45,7 +45,7 @@ public struct CoordinationError: Error, Sendable {
     /// A human-readable description.
     public var message: String
     public var retry: RetryAdvice
-    /// The request was a write with an unknown outcome.
+    /// Whether the request was a write whose outcome is unknown.
     public var mayHaveHappened: Bool
     /// With `.compacted`: the oldest revision that can still be read.
     public var compactRevision: Revision?
@@ -73,7 +73,7 @@ public struct CoordinationError: Error, Sendable {
 
 extension CoordinationError: CustomStringConvertible {
     public var description: String {
-        // The message is often taken from the cause.
+        // The message often comes from the cause, which is then not repeated.
         let reason: String = cause.map(ErrorText.reason).map { $0.contains(message) ? "" : " (\($0))" } ?? ""
         return "\(code.rawValue): \(message)\(reason)"
     }

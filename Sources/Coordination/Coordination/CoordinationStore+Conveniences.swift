@@ -18,7 +18,7 @@ extension CoordinationStore {
         try await put(PutRequest(key: key, value: value, lease: lease)).revision
     }
 
-    /// - Returns: whether the key was there.
+    /// - Returns: whether the key existed.
     @discardableResult
     public func delete(_ key: Bytes) async throws -> Bool {
         try await delete(DeleteRangeRequest(.key(key))).deleted > 0

@@ -158,7 +158,7 @@ public final class EmbeddedStore: CoordinationStore, Service {
                 try await compactHistory()
                 isHeldUp = false
             } catch let error as CoordinationError where error.code != .failed && error.code != .closed {
-                // For example, the disk is full. The next iteration tries again.
+                // This happens when the disk is full, for example. The next iteration tries again.
                 if !isHeldUp { logger.warning("cannot expire leases", metadata: ["error": "\(error)"]) }
                 isHeldUp = true
             }

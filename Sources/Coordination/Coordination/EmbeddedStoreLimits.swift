@@ -5,11 +5,11 @@ public struct EmbeddedStoreLimits: Hashable, Sendable {
     public var historyRevisions: Int64 = 10_000
     /// The maximum size of the keys and values of one request, in bytes. The default is etcd's 1.5 MiB.
     public var maximumRequestBytes = 1_572_864
-    /// Writes that may wait for the disk; more fail with `.overloaded`.
+    /// The maximum number of writes that wait for the disk; further ones fail with `.overloaded`.
     public var maximumWaitingWrites = 10_000
     /// A snapshot replaces the log once that has grown by this many bytes, or by the last snapshot's size if larger.
     public var snapshotAfterLogBytes = 16 * 1024 * 1024
-    /// How often `run` looks for expired leases.
+    /// How often `run` checks for expired leases.
     public var expiryInterval = Duration.milliseconds(250)
 
     /// The maximum number of events buffered for one watcher; beyond that, it is served from history.

@@ -1,9 +1,9 @@
 /// The result of an instance's health checks, ordered from best to worst.
 public enum InstanceHealth: String, Codable, Comparable, Sendable {
     case passing
-    /// Impaired, but it still gets calls.
+    /// The instance is impaired, but still gets calls.
     case warning
-    /// It gets no calls.
+    /// The instance gets no calls.
     case critical
 
     public static func < (left: Self, right: Self) -> Bool {

@@ -25,7 +25,7 @@ public struct InstanceSubset: Hashable, Sendable {
         self.fallsBack = fallsBack
     }
 
-    /// Keeps the order by ID.
+    /// Returns the instances of the subset, still ordered by ID.
     func select(from instances: [ServiceInstance], seed: UInt64) -> [ServiceInstance] {
         var chosen = instances.filter(matches)
         if chosen.isEmpty && fallsBack { chosen = instances }

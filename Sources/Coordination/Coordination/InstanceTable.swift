@@ -122,7 +122,7 @@ struct InstanceTable: Sendable {
         let after = entry?.instance
         entries[key] = entry
         guard before != after else { return }
-        // Both are of the same service, which is part of the key.
+        // The old and the new instance have the same service, because its name is part of the key.
         guard let service = (after ?? before)?.service, let id = (after ?? before)?.id else { return }
         byService[service, default: [:]][id] = after
         outcome.changed.insert(service)
@@ -137,7 +137,7 @@ struct InstanceTable: Sendable {
             if chosen.isEmpty, let vanished {
                 chosen = vanished.instances(of: service)
             } else if partitions[service] != nil, let vanished {
-                // One partition cannot stand in for another.
+                // One partition cannot replace another, so the vanished instances of each missing partition are kept.
                 let present: Set<Int> = Set(chosen.compactMap(\.partition?.number))
                 chosen += vanished.instances(of: service).filter {
                     $0.partition.map { !present.contains($0.number) } ?? false

@@ -70,7 +70,7 @@ package struct PrefixFollower: Sendable {
     private func follow(
         from progress: inout Progress, failures: inout Int, _ receive: @Sendable (Update) -> Void
     ) async throws {
-        // Checks both, not their maximum: the caller's write may already have seen the revision that a restore bumped.
+        // Both are checked, not just their maximum: the caller's write may already have seen the bump of a restore.
         let seen: [Revision] = [progress.reached, known()]
         let list = try await limited { try await store.list(prefix: prefix) }
         let lostHistory: Bool = seen.contains(where: list.revision.indicatesLostHistory)

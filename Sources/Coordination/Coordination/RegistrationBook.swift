@@ -6,12 +6,12 @@ struct RegistrationBook: Sendable {
     enum Step: Equatable, Sendable {
         /// With `overwrites`, writes even if another process is registered under the key.
         case put(Bytes, Bytes, overwrites: Bool)
-        /// Without a lease nothing can have been written.
+        /// Deletes the key. If `lease` is nil, nothing can have been written.
         case delete(Bytes, lease: LeaseID?)
     }
 
     private enum Entry: Sendable {
-        /// To be written. Becomes `confirmed`, `taken`, `refused` or `unwanted`.
+        /// To be written. Becomes `confirmed`, `taken`, `rejected` or `unwanted`.
         case wanted(Bytes, overwrites: Bool)
         /// Stored under the lease. Becomes `wanted` (lease lost, key gone or value changed) or `unwanted`.
         case confirmed(Bytes, lease: LeaseID)

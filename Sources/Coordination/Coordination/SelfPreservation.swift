@@ -5,7 +5,7 @@ public struct SelfPreservation: Hashable, Sendable {
     /// The number of instances that may vanish within `window` regardless of `share`.
     public var minimum = 4
     public var window = Duration.seconds(60)
-    /// How long to keep vanished instances before believing that they are gone.
+    /// How long to keep vanished instances before treating them as gone.
     public var duration = Duration.seconds(300)
 
     public init() {}

@@ -15,7 +15,7 @@ extension ServiceInstance {
         #endif
     }()
 
-    /// False if the instance listens on another host's or namespace's loopback. Here, any program may have that port.
+    /// False if the instance listens on another host's or namespace's loopback. Locally, its port may be any program's.
     package var isReachable: Bool { metadata[Self.networkKey].map { $0 == Self.localNetwork } ?? true }
 
     var isCallable: Bool { isAvailable && isReachable }

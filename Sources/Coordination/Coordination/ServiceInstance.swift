@@ -9,11 +9,11 @@ public struct ServiceInstance: Hashable, Sendable {
     /// predecessor.
     public var id: String
     public var host: String
-    /// 1...65535
+    /// The port, in 1...65535.
     public var port: Int
     /// The instance's share of the calls, relative to the others; 0...10,000, usually 100.
     public var weight: Int
-    /// Where it runs: a data centre, a rack.
+    /// The location of the instance, such as a data centre or a rack.
     public var zone: String?
     public var metadata: [String: String]
     /// Labels to select instances by.

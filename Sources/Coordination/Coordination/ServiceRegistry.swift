@@ -59,7 +59,7 @@ public final class ServiceRegistry: Sendable, Service {
             logger.warning(
                 "not registered yet: the store is unavailable", metadata: ["instance": "\(key)", "error": "\(error)"])
         }
-        if let refusal = book.withLock({ $0.takeRefusal(of: key) }) { throw refusal }
+        if let rejection = book.withLock({ $0.takeRefusal(of: key) }) { throw rejection }
     }
 
     /// Removes the registration of an instance, unless another process has taken over its ID.
@@ -135,7 +135,7 @@ public final class ServiceRegistry: Sendable, Service {
         }
     }
 
-    /// Comparisons in one transaction; etcd allows 128.
+    /// The number of keys that one transaction compares; etcd allows 128.
     private static let keysPerCheck = 100
 
     /// Performs the pending puts and deletions. A put that the store rejects permanently does not block the others.
@@ -187,7 +187,7 @@ public final class ServiceRegistry: Sendable, Service {
                 }
                 return
             }
-            // Our own entry under a lease that is no longer ours.
+            // The entry is this process's own, but under a previous lease, so it is moved to the current one.
             let renewed = TxnRequest(
                 compares: [.unchanged(key, since: found.modRevision)], success: [.put(write)])
             guard try await limited({ try await self.store.txn(renewed) }).succeeded else { return }

@@ -85,7 +85,7 @@ extension SharedQuota {
         }
     }
 
-    /// - Returns: false if a concurrent write came first.
+    /// - Returns: false if the write conflicted with a concurrent one.
     private func perform(
         _ write: QuotaShares.Write, under lease: LeaseID, readAt revision: Revision, _ members: [QuotaShares.Member]
     ) async throws -> Bool {
@@ -172,7 +172,7 @@ extension SharedQuota {
         return String(repeating: "0", count: 16 - digits.count) + digits
     }
 
-    /// Small changes are not worth a write.
+    /// Returns whether the demand is within a tenth of the stored one, and so not worth a write.
     private static func isClose(_ demand: Int, to stored: Int) -> Bool {
         abs(demand - stored) <= stored / 10
     }

@@ -29,7 +29,6 @@ public final class SharedQuota: Sendable, Service {
 
     struct State {
         var shares: QuotaShares
-        /// The lease of this instance in the store.
         var lease: LeaseID?
     }
 
@@ -46,7 +45,7 @@ public final class SharedQuota: Sendable, Service {
     let state: Locked<State>
 
     /// - Parameters:
-    ///   - name: of the limit; all instances with the same name share it.
+    ///   - name: identifies the limit; all instances with the same name share it.
     ///   - instance: a name for operators who inspect the store.
     ///   - leaseTTLSeconds: how long the share of a dead instance is kept, and how long an instance without the store
     ///     keeps its own; at least 1.

@@ -10,7 +10,7 @@ package struct StoreContents: Sendable {
     /// Reads the keys without a lease, and those with one that `isLasting` accepts.
     package init(of store: any CoordinationStore, isLasting: (KeyValue) -> Bool) async throws {
         let all: RangeResponse = try await store.range(RangeRequest(.all))
-        // The owners of partitions tell stores apart by a key below this prefix.
+        // A key below `apus/partitions/` identifies the store to the owners of partitions, so it must not be copied.
         let kept: [KeyValue] = all.kvs.filter {
             ($0.lease == .none || isLasting($0)) && !$0.key.hasPrefix("apus/partitions/")
         }
@@ -26,7 +26,7 @@ package struct StoreContents: Sendable {
     package func merge(into store: any CoordinationStore, known: Set<Bytes> = [], leaseSeconds: Int64) async throws {
         let needsLease: Bool = entries.values.contains { $0.lease != .none }
         let lease: LeaseID = needsLease ? try await store.grantLease(ttlSeconds: leaseSeconds).id : .none
-        // A setting that was reset has only its stamp.
+        // A setting that was reset has no key, only a timestamp, so the keys in the timestamps are included.
         let keys: [Bytes] = entries.values.flatMap { entry -> [Bytes] in
             guard entry.key == Self.stamp(of: entry.key)?.key else { return [entry.key] }
             let folder = Bytes(entry.key.array.dropLast(ConfigLayout.stamps.utf8.count))

@@ -53,7 +53,7 @@ extension ByteReader {
         return request
     }
 
-    /// Rejects nesting beyond the limit of operations, which no accepted transaction has, to bound the recursion.
+    /// Reads a transaction. To bound the recursion, it rejects nesting that is deeper than any valid transaction's.
     mutating func readTxn(depth: Int) throws -> TxnRequest {
         guard depth <= KVStore.maximumOperationsPerTransaction else {
             throw KVError.malformed("transactions nested more than \(depth - 1) deep")

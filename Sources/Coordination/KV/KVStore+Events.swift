@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension KVStore {
-    /// The changes of keys in `range` from revision `from` on, in order.
+    /// Returns the changes of keys in `range` from revision `from` on, in order.
     ///
     /// A revision is never split. The result ends with the revision that reaches `limit`, `limitBytes` or `scanLimit`,
     /// which counts changes of any key. Continue at `next`, which exceeds `revision` at the end.

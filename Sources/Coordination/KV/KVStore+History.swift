@@ -32,7 +32,7 @@ extension KVStore {
         return changes(older, thenFrom: compacted).lazy.map(KeyVersion.init)
     }
 
-    /// `older` in order, then the log from revision `main` on, which is unpacked one change at a time.
+    /// Returns `older` in order, followed by the log from revision `main` on, which is unpacked one change at a time.
     private func changes(_ older: [Record], thenFrom main: Int64) -> some Sequence<Record> {
         let older = older.sorted { $0.point < $1.point }
         return sequence(state: (older: older.makeIterator(), log: log.cursor(from: .start(of: main)))) { state in

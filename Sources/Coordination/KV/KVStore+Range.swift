@@ -54,7 +54,7 @@ extension KVStore {
         }
     }
 
-    /// Fetches only one more than the limit, if sorting and filters allow that.
+    /// Returns the key-values at `bounds`. If sorting and filters allow it, only the limit plus one are fetched.
     private func liveKeyValues(_ bounds: Range<Int>, for request: RangeRequest) -> [KeyValue] {
         var offsets = bounds
         if request.limit > 0, request.limit < bounds.count, !request.hasRevisionFilters {

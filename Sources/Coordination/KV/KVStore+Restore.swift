@@ -18,7 +18,7 @@ extension Revision {
 
     /// Returns whether a store at this revision has lost history since it was seen at `earlier`.
     ///
-    /// Either the store went back, or a restore bumped its revision. The lost revisions shorten that jump, so half of it is enough.
+    /// Either the store went back, or a restore bumped it. Half a bump counts, because lost revisions shorten the jump.
     package func indicatesLostHistory(since earlier: Revision) -> Bool {
         self < earlier || earlier > .zero && rawValue - earlier.rawValue >= Self.restoreBump / 2
     }

@@ -23,7 +23,7 @@ extension KVStore {
         return response
     }
 
-    /// The branches that will run: as in etcd they are all chosen before anything is changed.
+    /// Returns the branches that will run. As in etcd, they are all chosen before anything is changed.
     private func plan(_ request: TxnRequest) -> Plan {
         let succeeded = request.compares.allSatisfy(holds)
         let steps = (succeeded ? request.success : request.failure).map { operation in

@@ -10,11 +10,11 @@ public struct KVStore: Sendable {
     /// The maximum number of operations in a transaction. Nested ones share it with enclosing ones.
     public static let maximumOperationsPerTransaction = 128
 
-    /// Shorter leases are raised to this. In etcd, it follows from the election timeout.
+    /// The minimum time to live, to which shorter leases are raised. In etcd, it follows from the election timeout.
     public let minimumLeaseTTLSeconds: Int64
 
     var current: Int64 = 1
-    /// Below zero until the first compaction, as in etcd, where revision 0 can be compacted once.
+    /// The compacted revision. It is negative until the first compaction, because etcd allows compacting at 0 once.
     var compacted: Int64 = -1
 
     /// The latest version of every key that exists.

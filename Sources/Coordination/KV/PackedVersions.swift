@@ -5,9 +5,9 @@ import ApusPrimitives
 /// The layout is the number of versions, a length-prefixed base value, and the versions. Each version is a series of
 /// varints, followed by its value without the prefix and suffix that it shares with the base.
 struct PackedVersions: Sendable {
-    /// Bounds what a look-up scans.
+    /// The maximum number of versions, which bounds the scan of a lookup.
     static let maximumVersions = 16
-    /// Bounds what an append copies; the last version may exceed it.
+    /// The size limit, which bounds the bytes that an append copies. The last version may exceed it.
     static let maximumBytes = 2_048
 
     /// A version whose value is not unpacked yet.

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The replaced and deleted versions, and the deletions, sorted by key and then by revision.
 struct PastVersions: Sendable {
-    /// A larger value stays an object, which its readers share instead of getting a copy each.
+    /// The size of the largest value that is packed. Larger ones stay objects, which readers share instead of copying.
     static let maximumPackedValueBytes = 512
 
     enum Run: Sendable {

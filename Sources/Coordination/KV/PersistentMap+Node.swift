@@ -9,9 +9,9 @@ extension PersistentMap {
     // Safe: a node is mutated only through a unique reference (`makeUnique`).
     final class Node: @unchecked Sendable {
         var keys: [Key]
-        /// In a leaf, one for each key.
+        /// The value of each key in a leaf.
         var values: [Value]
-        /// In an inner node, one for each key.
+        /// The child of each key in an inner node.
         var children: [Node]
         /// Entries in this subtree.
         var count: Int

@@ -20,7 +20,7 @@ struct PersistentMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
         return index < node.keys.count && node.keys[index] == key ? node.values[index] : nil
     }
 
-    /// Returns the value that was there before.
+    /// Stores a value, and returns the previous one.
     @discardableResult
     mutating func insert(_ value: Value, for key: Key) -> Value? {
         update(key) { _ in value }.replaced
@@ -36,7 +36,7 @@ struct PersistentMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
         return (value, change.replaced)
     }
 
-    /// Returns the value that was there.
+    /// Removes a key, and returns its value.
     @discardableResult
     mutating func remove(_ key: Key) -> Value? {
         let removed = Self.remove(key, from: &root)

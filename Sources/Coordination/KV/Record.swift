@@ -21,7 +21,7 @@ final class Record: Sendable {
     /// The size that is counted for a version in addition to its key and value.
     static let overheadBytes: Int64 = 96
 
-    /// For `KVStore.storedBytes`.
+    /// The size that this change adds to `KVStore.storedBytes`.
     var bytes: Int64 { Int64(kv.key.count + kv.value.count) + Self.overheadBytes }
     var isDeletion: Bool { kv.version == 0 }
     var point: Point { Point(main: kv.modRevision.rawValue, sub: sub) }

@@ -26,13 +26,13 @@ public enum Operation: Hashable, Sendable {
     case range(RangeRequest)
     case put(PutRequest)
     case delete(DeleteRangeRequest)
-    /// Its compares see the store as it was before the outermost transaction.
+    /// A nested transaction. Its compares see the store as it was before the outermost transaction.
     case txn(TxnRequest)
 }
 
 public struct TxnResponse: Hashable, Sendable {
     public var revision: Revision
-    /// The compares held.
+    /// Whether all compares held.
     public var succeeded: Bool
     /// One for each operation of the branch that ran.
     public var responses: [OperationResponse]

@@ -9,7 +9,7 @@ extension WatcherSet {
         private var backlogBytes = 0
         /// Whether the watcher must read the store's history from `next` on.
         private(set) var isLagging: Bool
-        /// Whether the watcher is in the `turns` queue.
+        /// Whether the watcher is in `readyQueue`.
         var hasTurn = false
 
         init(request: WatchRequest, next: Revision, isLagging: Bool) {

@@ -7,7 +7,7 @@ struct LocatedItem {
 }
 
 extension ConfigNode {
-    /// The leaves of a document.
+    /// Returns the leaves of a document as items.
     func flattened() throws(ConfigRefusal) -> [LocatedItem] {
         if case .scalar(_, let kind) = content, kind != .null {
             throw .invalid("expected keys with values (key: value), found a single value", line: line)

@@ -6,7 +6,7 @@ struct ProfileExpression {
     private var rest: Substring
     private let profiles: [String]
 
-    /// Nil if `text` is malformed.
+    /// Returns whether the expression matches `profiles`, or nil if it is malformed.
     static func evaluate(_ text: String, with profiles: [String]) -> Bool? {
         var reader = ProfileExpression(rest: text[...], profiles: profiles)
         let holds = reader.alternatives(depth: 0)

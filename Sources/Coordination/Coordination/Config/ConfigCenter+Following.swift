@@ -75,7 +75,7 @@ extension ConfigCenter {
     package func noteAway(_ error: any Error) { mirror.receive(.away(error)) }
 
     private func announceChanges() async {
-        var told: [Int: SettingValue] = [:]
+        var reported: [Int: SettingValue] = [:]
         var logged: Set<SettingsTable.Problem> = []
         for await _ in changes() {
             let table = table.read(\.self)
@@ -85,7 +85,7 @@ extension ConfigCenter {
             }
             logged = Set(table.problems)
             for (index, callback) in callbacks.withLock({ $0 }).enumerated() {
-                guard let value = table.values[callback.key], told.updateValue(value, forKey: index) != value else {
+                guard let value = table.values[callback.key], reported.updateValue(value, forKey: index) != value else {
                     continue
                 }
                 await callback.body(value)

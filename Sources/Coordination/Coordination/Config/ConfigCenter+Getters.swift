@@ -51,7 +51,7 @@ extension CoordinationError.Code {
     public static let unknownSetting = Self(rawValue: "unknown setting")
     /// The value is not of the type that the setting is declared with.
     public static let wrongType = Self(rawValue: "wrong type")
-    /// A concurrent change came first; read the value again.
+    /// The value was changed concurrently; read it again.
     public static let conflict = Self(rawValue: "conflict")
 }
 

@@ -71,7 +71,7 @@ extension ConfigCenter {
 
     /// Restores the settings of a version, as a new version.
     ///
-    /// - Parameter version: 0 is before the first.
+    /// - Parameter version: 0 is the state before the first version.
     /// - Throws: `.invalidRequest` when there is no such version or it is no longer kept, or as `set`.
     public func rollback(to version: Int, note: String = "") async throws {
         let newest = try await head().version
@@ -170,7 +170,7 @@ extension ConfigCenter {
                 }
                 request.compares.append(.unchanged(storeKey(key), since: revision))
                 let new = wanted[key] ?? nil
-                // Readers ignore the stale value of a restored store until it is set again, so write even an equal one.
+                // Readers ignore a restored store's stale value until it is set again, so even an equal one is written.
                 guard known?.value.text != new || mirror.contents[scope].held.contains(entryName(key)) else { continue }
                 version.changes.append(ConfigVersion.Change(key: key, old: known?.value.text, new: new))
             }
@@ -188,7 +188,7 @@ extension ConfigCenter {
             .conflict, "too many concurrent changes to \(namespace)", retry: .after(.milliseconds(100)))
     }
 
-    /// Records when the keys were set. The put precedes theirs in the transaction, so a watch sees the stamps first.
+    /// Records when the keys were set. This put precedes those of the keys, so a watch sees the timestamps first.
     private func stamp(_ keys: [String], in request: inout TxnRequest) async throws {
         let key = ConfigLayout.prefix(of: scope) + Bytes(ConfigLayout.stamps)
         let stored = try await store.get(key)

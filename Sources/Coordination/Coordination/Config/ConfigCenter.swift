@@ -24,7 +24,7 @@ public final class ConfigCenter: Sendable, Service {
         public var revision: Revision
     }
 
-    /// What distinguishes one instance from the others.
+    /// The options that can differ between the instances of a service.
     public struct Options: Sendable {
         /// Selects canary releases. A host fills in its ID.
         public var audience: ConfigAudience

@@ -2,7 +2,7 @@ public import Configuration
 
 /// A config center as a provider of swift-configuration: `ConfigReader(providers: [center.provider, …])`.
 ///
-/// A key `http.timeout` is the setting `http.timeout`. What is not declared in the center is left to the next provider.
+/// A key `http.timeout` is the setting `http.timeout`. Keys that the center does not declare go to the next provider.
 /// A duration is read as a string.
 public struct ConfigCenterProvider: ConfigProvider {
     let center: ConfigCenter

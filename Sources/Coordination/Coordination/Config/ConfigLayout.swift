@@ -13,7 +13,7 @@ package enum ConfigLayout {
     static let environments = ".env/"
     static let stamps = ".written"
 
-    /// The application's name in the default namespace, else `.<namespace>:<application>`.
+    /// Returns the application's name in the default namespace, and otherwise `.<namespace>:<application>`.
     package static func folder(of scope: ConfigScope) -> String {
         let name = scope.application
         let isPlain = !name.utf8.contains(UInt8(ascii: "/")) && self.scope(ofFolder: name).application == name
@@ -54,7 +54,7 @@ package enum ConfigLayout {
         return (name, String(parts[2]))
     }
 
-    /// Splits a key below `root`; nil for one that is in no folder.
+    /// Splits a key below `root` into its application's folder and its entry. Returns nil if it is in no folder.
     static func place(of key: Bytes) -> (folder: String, entry: String)? {
         let parts = key.array.dropFirst(root.utf8.count).split(separator: UInt8(ascii: "/"), maxSplits: 1)
         return parts.count == 2 ? (Bytes(parts[0]).text, Bytes(parts[1]).text) : nil

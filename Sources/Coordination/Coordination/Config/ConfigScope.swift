@@ -6,7 +6,7 @@ public struct ConfigScope: Hashable, Comparable, Codable, Sendable, CustomString
     /// A team or tenant: the unit of permissions.
     public var namespace: String
     public var application: String
-    /// Such as `prod`. Its files apply on top of those of the default environment.
+    /// The environment, such as `prod`. Its files apply on top of those of the default environment.
     public var environment: String
 
     public init(namespace: String = standard, application: String, environment: String = standard) {
@@ -25,7 +25,7 @@ public struct ConfigScope: Hashable, Comparable, Codable, Sendable, CustomString
 /// The address of a file in the config center.
 public struct ConfigPath: Hashable, Comparable, Codable, Sendable, CustomStringConvertible {
     public var scope: ConfigScope
-    /// Such as `application.yml`.
+    /// The name of the file, such as `application.yml`.
     public var name: String
 
     public init(_ scope: ConfigScope, _ name: String) {

@@ -4,7 +4,7 @@ import Synchronization
 
 /// A value that is read without a lock. It has two slots; a writer fills the one that is not in use and switches to it.
 ///
-/// After Ramalhete and Correia, "Left-Right", but a reader that meets a switch tries again.
+/// It follows Ramalhete and Correia, "Left-Right", except that a reader retries if the slots switch meanwhile.
 package final class ReadMostly<Value: Sendable>: Sendable {
     // Safe: `value` is written only while the slot is not current and has no readers.
     private final class Slot: @unchecked Sendable {
@@ -23,7 +23,7 @@ package final class ReadMostly<Value: Sendable>: Sendable {
         (left, right) = (Slot(value), Slot(value))
     }
 
-    /// `body` must be short, because the second write after it begins spins until it returns.
+    /// `body` must be short: the next write proceeds, but the one after that spins until `body` returns.
     package func read<Part>(_ body: (Value) -> Part) -> Part {
         while true {
             let side = isLeft.load(ordering: .sequentiallyConsistent)

@@ -5,7 +5,7 @@ import ApusPrimitives
 /// store, a snapshot or the bus.
 package struct SettingsFolder: Hashable, Codable, Sendable {
     struct Override: Hashable, Codable, Sendable {
-        /// nil: removed.
+        /// The value, or nil if the override was removed.
         var text: String?
         /// When a center last set it, in microseconds since 1970; 0 if it was only ever written directly to the store.
         var stamp: Int64 = 0
@@ -55,7 +55,7 @@ package struct SettingsFolder: Hashable, Codable, Sendable {
         for entry in Set(listed.keys).union(releases.keys).union(overrides.keys).union(stamps.keys) {
             let kv = listed[entry]
             if entry.hasPrefix(ConfigLayout.files) {
-                // A listing that predates a known write is also behind, but that does not mean data loss.
+                // A listing from before a known write also has an older release, but that does not indicate data loss.
                 if takeRelease(kv, at: entry), lostHistory || revision >= reached { held.insert(entry) }
                 continue
             }
@@ -74,7 +74,7 @@ package struct SettingsFolder: Hashable, Codable, Sendable {
         for event in events {
             reached = max(reached, event.revision)
             guard let entry = ConfigLayout.place(of: event.kv.key)?.entry else { continue }
-            // A listing covers all changes up to its revision, but cannot tell a deleted key from a lost one.
+            // A listing covers all changes up to its revision, but cannot distinguish a deleted key from a lost one.
             let explainsGap = event.kind == .delete && held.contains(entry)
             guard areOwn || event.revision > listedAt || explainsGap else { continue }
             if entry == ConfigLayout.stamps {

@@ -1,6 +1,6 @@
 import ApusKV
 
-/// The effective settings of one instance: its defaults, overridden by the files, and those by the overrides.
+/// The effective settings of one instance. Files take precedence over its defaults, and overrides over files.
 struct SettingsTable: Sendable {
     struct Problem: Hashable, Sendable {
         let key: String
@@ -38,7 +38,7 @@ struct SettingsTable: Sendable {
         add(overrides, areSecret: false)
         for key in overrides.map(\.key) {
             revisions[key] = folder.overrides[ConfigLayout.overrides(of: environment) + key]?.revision
-            // A center that declares nothing cannot tell a misspelled key from another center's.
+            // A center that declares no settings cannot distinguish a misspelled key from another center's key.
             if !defaults.isEmpty, defaults[key] == nil, HostKey(key: key) == nil {
                 problems.append(Problem(key: key, reason: "no such setting"))
             }

@@ -1,7 +1,7 @@
 /// A barrier across processes: callers wait until enough have arrived, and later ones form the next round. Created by
 /// `LockClient.barrier(_:parties:)`.
 public struct DistributedBarrier: Sendable {
-    /// A round is released by one transaction, in which etcd allows 128 operations.
+    /// The maximum number of parties. One transaction releases a round, and etcd allows it 128 operations.
     public static let maxParties = 128
 
     let client: LockClient

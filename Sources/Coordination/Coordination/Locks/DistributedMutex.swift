@@ -6,7 +6,7 @@ public struct DistributedMutex: ExclusiveLock {
     /// Waits for the lock, runs `body`, and releases it. If the lock is lost meanwhile, `body` is cancelled.
     ///
     /// - Parameter timeout: how long to wait for other holders or an unavailable store; `.zero` tries once, nil waits until
-    ///   the task is cancelled or its `Deadline` passes. It does not cut short a call to the store, or `body`.
+    ///   the task is cancelled or its `Deadline` passes. It does not interrupt a call to the store, or `body`.
     /// - Throws: what `body` throws; `CancellationError`; `CoordinationError`: `.lockBusy` after `timeout`, `.lockLost`
     ///   whatever `body` returned or threw (that is its `cause`), `.invalidRequest` for a name that is invalid or in use as
     ///   another kind, `.overloaded` beyond `LockClient.maxClaims`, or the error of the store.

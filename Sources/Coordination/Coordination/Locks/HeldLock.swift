@@ -2,7 +2,7 @@ public import ApusPrimitives
 
 /// The handle that code gets while it holds a lock.
 public struct HeldLock: Sendable {
-    /// Pass it with every write: a process can be paused between `check()` and the write.
+    /// The fencing token. Pass it with every write, because a process can be paused between `check()` and the write.
     public let token: FencingToken
     let lease: LockLease
 
@@ -10,7 +10,8 @@ public struct HeldLock: Sendable {
         (self.token, self.lease) = (token, lease)
     }
 
-    /// Turns false before the lease can expire, even right after a process pause. Makes no request to the store.
+    /// Whether the lock is still held. It becomes false before the lease can expire, even right after a process pause.
+    /// Reading it makes no request to the store.
     public var isHeld: Bool { (try? check()) != nil }
 
     /// - Throws: `CoordinationError` `.lockLost` with the reason, unless `isHeld`.

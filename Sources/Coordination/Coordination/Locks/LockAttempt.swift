@@ -73,7 +73,7 @@ struct LockAttempt: Sendable {
                 retry: .after(.seconds(1)))
         }
         let ahead = try queue[..<index].map(LockEntry.init)
-        // Only the first claim decides, so that a claim that is about to be rejected does not fail those behind it.
+        // Only the first claim sets the lock's kind, so that one that is about to be rejected does not fail later ones.
         if let first = ahead.first?.content, first.kind != content.kind {
             throw CoordinationError(
                 .invalidRequest, "\(first.holder) uses \(name) as a \(first.kind), not as a \(content.kind)")

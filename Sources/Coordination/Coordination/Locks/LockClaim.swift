@@ -4,16 +4,16 @@ public import Foundation
 
 /// A holder of a lock, or a waiter, as others see it.
 public struct LockClaim: Hashable, Sendable {
-    /// The name that its `LockClient` was given.
+    /// The `holder` of the `LockClient` that made the claim.
     public let holder: String
     public let token: FencingToken
-    /// Revoking it breaks the lock.
+    /// The lease of the claim. Revoking it breaks the lock.
     public let lease: LeaseID
-    /// Whether it requested the shared side of a read-write lock.
+    /// Whether the claim is for the shared side of a read-write lock.
     public let isReader: Bool
-    /// What a candidate of an election announced.
+    /// The announcement of a candidate in an election.
     public let announcement: String?
-    /// When it asked for the lock, by its own clock.
+    /// When the lock was requested, by the requester's clock.
     public let requested: Date
 
     init(_ entry: LockEntry, of name: LockName) {

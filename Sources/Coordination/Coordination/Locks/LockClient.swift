@@ -12,7 +12,7 @@ public import Logging
 /// All are fair (first come, first served) and none is reentrant. Each call has a lease of its own and renews it, so
 /// tasks of one process exclude each other like those of different ones.
 ///
-/// A name has 1...256 bytes, without "#" and control characters. All who use it at the same time must agree on its kind
+/// A name has 1...256 bytes, without "#" and control characters. All concurrent users of a name must agree on its kind
 /// and size.
 public struct LockClient: Sendable {
     /// The maximum number of holders and waiters of one lock; a further claim gets `.overloaded`.

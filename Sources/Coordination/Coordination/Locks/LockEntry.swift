@@ -3,7 +3,7 @@ import ApusPrimitives
 import ApusRuntime
 import Foundation
 
-/// A claim as it is stored. The revision that created its key is its place in the queue, and its fencing token.
+/// A stored claim. The revision that created its key is its position in the queue, and its fencing token.
 struct LockEntry: Sendable {
     struct Content: Codable, Sendable {
         var kind: LockKind

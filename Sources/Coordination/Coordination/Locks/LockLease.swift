@@ -37,13 +37,13 @@ package final class LockLease: Sendable {
     /// Renews the lease while `body` runs, and releases it afterwards.
     package func keeping<Value>(_ body: () async throws -> Value) async throws -> Value {
         let done = Signal<Void>()
-        // Not a child task, so that a cancelled holder keeps the lock while it cleans up, and then releases it.
-        let keeper = Task { await keep(until: done) }
+        // An unstructured task ignores cancellation, so a cancelled holder keeps the lock until it has cleaned up.
+        let renewal = Task { await keep(until: done) }
         let outcome: Result<Value, any Error>
         do { outcome = .success(try await body()) } catch { outcome = .failure(error) }
         lose("it was released")
         done.send()
-        await keeper.value
+        await renewal.value
         return try outcome.get()
     }
 

@@ -6,7 +6,7 @@ public struct LockStatus: Hashable, Sendable {
     public let kind: LockKind
     /// The holders, oldest first. For a barrier, the parties of a complete round that have not left yet.
     public let holders: [LockClaim]
-    /// In the order in which they will be served.
+    /// The waiters, in the order in which they will be served.
     public let waiters: [LockClaim]
 
     fileprivate init?(_ kvs: [KeyValue]) {

@@ -1,7 +1,7 @@
 import ApusKV
 import ApusPrimitives
 
-/// What a claim does next. It depends only on earlier claims, which makes every lock fair.
+/// The next action of a claim. It depends only on earlier claims, which makes every lock fair.
 ///
 /// Source: Hunt et al., *ZooKeeper: Wait-free coordination for Internet-scale systems*, section 2.4. A waiter watches a
 /// single key where it can, so that a release does not wake the whole queue.

@@ -7,7 +7,6 @@ struct LogRecovery {
     /// The recovered store, and the position at which appends continue.
     struct Outcome {
         var store: KVStore
-        /// The index of the next command.
         var nextIndex: UInt64
         /// The first index of the last segment.
         var segment: UInt64
@@ -15,7 +14,6 @@ struct LogRecovery {
         var olderSegments: [UInt64] = []
         /// The length of the last segment.
         var segmentBytes: Int
-        /// The total length of all segments.
         var logBytes: Int
         var snapshotBytes: Int
         /// The length of the torn write, never acknowledged, that was truncated from the end of the log.

@@ -22,7 +22,7 @@ final class LogThread {
     private var failure: CoordinationError?
     private var closing: [CheckedContinuation<Void, Never>] = []
 
-    /// The commands of one sync: enough to amortize its cost, and few enough that the first does not wait long.
+    /// The maximum number of commands per sync. It amortizes the sync without making the first command wait long.
     private static let maximumBatch = 1_024
     private static let maximumBatchBytes = 4 * 1024 * 1024
 

@@ -23,7 +23,7 @@ struct LogWriter {
         do throws(DiskError) {
             if fileBytes == 0 { fileBytes = try writeHead(to: file) }
         } catch {
-            // A store on a full disk still serves reads, and its first batch then identifies the file.
+            // On a full disk the store still opens to serve reads. Its first batch then serves as the file's header.
             guard error.isFull else { throw error }
             try file.truncate(to: 0)
         }
@@ -65,7 +65,7 @@ struct LogWriter {
 
     /// The segments that a snapshot makes obsolete.
     struct Rotation {
-        /// The index of the last command in them.
+        /// The index of the last command in these segments.
         let lastIndex: UInt64
         let segments: [UInt64]
     }
@@ -80,7 +80,7 @@ struct LogWriter {
                 try next.sync()
                 try folder.folder.sync()
             } catch {
-                // Appends continue in the old segment, and recovery accepts a torn write only in the last one.
+                // Remove the new segment, as appends continue in the old one, and only the last may have a torn write.
                 try folder.folder.remove(LogFolder.segment(nextIndex))
                 throw error
             }

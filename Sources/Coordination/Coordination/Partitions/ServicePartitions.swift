@@ -9,7 +9,7 @@ package struct ServicePartitions: Sendable {
 
     /// The longest time that a call waits for a partition to get an owner.
     package static let maxWait: Duration = .seconds(2)
-    /// The interval at which a waiting call looks for the owner again.
+    /// The interval at which a waiting call checks for the owner again.
     package static let pollInterval: Duration = .milliseconds(20)
     /// The header of a request that one partition has forwarded to another.
     package static let forwardedHeader: String = "apus-partition-forwarded"
@@ -34,7 +34,7 @@ package struct ServicePartitions: Sendable {
             owner.instances.append(instance)
             owners[label.number] = owner
             superseded.remove(instance)
-            // A slot that two partitions announce stays where it was.
+            // A slot that two partitions announce stays with the partition that had it before.
             for slot in label.slots where slots[slot] == nil || previous?.slots[slot] == label.number {
                 slots[slot] = label.number
             }

@@ -18,7 +18,7 @@ enum NextAttempt: Hashable {
         if known == .invalidAuthToken || known == .userEmpty {
             self = hasUser ? .withNewToken : .none
         } else if known == .oldAuthRevision {
-            // Without a user, a certificate gives the name. The roles have changed, and a retry sees the new ones.
+            // Without a user, a certificate identifies the client. Roles have changed, and a retry sees the new ones.
             self = hasUser ? .withNewToken : .again
         } else if known.message == EtcdError.notSupportedForLearner.message {
             // Compares the message, because etcd 3.6 uses a different code.
@@ -51,10 +51,10 @@ extension GRPCError {
             switch code {
             case .unavailable, .unknown, .internalError, .cancelled, .deadlineExceeded, .dataLoss, .aborted:
                 // The server returns these before it proposes the request.
-                let refusals = [
+                let rejections = [
                     EtcdError.noLeader, .proposalDropped, .unhealthy, .notSupportedForLearner, .tooManyRequests,
                 ]
-                return !refusals.contains { $0.message == message }
+                return !rejections.contains { $0.message == message }
             default: return false
             }
         }

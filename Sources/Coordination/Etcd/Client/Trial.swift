@@ -61,7 +61,7 @@ struct Trial {
         case .elsewhere:
             moves += 1
             if moves < count { return .after(.zero) }
-            // Every endpoint has failed. If all are unreachable, `patience` limits the retries too.
+            // Every endpoint has failed. If all are unreachable, `unreachableTimeout` limits the retries too.
             moves = 0
             let isUnreachable = failures.allSatisfy { $0.map { $0.reach == .notSent } ?? false }
             return wait(until: isUnreachable ? min(end, start + patience) : end, at: now)

@@ -21,7 +21,7 @@ final class WatchMultiplexer: Sendable {
     private let client: EtcdClient
     private let logger: Logger
     private let state = Locked(State())
-    /// Signals that there is a request to send, or a first watch.
+    /// Wakes the stream's task when there is a request to send, or a first watch.
     private let news = Channel<Bool>(capacity: 1)
     private let time = TimeSource.continuous
 
@@ -151,13 +151,13 @@ final class WatchMultiplexer: Sendable {
     }
 
     private func giveUp(_ error: any Error) {
-        let refusal = (error as? GRPCError).map { NextAttempt(after: $0, effect: .none, hasUser: true) }
-        let isForGood = refusal == NextAttempt.none
+        let nextAttempt = (error as? GRPCError).map { NextAttempt(after: $0, effect: .none, hasUser: true) }
+        let isPermanent = nextAttempt == NextAttempt.none
         let message = (error as? GRPCError)?.message ?? "\(error)"
         let failure =
             (error as? GRPCError).map { CoordinationError($0, isWrite: false) }
             ?? CoordinationError(.unavailable, message, cause: error)
-        let limit = isForGood ? MonotonicTime.distantFuture : time.now() - client.settings.watchPatience
+        let limit = isPermanent ? MonotonicTime.distantFuture : time.now() - client.settings.watchPatience
         apply { $0.giveUp(waitingSince: limit, failure) }
     }
 

@@ -187,7 +187,7 @@ struct WatchTable {
     private mutating func created(_ response: EtcdWatchResponse, at now: MonotonicTime) -> [Effect] {
         // A rejection may have no watch ID; it then belongs to the oldest pending request.
         guard let id = byNumber[response.watchID] ?? (response.canceled ? requested.first : nil) else { return [] }
-        if let place = requested.firstIndex(of: id) { requested.remove(at: place) }
+        if let index = requested.firstIndex(of: id) { requested.remove(at: index) }
         if response.canceled { return cancelled(id, response, at: now) }
         guard var entry = entries[id], case .requested(let number, _) = entry.phase else { return [] }
         let revision = Revision(response.header.revision)
@@ -244,7 +244,7 @@ struct WatchTable {
         switch phase {
         case .requested(let number, _), .open(let number):
             byNumber[number] = nil
-            if let place = requested.firstIndex(of: id) { requested.remove(at: place) }
+            if let index = requested.firstIndex(of: id) { requested.remove(at: index) }
             toCancel.append(number)
         case .queued, .parked, .over: break
         }
