@@ -89,7 +89,7 @@ import Testing
         #expect(ports == [1, 2] && table.instances["s"]?.count == 4)
     }
 
-    @Test mutating func `a subset selects by zone, tag and metadata, and falls back unless told not to`() throws {
+    @Test mutating func `a subset selects by zone, tag and metadata, and falls back by default`() throws {
         try apply(.put, 1...1)
         try apply(.put, 2...2) { ($0.zone, $0.tags, $0.metadata) = ("b", ["blue"], ["v": "2"]) }
         let cases: [(InstanceSubset?, [Int])] = [

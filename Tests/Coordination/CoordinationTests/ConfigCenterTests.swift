@@ -85,7 +85,7 @@ import Testing
         ]
         for (key, value, read) in cases {
             try await center.set(key, to: value)
-            // At once, and without run.
+            // The value is visible immediately, even without `run`.
             #expect(center.value(for: key) == read, "\(key) \(value)")
             let other = ConfigCenter(
                 store: store, namespace: "order", defaults: Self.defaults, time: time.source, logger: .quiet)
@@ -98,7 +98,7 @@ import Testing
         }
     }
 
-    @Test func `what somebody stored by hand wrongly is not used`() async throws {
+    @Test func `an invalid value that was stored by hand is not used`() async throws {
         try await running {
             try await storeText("limit", "20")
             try await eventually { try center.int("limit") == 20 }
@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    @Test func `a write that expects another revision is refused`() async throws {
+    @Test func `a write that expects another revision is rejected`() async throws {
         let first = try await center.set("limit", to: 1, expecting: .zero)
         let conflict = await #expect(throws: CoordinationError.self) {
             try await center.set("limit", to: 2, expecting: .zero)
@@ -151,7 +151,7 @@ import Testing
         }
     }
 
-    @Test func `a rollback makes everything what it was, as a new version`() async throws {
+    @Test func `a rollback restores all earlier values, as a new version`() async throws {
         try await center.set("limit", to: 1, note: "first")
         try await center.set("name", to: "x")
         try await center.set("limit", to: 2)
@@ -183,7 +183,7 @@ import Testing
         #expect(try center.int("limit") == 99)
     }
 
-    @Test func `the last known values hold while the store is away, and after it lost its data`() async throws {
+    @Test func `the last known values apply during an outage, and after the store lost data`() async throws {
         try await running {
             try await center.set("limit", to: 77)
             store.setAway(true)
@@ -202,7 +202,7 @@ import Testing
         }
     }
 
-    @Test func `what was removed while the store was away is the default again`() async throws {
+    @Test func `a value that was removed during an outage is the default again`() async throws {
         try await running {
             try await center.set("limit", to: 77)
             store.setAway(true)
@@ -215,7 +215,7 @@ import Testing
         }
     }
 
-    @Test func `updates come once for each new value, merged for who is slow`() async throws {
+    @Test func `updates come once for each new value, coalesced for a slow consumer`() async throws {
         var updates = center.updates(of: "limit").makeAsyncIterator()
         #expect(await updates.next() == .some(.int(10)))
         try await center.set("name", to: "not the setting that is watched")

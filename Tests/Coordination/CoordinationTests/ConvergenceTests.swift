@@ -5,7 +5,7 @@ import Logging
 import TestSupport
 import Testing
 
-/// Random faults from a seed, then peace: everything must come to agree with what is wanted.
+/// Injects seeded random faults. Once they stop, everything must converge to the desired state.
 @Suite struct ConvergenceTests {
     @Test(arguments: 1...12 as ClosedRange<UInt64>)
     func `registries, directories and centers converge after any faults`(_ seed: UInt64) async throws {
@@ -20,7 +20,7 @@ import Testing
 
         try await withThrowingTaskGroup { group in
             group.addTask {
-                // Whatever store is behind the faults expires its leases.
+                // The store behind the faults may be replaced, and the current one must expire its leases.
                 while true {
                     let real = store.real
                     try await withThrowingTaskGroup { inner in
@@ -36,7 +36,7 @@ import Testing
 
             for step in 0..<60 {
                 let index = Int.random(in: 0..<registries.count, using: &random)
-                // Identifiers are of one registry each: who owns a shared one is a matter of order.
+                // Each ID belongs to one registry, because the owner of a shared ID would depend on the order.
                 let instance = ServiceInstance(
                     service: "s\(Int.random(in: 0..<2, using: &random))",
                     id: "r\(index)-\(Int.random(in: 0..<3, using: &random))", host: "h", port: step + 1)

@@ -7,14 +7,14 @@ import Testing
 
 @testable import ApusCoordination
 
-/// The power goes at a random operation of the disk, again and again; what was acknowledged must be there afterwards.
+/// Cuts the power repeatedly at a random disk operation. Acknowledged writes must survive.
 @Suite struct CrashTests {
-    /// What one writer knows of its keys: nobody else writes them.
+    /// One writer's knowledge of its keys, which no other writer changes.
     private struct Knowledge {
         /// nil: deleted.
         var acknowledged: [Bytes: Bytes?] = [:]
         var leases: Set<LeaseID> = []
-        /// Asked for, and never answered.
+        /// The write that was sent and got no response.
         var inFlight: (key: Bytes, value: Bytes?)?
         var revokedInFlight: LeaseID?
         var revision = Revision.zero
@@ -48,7 +48,7 @@ import Testing
         await end.close()
     }
 
-    /// nil: the power went while it opened. That it finds the folder damaged is a failure.
+    /// Returns nil if the power failed during opening. Finding the directory damaged fails the test.
     private func open(_ disk: SimulatedDisk) throws -> EmbeddedStore? {
         var limits = EmbeddedStoreLimits()
         limits.snapshotAfterLogBytes = 600
@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    /// Takes over what was in flight as it turned out.
+    /// Checks the store, and records the actual outcome of each write that was in flight.
     private func check(_ store: EmbeddedStore, _ writers: inout [Knowledge]) throws {
         let state = store.snapshot
         for index in writers.indices {
@@ -105,7 +105,7 @@ import Testing
                     let isDeletion = Int.random(in: 0..<4, using: &random) == 0
                     let size = Int.random(in: 0..<2, using: &random) * 700 + 8
                     let value = Bytes((0..<size).map { _ in UInt8.random(in: 0...255, using: &random) })
-                    // Unknown until the answer comes.
+                    // The outcome is unknown until the response arrives.
                     if knowledge.acknowledged[key] == nil { knowledge.acknowledged[key] = .some(nil) }
                     knowledge.inFlight = (key, isDeletion ? nil : value)
                     let revision =

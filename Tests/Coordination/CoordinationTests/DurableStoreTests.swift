@@ -9,7 +9,7 @@ import Testing
 
 @testable import ApusCoordination
 
-/// What was acknowledged is there after the store was opened again.
+/// Acknowledged writes survive reopening the store.
 @Suite struct DurableStoreTests {
     let folder: TemporaryDirectory
     let time = ManualTime()
@@ -56,7 +56,7 @@ import Testing
         await again.close()
     }
 
-    @Test func `a second store on the same folder is refused`() async throws {
+    @Test func `a second store on the same directory is rejected`() async throws {
         let store = try open()
         let error = #expect(throws: CoordinationError.self) { try open() }
         #expect(error?.code == .locked)
@@ -123,7 +123,7 @@ import Testing
         await again.close()
     }
 
-    @Test func `the log stays bounded: a snapshot takes its place`() async throws {
+    @Test func `the log stays bounded, because a snapshot replaces it`() async throws {
         var limits = EmbeddedStoreLimits()
         limits.snapshotAfterLogBytes = 20_000
         var random = SeededRandom(seed: 7)
@@ -148,12 +148,12 @@ import Testing
         await store.close()
     }
 
-    @Test func `a full disk refuses writes, serves reads, and takes writes again when there is room`() async throws {
+    @Test func `a full disk rejects writes, serves reads, and accepts writes once it has space`() async throws {
         let room = Locked(Int.max)
         var disk = Disk.posix
         disk.write = { file, bytes, offset in
             let allowed = room.withLock { min($0, bytes.count) }
-            // As a real disk does, it takes what fits before it refuses.
+            // Like a real disk, it writes what fits before it fails.
             guard allowed > 0 else { return -Int(ENOSPC) }
             room.withLock { if $0 != .max { $0 -= allowed } }
             return Disk.posix.write(file, UnsafeRawBufferPointer(rebasing: bytes[..<allowed]), offset)
@@ -179,7 +179,7 @@ import Testing
         await again.close()
     }
 
-    @Test func `a failed sync ends writing for good, and run says so`() async throws {
+    @Test func `a failed sync stops writes permanently, and run throws`() async throws {
         let fails = Locked(false)
         var disk = Disk.posix
         disk.sync = { file in fails.withLock { $0 } ? -Int(EIO) : Disk.posix.sync(file) }
@@ -189,7 +189,7 @@ import Testing
         let first = await #expect(throws: CoordinationError.self) { try await store.put("a", "2") }
         #expect(first?.code == .failed)
         #expect(first?.mayHaveHappened == true)
-        // The disk says that it is well again, and is not believed.
+        // The disk reports success again, which the store must not trust.
         fails.withLock { $0 = false }
         let second = await #expect(throws: CoordinationError.self) { try await store.put("a", "3") }
         #expect(second?.code == .failed)
@@ -212,7 +212,7 @@ import Testing
         await again.close()
     }
 
-    @Test func `more writes than may wait are refused`() async throws {
+    @Test func `writes beyond the queue's limit are rejected`() async throws {
         let slow = HangingDisk()
         var limits = EmbeddedStoreLimits()
         limits.maximumWaitingWrites = 10
@@ -229,7 +229,7 @@ import Testing
                     }
                 }
             }
-            // At most one batch is held in the sync and ten writes wait behind it: some must have been refused.
+            // At most one batch is held in the sync and ten writes wait behind it: some must have been rejected.
             let first = await group.next()
             slow.goOn()
             return await group.reduce(into: [first]) { $0.append($1) }
@@ -240,7 +240,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `a request over the limit is refused`() async throws {
+    @Test func `a request over the limit is rejected`() async throws {
         let store = try open()
         let value = Bytes([UInt8](repeating: 1, count: 1_572_864))
         let error = await #expect(throws: CoordinationError.self) { try await store.put("k", value) }
@@ -250,7 +250,7 @@ import Testing
 }
 
 extension Disk {
-    /// Takes the small writes of the log but not a snapshot's.
+    /// Accepts the small writes of the log, but not those of a snapshot.
     fileprivate static var refusingBigWrites: Disk {
         var disk = Disk.posix
         disk.write = { file, bytes, offset in

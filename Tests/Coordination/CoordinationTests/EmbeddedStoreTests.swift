@@ -40,7 +40,7 @@ import Testing
         #expect(store.watcherCount == 0)
     }
 
-    @Test func `a watch that nobody holds is removed`() async throws {
+    @Test func `a watch without references is removed`() async throws {
         let store = EmbeddedStore()
         _ = try await store.watch(.all)
         #expect(store.watcherCount == 0)
@@ -71,7 +71,7 @@ import Testing
         await #expect(throws: CoordinationError.self) { try await store.keepAlive(lease.id) }
     }
 
-    @Test func `a closed store refuses and ends its watches`() async throws {
+    @Test func `a closed store rejects requests and ends its watches`() async throws {
         let store = EmbeddedStore()
         let watch = try await store.watch(.all)
         await store.close()
@@ -81,7 +81,7 @@ import Testing
         await #expect(throws: CoordinationError.self) { try await iterator.next() }
     }
 
-    @Test func `two consumers of one watch are told, and neither hangs`() async throws {
+    @Test func `two consumers of one watch get an error, and neither hangs`() async throws {
         let store = EmbeddedStore()
         let watch = try await store.watch(.all)
         let codes = await withTaskGroup { group in
@@ -117,7 +117,7 @@ import Testing
         #expect(seen == 500)
     }
 
-    @Test func `one who fell behind the history is told`() async throws {
+    @Test func `a watcher that fell behind the history gets an error`() async throws {
         let store = EmbeddedStore()
         var iterator = try await store.watch(.all).makeAsyncIterator()
         for index in 0..<5_000 { try await store.put("k", Bytes("\(index)")) }

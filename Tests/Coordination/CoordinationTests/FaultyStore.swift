@@ -2,7 +2,7 @@ import ApusCoordination
 import ApusKV
 import ApusPrimitives
 
-/// A store that does what a network and an operator do: goes away, breaks watches, loses answers, loses its data.
+/// A store with injected faults: it becomes unavailable, breaks watches, loses responses, or loses its data.
 final class FaultyStore: CoordinationStore {
     private struct State {
         var store: EmbeddedStore
@@ -18,7 +18,7 @@ final class FaultyStore: CoordinationStore {
         state = Locked(State(store: store))
     }
 
-    /// What is behind the faults now.
+    /// The current underlying store.
     var real: EmbeddedStore { state.withLock { $0.store } }
 
     func setAway(_ isAway: Bool) {
@@ -26,7 +26,7 @@ final class FaultyStore: CoordinationStore {
         if isAway { breakWatches() }
     }
 
-    /// Writes take effect, but their answers do not arrive.
+    /// Writes take effect, but their responses do not arrive.
     func setLosesAnswers(_ losesAnswers: Bool) {
         state.withLock { $0.losesAnswers = losesAnswers }
     }
@@ -90,7 +90,7 @@ final class FaultyStore: CoordinationStore {
                 do {
                     return try await iterator.next()
                 } catch is CancellationError {
-                    // Broken from outside, unless it was the consumer who ended it.
+                    // A fault has broken the watch, unless the consumer ended it.
                     try Task.checkCancellation()
                     throw CoordinationError(.unavailable, "the watch broke")
                 }

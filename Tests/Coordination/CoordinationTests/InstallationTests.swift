@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test(arguments: ["mail", "key", "state", "log", "installation"])
-    func `a missing part is rejected until it is given up, once`(name: String) throws {
+    func `a missing part is rejected until its loss is accepted, once`(name: String) throws {
         let directory = try TemporaryDirectory()
         let installation = try install(in: directory)
         try FileManager.default.removeItem(atPath: directory.file(name))

@@ -17,7 +17,7 @@ import Testing
 
     private var ports: [Int] { (table.instances["s"] ?? []).map(\.port) }
 
-    @Test mutating func `a list is believed, also one of a store that lost its data and grew again`() throws {
+    @Test mutating func `a listing is trusted, even from a store that lost its data and grew again`() throws {
         _ = table.list([try entry("a", port: 1, at: 50)], at: Revision(50), missingUntil: end)
         // The revisions alone do not show that this is another timeline.
         _ = table.list([try entry("a", port: 2, at: 10)], at: Revision(60), missingUntil: end)
@@ -40,7 +40,7 @@ import Testing
         #expect(ports == [2])
     }
 
-    @Test mutating func `what a list lacks goes at its time, unless it comes back`() throws {
+    @Test mutating func `an instance missing from a listing is removed in time, unless it returns`() throws {
         _ = table.list(
             [try entry("a", port: 1, at: 2), try entry("b", port: 2, at: 3)], at: Revision(3), missingUntil: end)
         _ = table.list([], at: Revision(1), missingUntil: end)
@@ -51,7 +51,7 @@ import Testing
         #expect(ports == [2])
     }
 
-    @Test mutating func `what is no instance is told of once`() throws {
+    @Test mutating func `an invalid instance is reported once`() throws {
         let bad = KeyValue(
             key: "apus/services/s/x", value: "no json", createRevision: Revision(2), modRevision: Revision(2),
             version: 1)

@@ -6,7 +6,7 @@ import Logging
 import TestSupport
 import Testing
 
-/// Five contenders, each with a faulty link of its own to one store; then peace, in which each must get its turn.
+/// Five contenders, each with its own faulty link to one store. Once the faults stop, each must get the lock.
 @Suite struct LockFaultTests {
     private struct Turn {
         let contender: Int
@@ -18,7 +18,7 @@ import Testing
     private let turns = Locked<[Turn]>([])
 
     @Test(arguments: [LockKind.mutex, .readWriteLock, .semaphore(permits: 2)], Search.seeds(1, of: 1...200))
-    func `nobody gets a lock that another believes to hold`(_ kind: LockKind, seed: UInt64) async throws {
+    func `no contender gets a lock that another believes it holds`(_ kind: LockKind, seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
         let store = EmbeddedStore(time: time.source)
         let links = (0..<5).map { _ in FaultyStore(store) }

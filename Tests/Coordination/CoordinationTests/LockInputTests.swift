@@ -14,11 +14,11 @@ import Testing
     }
 
     @Test(arguments: ["", "a#b", "a\n", String(repeating: "x", count: 257)])
-    func `an invalid name is refused`(_ name: String) async {
+    func `an invalid name is rejected`(_ name: String) async {
         #expect(await refusal { try await locks.mutex(name).withLock { _ in } }.contains("invalid lock name"))
     }
 
-    @Test func `an invalid size is refused`() async {
+    @Test func `an invalid size is rejected`() async {
         #expect(await refusal { try await locks.semaphore("s", permits: 0).withPermit { _ in } }.contains("0 permits"))
         #expect(await refusal { try await locks.barrier("b", parties: 129).wait() }.contains("129 parties"))
     }
@@ -30,7 +30,7 @@ import Testing
         #expect(message.hasPrefix("lock busy"))
     }
 
-    @Test func `a damaged claim is named, and a full queue refuses`() async throws {
+    @Test func `a damaged claim is named, and a full queue rejects claims`() async throws {
         for index in 1..<LockClient.maxClaims { try await store.put(Bytes("apus/locks/m#\(index)"), "?") }
         #expect(await refusal { try await locks.mutex("m").withLock { _ in } }.contains("apus/locks/m#1 "))
         try await store.put("apus/locks/m#0", "?")

@@ -44,7 +44,7 @@ import Testing
         await #expect(throws: CoordinationError.self) { try await task.value }
     }
 
-    @Test func `a holder that is cut off is cancelled while its lease still keeps others out`() async throws {
+    @Test func `a partitioned holder is cancelled while its lease still keeps others out`() async throws {
         let holder = Task {
             try await mutex(on: link, time: time.source).withLock { lock in
                 held.withLock { $0 = lock }
@@ -81,7 +81,7 @@ import Testing
         #expect(store.snapshot.leaseCount == 0)
     }
 
-    @Test func `a paused holder knows at once, and the store refuses its write`() async throws {
+    @Test func `a paused holder notices immediately, and the store rejects its write`() async throws {
         let stopped = ManualTime()
         let withoutTimers = TimeSource(now: { time.now }, sleepUntil: { try await stopped.source.sleep(until: $0) })
         @Sendable func write(_ value: Bytes, _ lock: HeldLock) async throws {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusCoordination
 
-/// What a crash or a bad disk does to the files, and what opening makes of it.
+/// Opens stores whose files a crash or a bad disk has damaged.
 @Suite struct LogDamageTests {
     let folder: TemporaryDirectory
 
@@ -43,7 +43,7 @@ import Testing
         let store = try open()
         let count = Int(store.revision.rawValue) - 1
         for index in 0..<count { #expect(try await store.get(Bytes("k\(index)"))?.value == Bytes("value \(index)")) }
-        // It goes on where it was cut.
+        // Appends continue where the log was truncated.
         try await store.put("after", "cut")
         await store.close()
         let again = try open()
@@ -53,7 +53,7 @@ import Testing
         return count
     }
 
-    @Test func `a log cut off at any byte keeps exactly what was complete`() async throws {
+    @Test func `a log truncated at any byte keeps exactly the complete writes`() async throws {
         let (lengths, bytes) = try await makeLog(writes: 5)
         for length in lengths[1]...bytes.count {
             try write(bytes[..<length])
@@ -61,7 +61,7 @@ import Testing
         }
     }
 
-    @Test func `any changed byte is found, with the file and the place`() async throws {
+    @Test func `any changed byte is found, with the file and the offset`() async throws {
         let (lengths, bytes) = try await makeLog(writes: 4)
         for offset in bytes.indices {
             var damaged = bytes
@@ -70,7 +70,7 @@ import Testing
             let start = ([0, LogBatch.head(firstIndex: 1).count] + lengths).last { $0 <= offset } ?? 0
             do {
                 let store = try open()
-                // Filling after a payload carries nothing.
+                // The padding after a payload carries no data.
                 #expect(store.revision == Revision(5), "byte \(offset)")
                 #expect(bytes[offset] == 0xFF, "byte \(offset)")
                 await store.close()
@@ -78,11 +78,12 @@ import Testing
                 #expect(error.code == .corrupt)
                 #expect(error.message.contains("\(logPath) is damaged at byte \(start)"), "\(error.message)")
             }
-            #expect(try Data(contentsOf: URL(filePath: logPath)) == Data(damaged), "a refused folder is not touched")
+            #expect(
+                try Data(contentsOf: URL(filePath: logPath)) == Data(damaged), "a rejected directory is not touched")
         }
     }
 
-    @Test func `what a power cut leaves of the last write is cut off`() async throws {
+    @Test func `a write torn by a power cut is truncated`() async throws {
         let (lengths, bytes) = try await makeLog(writes: 3)
         // The file was made longer, but its sectors were not written.
         try write(bytes[..<lengths[1]] + [UInt8](repeating: 0, count: 700))
@@ -94,7 +95,7 @@ import Testing
         #expect(try await writesFound() == 0)
     }
 
-    @Test func `a long write of which a sector is missing is cut off`() async throws {
+    @Test func `a long write with a missing sector is truncated`() async throws {
         let store = try open()
         try await store.put("k0", "value 0")
         let first = try Data(contentsOf: URL(filePath: logPath)).count

@@ -10,7 +10,7 @@ import Testing
 
 @testable import ApusCoordination
 
-/// What a disk does besides losing power: hang, say nothing, refuse at the wrong moment.
+/// Disk faults other than a power loss: hangs, writes that take no bytes, and errors at a bad moment.
 @Suite struct LogFaultTests {
     let folder: TemporaryDirectory
 
@@ -26,7 +26,7 @@ import Testing
         try EmbeddedStore(directory: path, limits: limits, time: .continuous, logger: .quiet, disk: disk)
     }
 
-    @Test func `a disk that hangs does not hold whoever gives up`() async throws {
+    @Test func `a hung disk does not block a caller that gives up`() async throws {
         let slow = HangingDisk()
         let store = try open(disk: slow.disk)
         let lease = try await store.grantLease(ttlSeconds: 10)
@@ -45,19 +45,19 @@ import Testing
         try await store.put("third", "v")
         // The first was on its way to the disk.
         #expect(try await store.get("first") != nil)
-        // Nobody waits for the second any more, so it is not begun.
+        // No caller waits for the second write any more, so it is not begun.
         #expect(try await store.get("second") == nil)
         await store.close()
     }
 
-    @Test func `more bytes than may wait are refused`() async throws {
+    @Test func `bytes beyond the queue's limit are rejected`() async throws {
         let slow = HangingDisk()
         var limits = EmbeddedStoreLimits()
         limits.maximumWaitingBytes = 10_000
         let store = try open(limits, disk: slow.disk)
         slow.hang()
         let value = Bytes([UInt8](repeating: 1, count: 1_000))
-        let refusals = Locked(0)
+        let rejections = Locked(0)
         try await withThrowingTaskGroup { group in
             // One batch is in the sync; those of 10,000 bytes wait behind it.
             for index in 0..<60 {
@@ -65,20 +65,20 @@ import Testing
                     do {
                         try await store.put(Bytes("k\(index)"), value)
                     } catch let error as CoordinationError where error.code == .overloaded {
-                        refusals.withLock { $0 += 1 }
+                        rejections.withLock { $0 += 1 }
                     }
                 }
             }
             defer {
                 slow.goOn()
             }
-            try await eventually { refusals.withLock { $0 } > 0 }
+            try await eventually { rejections.withLock { $0 } > 0 }
         }
-        #expect(refusals.withLock { $0 } < 60)
+        #expect(rejections.withLock { $0 } < 60)
         await store.close()
     }
 
-    @Test func `a new folder is as lasting as its names in the folders above`() async throws {
+    @Test func `a new directory is made durable by syncing its parents`() async throws {
         let synced = Locked<[UInt64]>([])
         var disk = Disk.posix
         disk.sync = { file in
@@ -111,19 +111,19 @@ import Testing
         await store.close()
     }
 
-    @Test func `a torn write after a new file could not be begun is still cut off`() async throws {
-        let refusesFolders = Locked(false)
+    @Test func `a torn write after a failed segment rotation is still truncated`() async throws {
+        let failsDirectorySync = Locked(false)
         var disk = Disk.posix
         disk.sync = { file in
             var status = stat()
             fstat(file, &status)
             let isFolder = status.st_mode & S_IFMT == S_IFDIR
-            return isFolder && refusesFolders.withLock { $0 } ? -Int(EIO) : Disk.posix.sync(file)
+            return isFolder && failsDirectorySync.withLock { $0 } ? -Int(EIO) : Disk.posix.sync(file)
         }
         var limits = EmbeddedStoreLimits()
         limits.snapshotAfterLogBytes = 100
         let store = try open(limits, disk: disk)
-        refusesFolders.withLock { $0 = true }
+        failsDirectorySync.withLock { $0 = true }
         for index in 0..<6 { try await store.put(Bytes("k\(index)"), "a value of some length") }
         await store.close()
         let log = path + "/log-0000000000000001"
@@ -159,7 +159,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `a full disk stops neither run nor the leases for good`() async throws {
+    @Test func `a full disk stops neither run nor lease expiry permanently`() async throws {
         let isFull = Locked(false)
         var disk = Disk.posix
         disk.write = { file, bytes, offset in

@@ -6,7 +6,7 @@ import Logging
 import TestSupport
 import Testing
 
-/// Real processes, really killed.
+/// Kills real processes.
 @Suite struct ProcessTests {
     let folder: TemporaryDirectory
 
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func `a second process is told who has the folder`() async throws {
+    @Test func `a second process learns which process has the directory`() async throws {
         let path = folder.file("store")
         let store = try EmbeddedStore(directory: path, logger: .quiet)
         await #expect(processExitsWith: .success) {

@@ -4,12 +4,12 @@ import Testing
 
 @testable import ApusCoordination
 
-/// A person changes their mind while the store is being asked.
+/// Changes registrations while requests to the store are in flight.
 @Suite struct RegistrationBookTests {
     var book = RegistrationBook()
     let lease = LeaseID(rawValue: 7)
 
-    @Test mutating func `an answer about an older value confirms nothing`() {
+    @Test mutating func `a response about an older value confirms nothing`() {
         book.want("k", "old")
         book.want("k", "new")
         book.confirm("k", value: "old", lease: lease)
@@ -42,7 +42,7 @@ import Testing
         #expect(book.tasks == [.put("k", "new", overwrites: true)])
     }
 
-    @Test mutating func `what is taken is tried again, and told once`() {
+    @Test mutating func `a taken key is tried again, and reported once`() {
         book.lease = lease
         book.want("k", "v")
         book.confirm("k", value: "v", lease: lease)
@@ -52,7 +52,7 @@ import Testing
         #expect(book.tasks == [.put("k", "v", overwrites: false)])
     }
 
-    @Test mutating func `what is refused is not tried again, and a newer value is`() {
+    @Test mutating func `a rejected value is not tried again, but a newer one is`() {
         let error = CoordinationError(.invalidRequest, "too big")
         book.want("k", "v")
         book.refuse("k", "an older value", because: error)
@@ -67,7 +67,7 @@ import Testing
         #expect(book.tasks == [.put("k", "small", overwrites: true)])
     }
 
-    @Test mutating func `a lost lease takes everything along but what is wanted`() {
+    @Test mutating func `a lost lease drops everything but the wanted registrations`() {
         book.lease = lease
         for key: Bytes in ["a", "b", "c"] { book.want(key, "v") }
         book.confirm("a", value: "v", lease: lease)

@@ -76,7 +76,7 @@ import Testing
         ServiceInstance(service: "a", id: "b", host: "h", port: 65536),
         ServiceInstance(service: "a", id: "b", host: "h", port: 1, weight: -1),
     ])
-    func `an instance that is not allowed is refused`(_ instance: ServiceInstance) async throws {
+    func `an invalid instance is rejected`(_ instance: ServiceInstance) async throws {
         await #expect(throws: CoordinationError.self) { try await registry.register(instance) }
         #expect(store.real.revision == Revision(1))
     }
@@ -133,7 +133,7 @@ import Testing
         }
     }
 
-    @Test func `a store that is away at first gets the registration later, and the directory goes on`() async throws {
+    @Test func `a store that is down at first gets the registration later, as does the directory`() async throws {
         try await running([registry, directory]) {
             try await registry.register(cart)
             try await eventually { directory.services == ["cart"] }
@@ -147,8 +147,8 @@ import Testing
         }
     }
 
-    @Test func `a store that lost its data gets everything again, and nobody is missed meanwhile`() async throws {
-        // A grace so long that nothing can go by it.
+    @Test func `a store that lost its data gets everything again, and no instance is missed`() async throws {
+        // The grace period is so long that nothing can expire.
         let directory = ServiceDirectory(store: store, graceSeconds: 1_000_000, time: time.source, logger: .quiet)
         try await running([registry, directory]) {
             try await registry.register(order)
@@ -164,7 +164,7 @@ import Testing
         }
     }
 
-    @Test func `what is gone for good after an outage is dropped after its grace`() async throws {
+    @Test func `an instance that stays missing after an outage is dropped after its grace`() async throws {
         try await store.real.put(order.key, Bytes(#"{"service":"order","id":"order-1","host":"h","port":1}"#))
         try await running([directory]) {
             try await directory.waitUntilReady()
@@ -221,10 +221,10 @@ import Testing
         }
     }
 
-    @Test func `a registration that the store refuses stands in nobody's way`() async throws {
+    @Test func `a registration that the store rejects blocks no other`() async throws {
         var huge = cart
         huge.metadata = ["x": String(repeating: "x", count: 2_000_000)]
-        // While the store is away nobody knows that it will be refused.
+        // While the store is unavailable, the registry cannot know that the registration will be rejected.
         store.setAway(true)
         try await registry.register(huge)
         store.setAway(false)
@@ -238,7 +238,7 @@ import Testing
     }
 
     @Test func `another process that took an identifier over keeps it`() async throws {
-        // Nobody keeps it alive here: it must outlast the clock of a busy machine.
+        // Nothing renews this lease, so it must outlast the test on a busy machine.
         let twin = ServiceRegistry(store: store, leaseTTLSeconds: 1_000, time: time.source, logger: .quiet)
         var successor = order
         successor.port = 5000
@@ -249,12 +249,12 @@ import Testing
             try await pass { !registry.isRegistered(order) }
             try await registry.deregister(order)
             #expect(try await store.real.get(order.key) != nil)
-            // The directory hears of it when the machine gets round to it.
+            // The directory learns of it asynchronously.
             try await eventually { directory.instances(of: "order") == [successor] }
         }
     }
 
-    @Test func `graceful shutdown removes what was registered at once`() async throws {
+    @Test func `graceful shutdown removes the registrations immediately`() async throws {
         let group = ServiceGroup(
             configuration: ServiceGroupConfiguration(services: [.init(service: registry)], logger: .quiet))
         try await withThrowingTaskGroup { tasks in
@@ -272,7 +272,7 @@ import Testing
         "not json", "{}", #"{"service":"x","id":"other","host":"h","port":1}"#,
         #"{"service":"x","id":"bad","host":"h","port":99999}"#,
     ])
-    func `what is not an instance is skipped`(_ value: String) async throws {
+    func `an entry that is not an instance is skipped`(_ value: String) async throws {
         try await store.real.put(ServiceInstance.keyPrefix + "x/bad", Bytes(value))
         try await running([directory]) {
             try await directory.waitUntilReady()
@@ -282,7 +282,7 @@ import Testing
         }
     }
 
-    @Test func `notices of changes are merged for who is slow`() async throws {
+    @Test func `change notifications are coalesced for a slow consumer`() async throws {
         try await running([directory]) {
             try await directory.waitUntilReady()
             var changes = directory.changes().makeAsyncIterator()
@@ -309,6 +309,6 @@ import Testing
 }
 
 extension Logger {
-    /// Says nothing: a test expects the faults that would be logged.
+    /// Logs nothing, because the tests expect the faults that would be logged.
     static let quiet = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
 }

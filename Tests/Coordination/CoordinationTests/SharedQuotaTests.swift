@@ -55,13 +55,13 @@ import Testing
         }
     }
 
-    /// How many of so many calls are admitted now.
+    /// Makes the given number of calls now, and returns how many are admitted.
     @discardableResult
     private func admitted(_ quota: SharedQuota, of calls: Int) -> Int {
         (0..<calls).count { _ in (try? quota.acquire()) != nil }
     }
 
-    @Test func `an instance alone has all of it, once the store has said so`() async throws {
+    @Test func `a single instance gets the whole quota, once the store confirms it`() async throws {
         let (quota, _) = instance("a")
         let error = #expect(throws: ResilienceError.self) { try quota.acquire() }
         #expect(error?.code == .rateLimited)
@@ -83,7 +83,7 @@ import Testing
             try await pass { quotas.allSatisfy { $0.status.share == 25 } }
             try await pass {
                 admitted(quotas[0], of: 40)
-                // The others are not asked for anything; they keep their part of the tenth that is divided evenly.
+                // The others have no demand, so they keep only their part of the tenth that is divided evenly.
                 return quotas[0].status.share > 80 && quotas[1...].allSatisfy { $0.status.share >= 2.5 }
             }
             try await pass {
@@ -93,7 +93,7 @@ import Testing
         }
     }
 
-    @Test func `a graceful stop gives the share to the others at once`() async throws {
+    @Test func `a graceful stop gives the share to the others immediately`() async throws {
         let (stays, _) = instance("a")
         let (goes, _) = instance("b")
         let group = ServiceGroup(
@@ -113,7 +113,7 @@ import Testing
         }
     }
 
-    @Test func `what an instance had that died is the others' after its lease`() async throws {
+    @Test func `the share of a dead instance goes to the others after its lease`() async throws {
         let (stays, _) = instance("a")
         let (dies, _) = instance("b")
         let task = Task { try await dies.run() }
@@ -129,7 +129,7 @@ import Testing
         }
     }
 
-    @Test func `while the store is away everybody goes on, and it all comes back`() async throws {
+    @Test func `during an outage of the store all instances continue, and then recover`() async throws {
         let (a, networkA) = instance("a")
         let (b, networkB) = instance("b")
         try await running([a, b]) {
@@ -155,7 +155,7 @@ import Testing
         }
     }
 
-    @Test func `an instance that starts while the store is away has an even part of those expected`() async throws {
+    @Test func `an instance that starts during an outage has an even part of those expected`() async throws {
         let (quota, network) = instance("a", expected: 5)
         network.setAway(true)
         try await running([quota]) {
@@ -166,7 +166,7 @@ import Testing
         }
     }
 
-    @Test func `a lost lease and a store that lost its data are made good`() async throws {
+    @Test func `it recovers from a lost lease and a store that lost its data`() async throws {
         let (quota, network) = instance("a")
         try await running([quota]) {
             try await eventually { quota.status.share == 100 }
@@ -193,7 +193,7 @@ import Testing
         }
     }
 
-    @Test func `calls wait for their turn, and give it back when they are cancelled`() async throws {
+    @Test func `calls wait for their permit, and return it when they are cancelled`() async throws {
         let (quota, _) = instance("a", permits: 1, maxWait: .seconds(3))
         try await running([quota]) {
             try await eventually { quota.status.share == 1 }
@@ -216,7 +216,7 @@ import Testing
         }
     }
 
-    /// Instances come and go, lose the store and their answers; what is admitted stays within what the manual says.
+    /// Instances come and go, and lose the store or its responses. The admitted calls stay within the documented bound.
     @Test(arguments: Search.seeds(3, of: 1...8))
     func `what is admitted keeps the bound under any faults`(_ seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
@@ -231,7 +231,7 @@ import Testing
                 switch Int.random(in: 0..<24, using: &random) {
                 case 0: network.setLosesAnswers(true)
                 case 1: network.setLosesAnswers(false)
-                // For less than a lease; longer is a partition, which has a bound of its own.
+                // The outage is shorter than a lease. A longer one is a partition, which has a bound of its own.
                 case 2: for instance in instances { instance.store.setAway(true) }
                 case 3, 4, 5: for instance in instances { instance.store.setAway(false) }
                 default: break
@@ -251,7 +251,7 @@ import Testing
                     && abs(instances.reduce(0) { $0 + $1.quota.status.share } - Double(permits)) < 5
             }
         }
-        // A bucket of twice the limit: instances that lost their lease, or cannot be heard, have an even part each.
+        // A bucket of twice the limit: instances that lost their lease, or are unreachable, have an even part each.
         var level = Double(permits + 4)
         var last = calls.first ?? .zero
         for call in calls {

@@ -28,14 +28,14 @@ import Testing
         #expect(Command.compact(Revision(300)).encoded() == [1, 4, 0xD8, 4])
     }
 
-    @Test func anUnknownVersionOrKindIsRefused() {
+    @Test func anUnknownVersionOrKindIsRejected() {
         #expect(code { _ = try Command(decoding: [2, 4, 2]) } == .malformed)
         #expect(code { _ = try Command(decoding: [1, 9, 2]) } == .malformed)
         #expect(code { _ = try Command(decoding: [1, 4, 2, 0]) } == .malformed, "bytes follow")
         #expect(code { _ = try Command(decoding: []) } == .malformed)
     }
 
-    @Test func transactionsNestedTooDeepAreRefused() {
+    @Test func transactionsNestedTooDeepAreRejected() {
         var request = TxnRequest(success: [put("k")])
         for _ in 0..<100 { request = TxnRequest(success: [.txn(request)]) }
         #expect(code { _ = try Command(decoding: Command.txn(request).encoded()) } == nil)
@@ -43,7 +43,7 @@ import Testing
         #expect(code { _ = try Command(decoding: Command.txn(request).encoded()) } == .malformed)
     }
 
-    @Test func damagedCommandsAreRefusedOrDecodeToSomething() {
+    @Test func damagedCommandsAreRejectedOrDecodeToSomething() {
         var trace = RandomTrace(seed: 12)
         for _ in 0..<6_000 {
             var bytes = trace.command().encoded()
@@ -55,7 +55,7 @@ import Testing
 }
 
 extension RandomTrace {
-    /// Flips, cuts off, inserts or repeats some bytes.
+    /// Flips, truncates, inserts or repeats some bytes.
     mutating func damage(_ bytes: inout [UInt8]) {
         for _ in 0..<number(1...3) where !bytes.isEmpty {
             let index = number(0...bytes.count - 1)

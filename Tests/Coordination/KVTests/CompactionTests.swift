@@ -15,12 +15,12 @@ import Testing
         return store
     }
 
-    @Test func aRevisionBelowIsRefusedAndTheCompactedOneIsStillReadable() throws {
+    @Test func aRevisionBelowIsRejectedAndTheCompactedOneIsStillReadable() throws {
         var store = try Self.filled()
         try store.compact(at: Revision(5))
-        let refused = error { _ = try store.keys(at: 4) }
-        #expect(refused?.code == .compacted && refused?.compactRevision == Revision(5))
-        #expect(refused?.message == "etcdserver: mvcc: required revision has been compacted")
+        let rejected = error { _ = try store.keys(at: 4) }
+        #expect(rejected?.code == .compacted && rejected?.compactRevision == Revision(5))
+        #expect(rejected?.message == "etcdserver: mvcc: required revision has been compacted")
         #expect(try store.range(RangeRequest(.all, revision: Revision(5))).kvs.map(\.value) == ["1"])
         #expect(store.compactedRevision == Revision(5))
     }
@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func compactingTwiceAtOneRevisionOrBackwardsIsRefused() throws {
+    @Test func compactingTwiceAtOneRevisionOrBackwardsIsRejected() throws {
         var store = try Self.filled()
         try store.compact(at: Revision(5))
         #expect(code { try store.compact(at: Revision(5)) } == .compacted)
@@ -76,7 +76,7 @@ import Testing
         #expect(store.storedBytes == whole.storedBytes)
         #expect(store.history.map(\.kv) == whole.history.map(\.kv))
         #expect(try store.hash() == whole.hash())
-        // What would be refused is left as it is, to be refused.
+        // A target that `compact` would reject is returned unchanged.
         #expect(store.compactionStep(towards: target, changes: 50) == target)
         #expect(store.compactionStep(towards: Revision(1 << 40), changes: 50) == Revision(1 << 40))
     }
@@ -102,7 +102,7 @@ import Testing
         #expect(events.map(\.revision.rawValue) == [4, 5, 6, 7])
         #expect(events.map(\.kind) == [.delete, .put, .put, .put])
         #expect(events.map { $0.previous?.value } == [nil, nil, "1", nil], "revision 3 is gone")
-        let refused = error { _ = try store.events(in: .all, from: Revision(3), limit: 100) }
-        #expect(refused?.code == .compacted && refused?.compactRevision == Revision(4))
+        let rejected = error { _ = try store.events(in: .all, from: Revision(3), limit: 100) }
+        #expect(rejected?.code == .compacted && rejected?.compactRevision == Revision(4))
     }
 }

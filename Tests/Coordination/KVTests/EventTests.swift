@@ -19,7 +19,7 @@ import Testing
         #expect(next == Revision(5))
     }
 
-    @Test func aDeletionTellsOnlyItsKeyAndRevision() throws {
+    @Test func aDeletionHasOnlyItsKeyAndRevision() throws {
         let event = try #require(Self.filled().events(in: .key("b"), from: Revision(4), limit: 1).events.first)
         #expect(event.kind == .delete)
         let expected = KeyValue(
@@ -54,7 +54,7 @@ import Testing
         #expect(events.isEmpty && next == Revision(9))
     }
 
-    @Test func previousVersionsAreLeftOutWhenNobodyWantsThem() throws {
+    @Test func previousVersionsAreLeftOutWhenNoWatcherWantsThem() throws {
         let events = try Self.filled().events(in: .all, from: Revision(1), limit: 10, previous: false).events
         #expect(events.allSatisfy { $0.previous == nil })
     }

@@ -3,7 +3,7 @@ import ApusPrimitives
 import Testing
 
 @Suite struct HashTests {
-    /// What etcd 3.5.1 answered to HashKV after the very same changes.
+    /// The expected values are the responses of etcd 3.5.1 to HashKV after the same changes.
     @Test func theHashIsEtcds() throws {
         var store = KVStore()
         #expect(try store.hash() == 1_084_519_789)

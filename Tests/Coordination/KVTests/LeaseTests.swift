@@ -25,7 +25,7 @@ import Testing
         #expect(try store.grant(Self.lease, ttlSeconds: 3, at: .zero).grantedTTLSeconds == 5)
     }
 
-    @Test func aGrantIsRefusedForATakenIdAnAbsentOneAndATimeTooLong() throws {
+    @Test func aGrantIsRejectedForATakenIdAnAbsentOneAndATimeTooLong() throws {
         var store = try Self.granted()
         let taken = error { try store.grant(Self.lease, ttlSeconds: 10, at: .zero) }
         #expect(taken?.message == "etcdserver: lease already exists")
@@ -35,10 +35,10 @@ import Testing
         #expect(try store.grant(LeaseID(8), ttlSeconds: 9_000_000_000, at: .zero).grantedTTLSeconds == 9_000_000_000)
     }
 
-    @Test func aPutWithAnUnknownLeaseIsRefused() throws {
+    @Test func aPutWithAnUnknownLeaseIsRejected() throws {
         var store = KVStore()
-        let refused = error { try store.put("a", lease: Self.lease) }
-        #expect(refused?.message == "etcdserver: requested lease not found")
+        let rejected = error { try store.put("a", lease: Self.lease) }
+        #expect(rejected?.message == "etcdserver: requested lease not found")
         #expect(store.count == 0)
     }
 

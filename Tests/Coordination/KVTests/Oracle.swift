@@ -1,7 +1,7 @@
 import ApusKV
 import ApusPrimitives
 
-/// The store again, written to be obviously right: the whole state of every revision, and a list of all events.
+/// A naive implementation of the store: the whole state of every revision, and a list of all events.
 struct Oracle {
     var revision: Int64 = 1
     var compacted: Int64 = -1

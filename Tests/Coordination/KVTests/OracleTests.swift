@@ -3,7 +3,7 @@ import ApusPrimitives
 import TestSupport
 import Testing
 
-/// The store against the naive one: every answer, every error, every event list, and old snapshots.
+/// Compares the store with the naive one: every response, every error, every event list, and old snapshots.
 @Suite struct OracleTests {
     private static let operationsPerSeed = 10_000
 
@@ -76,7 +76,7 @@ private struct Run {
             outcome { () throws(KVError) in try oracle.range(request) })
     }
 
-    /// Reads the history of a range in pieces and compares the whole.
+    /// Reads the history of a range in chunks and compares the whole.
     private mutating func events(_ store: KVStore, _ oracle: Oracle) -> Bool {
         let range = trace.range()
         guard !range.start.isEmpty else { return true }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import ApusKV
 
-/// A key that counts how often it is compared: work that no slow machine can blur.
+/// A key that counts its comparisons, which measures work independently of the machine's speed.
 private struct CountedKey: Comparable, Sendable {
     let value: Int
     let comparisons: Locked<Int>
@@ -39,7 +39,7 @@ extension PersistentMap {
         return entries
     }
 
-    /// What is wrong with the tree; nil if nothing is.
+    /// The violated invariant of the tree, or nil if it is valid.
     var defect: String? {
         func check(_ node: Node, from low: Key?, below high: Key?, onEdge: Bool) -> String? {
             if node.keys.count > Self.capacity { return "a node holds too much" }

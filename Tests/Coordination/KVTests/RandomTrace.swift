@@ -1,7 +1,7 @@
 import ApusKV
 import ApusPrimitives
 
-/// Makes requests that meet each other: few keys, few leases, revisions around the present, now and then nonsense.
+/// Generates requests that interact: few keys, few leases, revisions near the current one, and some invalid input.
 struct RandomTrace {
     var random: SeededRandom
     var revision: Int64 = 1

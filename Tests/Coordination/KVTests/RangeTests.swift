@@ -21,10 +21,10 @@ import Testing
             try store.range(RangeRequest(.all)) == RangeResponse(revision: Revision(1), kvs: [], more: false, count: 0))
     }
 
-    @Test func anEmptyKeyIsRefused() {
-        let refused = error { _ = try KVStore().range(RangeRequest(KeyRange(key: ""))) }
-        #expect(refused?.code == .emptyKey)
-        #expect(refused?.message == "etcdserver: key is not provided")
+    @Test func anEmptyKeyIsRejected() {
+        let rejected = error { _ = try KVStore().range(RangeRequest(KeyRange(key: ""))) }
+        #expect(rejected?.code == .emptyKey)
+        #expect(rejected?.message == "etcdserver: key is not provided")
     }
 
     @Test func aKeyAnIntervalFromAKeyAndEverything() throws {
@@ -46,7 +46,7 @@ import Testing
         #expect(!exact.more && exact.count == 4)
     }
 
-    @Test func aCountAloneAnswersNoKeys() throws {
+    @Test func aCountAloneReturnsNoKeys() throws {
         let counted = try Self.filled().range(RangeRequest(.range("a", "c"), limit: 1, countOnly: true))
         #expect(counted.kvs.isEmpty && !counted.more && counted.count == 2)
     }
@@ -106,10 +106,10 @@ import Testing
         #expect(try store.range(RangeRequest(.all, revision: Revision(2))).revision == Revision(8))
     }
 
-    @Test func aFutureRevisionIsRefused() throws {
+    @Test func aFutureRevisionIsRejected() throws {
         let store = try Self.filled()
-        let refused = error { _ = try store.keys(at: 7) }
-        #expect(refused?.code == .futureRevision)
-        #expect(refused?.message == "etcdserver: mvcc: required revision is a future revision")
+        let rejected = error { _ = try store.keys(at: 7) }
+        #expect(rejected?.code == .futureRevision)
+        #expect(rejected?.message == "etcdserver: mvcc: required revision is a future revision")
     }
 }

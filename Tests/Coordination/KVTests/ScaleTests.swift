@@ -10,7 +10,7 @@ import Testing
     @Test func manyKeysStayShallowAndTheirHistoryIsGivenBack() throws {
         var store = KVStore()
         for index in 0..<Self.size {
-            // 40507 is prime, and so to the size: every key once, far from in order.
+            // 40507 is coprime to the size, so this visits every key once, far out of order.
             let key = index * 40_507 % Self.size
             try store.put(Bytes("registry/\(key)"), "v")
         }

@@ -22,7 +22,7 @@ import Testing
         return try decoder.finish(at: now)
     }
 
-    /// All that can be asked of a store.
+    /// Returns everything that can be read from a store.
     private static func contents(_ store: KVStore) throws -> [[KeyValue]] {
         try (store.compactedRevision.rawValue...store.revision.rawValue).map {
             try store.range(RangeRequest(.all, revision: Revision($0))).kvs
@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
-    func aRestoredStoreAnswersAsTheOriginal(seed: UInt64) throws {
+    func aRestoredStoreRespondsAsTheOriginal(seed: UInt64) throws {
         let store = Self.store(seed: seed)
         let restored = try Self.decode(store.snapshotChunks(chunkBytes: Int(seed * seed)))
         #expect(restored.revision == store.revision && restored.compactedRevision == store.compactedRevision)
@@ -45,7 +45,7 @@ import Testing
         for map in [restored.live.defect, restored.past.runs.defect, restored.log.defect] { #expect(map == nil) }
     }
 
-    @Test func aRestoredStoreGoesOnAsTheOriginal() throws {
+    @Test func aRestoredStoreContinuesAsTheOriginal() throws {
         var store = Self.store(seed: 21)
         var restored = try Self.decode(store.snapshotChunks())
         var trace = RandomTrace(seed: 22)
@@ -91,7 +91,7 @@ import Testing
         }
     }
 
-    @Test func aSnapshotThatEndsEarlyIsRefused() throws {
+    @Test func aSnapshotThatEndsEarlyIsRejected() throws {
         let bytes = Self.store(seed: 25, commands: 60).snapshotChunks(chunkBytes: 50).flatMap { $0 }
         for length in 0..<bytes.count {
             #expect(code { _ = try Self.decode([Array(bytes[..<length])]) } == .malformed)
@@ -99,8 +99,8 @@ import Testing
         #expect(code { _ = try Self.decode([bytes, [0]]) } == .malformed, "bytes follow the end")
     }
 
-    /// What is accepted in spite of the damage must be a store that works.
-    @Test func damagedSnapshotsAreRefusedOrDecodeToASoundStore() {
+    /// A snapshot that is accepted despite the damage must give a working store.
+    @Test func damagedSnapshotsAreRejectedOrDecodeToASoundStore() {
         var trace = RandomTrace(seed: 26)
         let originals = (1...10).map {
             Self.store(seed: $0, commands: 80).snapshotChunks(chunkBytes: 200).flatMap { $0 }

@@ -6,7 +6,7 @@ import Testing
     private func refusal(_ operations: [Operation]) -> KVError.Code? {
         var store = KVStore()
         let code = code { _ = try store.txn(TxnRequest(success: operations)) }
-        #expect(code == nil || store.revision == Revision(1), "a refused transaction changes nothing")
+        #expect(code == nil || store.revision == Revision(1), "a rejected transaction changes nothing")
         return code
     }
 
@@ -124,11 +124,11 @@ import Testing
     @Test func aTransactionHasABudgetOf128Operations() {
         let full = (0..<128).map { put(Bytes("k\($0)")) }
         #expect(refusal(full) == nil)
-        let refused = error {
+        let rejected = error {
             var store = KVStore()
             _ = try store.txn(TxnRequest(success: full + [put("one more")]))
         }
-        #expect(refused?.message == "etcdserver: too many operations in txn request")
+        #expect(rejected?.message == "etcdserver: too many operations in txn request")
         let compares = (0..<129).map { Compare.absent(Bytes("k\($0)")) }
         var store = KVStore()
         #expect(code { _ = try store.txn(TxnRequest(compares: compares)) } == .tooManyOperations)
@@ -211,7 +211,7 @@ import Testing
         #expect(try Self.holds(.unchanged("x", since: .zero)))
     }
 
-    @Test func aCompareWithoutAKeyIsRefused() {
+    @Test func aCompareWithoutAKeyIsRejected() {
         #expect(code { _ = try Self.holds(.absent("")) } == .emptyKey)
     }
 }

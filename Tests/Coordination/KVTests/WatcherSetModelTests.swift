@@ -3,8 +3,8 @@ import ApusPrimitives
 import TestSupport
 import Testing
 
-/// Every watcher sees exactly the history filtered by its request, in order and in whole revisions, or is told the
-/// compact revision.
+/// Every watcher sees exactly the history filtered by its request, in order and in whole revisions, or gets the compact
+/// revision.
 @Suite struct WatcherSetModelTests {
     /// What a watcher should have seen so far, kept apart from the set.
     private struct Model {
@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test(arguments: 1...UInt64(Search.count(2, of: 6)))
-    func everyWatcherSeesItsHistoryOrIsTold(seed: UInt64) throws {
+    func everyWatcherSeesItsHistoryOrTheCompaction(seed: UInt64) throws {
         var trace = RandomTrace(seed: seed)
         var store = KVStore()
         var set = WatcherSet(at: store.revision, backlogLimit: 4, scanLimit: 25)

@@ -117,7 +117,7 @@ import Testing
         #expect(set.take(id, from: store) == .idle)
     }
 
-    @Test func theBacklogAndATurnAreBoundedInBytesToo() throws {
+    @Test func theBacklogAndABatchAreBoundedInBytesToo() throws {
         var store = KVStore()
         var set = WatcherSet(at: store.revision, backlogBytes: 2_500)
         let id = try set.add(WatchRequest(.all), to: store)
@@ -125,7 +125,7 @@ import Testing
             _ = try store.put(PutRequest(key: "k", value: Bytes([UInt8](repeating: 1, count: 1_000))))
             _ = set.advance(to: store)
         }
-        // Whoever passes the bound is still taken whole; the rest is read from the history in turns as large.
+        // The event that exceeds the bound is still buffered whole. The rest is read from the history in equal batches.
         #expect(events(set.take(id, from: store)) == [2, 3, 4])
         #expect(events(set.take(id, from: store)) == [5, 6, 7])
         #expect(events(set.take(id, from: store)) == [8, 9, 10])
@@ -135,7 +135,7 @@ import Testing
         #expect(events(set.take(single, from: store)) == [2, 3, 4])
     }
 
-    @Test func aSlowWatcherIsToldThatItsHistoryWasCompacted() throws {
+    @Test func aSlowWatcherLearnsThatItsHistoryWasCompacted() throws {
         var store = KVStore()
         var set = WatcherSet(at: store.revision, backlogLimit: 1)
         let id = try set.add(WatchRequest(.all), to: store)
@@ -148,12 +148,12 @@ import Testing
         #expect(set.count == 0)
     }
 
-    @Test func aWatchOfCompactedHistoryOrAnEmptyRangeIsRefused() throws {
+    @Test func aWatchOfCompactedHistoryOrAnEmptyRangeIsRejected() throws {
         var store = try Self.store(puts: 5)
         try store.compact(at: Revision(4))
         var set = WatcherSet(at: store.revision)
-        let refused = error { _ = try set.add(WatchRequest(.all, start: Revision(3)), to: store) }
-        #expect(refused?.code == .compacted && refused?.compactRevision == Revision(4))
+        let rejected = error { _ = try set.add(WatchRequest(.all, start: Revision(3)), to: store) }
+        #expect(rejected?.code == .compacted && rejected?.compactRevision == Revision(4))
         #expect(code { _ = try set.add(WatchRequest(.all, start: Revision(-1)), to: store) } == .compacted)
         #expect(code { _ = try set.add(WatchRequest(.range("b", "a")), to: store) } == .emptyRange)
         #expect(code { _ = try set.add(WatchRequest(.all, start: Revision(4)), to: store) } == nil)
@@ -181,7 +181,7 @@ import Testing
         #expect(seen == Array(2...11))
     }
 
-    @Test func turnsAreTakenSoThatALongHistoryHoldsNobodyUp() throws {
+    @Test func roundRobinKeepsALongHistoryFromBlockingOthers() throws {
         let store = try Self.store(puts: 1_000)
         var set = WatcherSet(at: store.revision)
         let greedy = try (0..<3).map { _ in try set.add(WatchRequest(.all, start: Revision(2)), to: store) }

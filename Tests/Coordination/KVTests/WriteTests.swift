@@ -21,7 +21,7 @@ import Testing
         #expect(kv.createRevision == Revision(4) && kv.version == 1)
     }
 
-    @Test func aPutAnswersWithThePreviousVersionWhenAsked() throws {
+    @Test func aPutReturnsThePreviousVersionWhenAsked() throws {
         var store = KVStore()
         let first = try store.put(PutRequest(key: "a", value: "1", previous: true))
         #expect(first.previous == nil)
@@ -30,7 +30,7 @@ import Testing
         #expect(try store.put(PutRequest(key: "a", value: "3")).previous == nil)
     }
 
-    @Test func aPutWithoutAKeyIsRefused() {
+    @Test func aPutWithoutAKeyIsRejected() {
         var store = KVStore()
         #expect(code { try store.put("") } == .emptyKey)
     }
@@ -62,7 +62,7 @@ import Testing
         #expect(provided?.message == "etcdserver: lease is provided")
     }
 
-    @Test func aDeletionTakesARangeAndAnswersWithItWhenAsked() throws {
+    @Test func aDeletionTakesARangeAndReturnsItWhenAsked() throws {
         var store = KVStore()
         for key in ["a", "b", "c"] as [Bytes] { try store.put(key) }
         let response = try store.delete(DeleteRangeRequest(.range("a", "c"), previous: true))

@@ -47,7 +47,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `doubled and empty calls are skipped, late and impossible ones refused`(engine: Engine) async throws {
+    func `duplicate and empty calls are skipped, late and impossible ones rejected`(engine: Engine) async throws {
         let stories: [KeyValuePairs<SagaOperation, String>] = [
             [.action: "runs", .action: "skips", .compensation: "runs", .compensation: "skips", .action: "late"],
             [.compensation: "skips", .action: "late", .compensation: "skips", .action: "late"],
@@ -87,7 +87,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `of concurrent calls both the work and its undoing take effect once, or neither`(engine: Engine) async throws {
+    func `with concurrent calls, the work and its compensation both run once, or neither`(engine: Engine) async throws {
         try await with(engine) { database in
             for seed in Search.seeds(15, of: 1...1_000) {
                 var random = SeededRandom(seed: seed)

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 struct BrokerMetricsTests {
-    /// In a process of its own, because the topics of the other tests fill the registry.
+    /// Runs in its own process, because the topics of the other tests fill the registry.
     @Test func `the broker counts what is published, rejected, delivered and acknowledged`() async {
         await #expect(processExitsWith: .success) { try await countMessages() }
     }

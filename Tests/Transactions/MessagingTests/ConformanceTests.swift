@@ -8,7 +8,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// What every `MessageBroker` promises.
+/// The guarantees of every `MessageBroker`.
 @Suite(.serialized, .timeLimit(.minutes(10))) struct ConformanceTests {
     @Test(.tags(.engines), arguments: Engine.inTier)
     func `a message arrives as it was published, up to the largest`(engine: Engine) async throws {
@@ -28,7 +28,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `each group gets everything, whatever another does, and what is acknowledged stays so`(engine: Engine)
+    func `each group gets every message independently, and acks are permanent`(engine: Engine)
         async throws
     {
         try await engine.with { bench in
@@ -44,7 +44,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `a key waits for its message, also through a nack, and other keys go on`(engine: Engine) async throws {
+    func `a key waits for its message, also after a nack, and other keys continue`(engine: Engine) async throws {
         try await engine.with(partitions: 1) { bench in
             try await bench.publish("a1", "a2", "b1", "b2")
             try await bench.consume { consumer in
@@ -62,7 +62,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `a consumer holds no more than its credit, and a doubled ack gives none`(engine: Engine) async throws {
+    func `a consumer holds no more than its credit, and a duplicate ack frees none`(engine: Engine) async throws {
         try await engine.with { bench in
             try await bench.publish("1", "2", "3", "4")
             try await bench.consume(credit: 2) { consumer in
@@ -182,7 +182,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `a message that ends each consumer becomes a dead letter, and takes no other with it`(engine: Engine)
+    func `a message that ends each consumer becomes a dead letter, and no other does`(engine: Engine)
         async throws
     {
         try await engine.with(partitions: 1) { bench in
@@ -204,7 +204,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `a subscriber buries poison at once, and a graceful shutdown waits for its handlers`(engine: Engine)
+    func `a subscriber rejects poison immediately, and a shutdown waits for its handlers`(engine: Engine)
         async throws
     {
         try await engine.with { bench in
@@ -273,7 +273,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `what is wrong is refused by name, and nothing of it is published`(engine: Engine) async throws {
+    func `invalid input is rejected with a clear error, and nothing is published`(engine: Engine) async throws {
         try await engine.with { bench in
             let (broker, name, good) = (bench.broker, bench.topic.name, Message("good", key: "a"))
             let wrong: [(Message, MessagingError.Code, String)] = [

@@ -34,13 +34,13 @@ import Testing
         }
     }
 
-    @Test func `a folder has one broker`() async throws {
+    @Test func `only one broker can open a directory`() async throws {
         try await open { _ in
             await expect(.locked, saying: "\(getpid())") { try EmbeddedBroker(directory: folder.path) }
         }
     }
 
-    @Test func `while the disk hangs, publishers give up, wait or are refused, and then share one sync`() async throws {
+    @Test func `while the disk hangs, publishers give up, wait or fail, and then share one sync`() async throws {
         let (hanging, syncs) = (HangingDisk(), Locked(0))
         var (disk, limits) = (hanging.disk, EmbeddedBrokerLimits())
         disk.sync = {
@@ -52,7 +52,7 @@ import Testing
             hanging.hang()
             try await beside({ try await bench.publish(kilobyte) }) { try await eventually { hanging.isHanging } }
             syncs.withLock { $0 = 0 }
-            let refused = Locked(0)
+            let rejected = Locked(0)
             try await withThrowingDiscardingTaskGroup { tasks in
                 for _ in 0..<20 {
                     tasks.addTask {
@@ -60,11 +60,11 @@ import Testing
                             try await bench.broker.publish(
                                 Message(kilobyte), to: "t", options: .init(whenBusy: .refuse))
                         } catch let error as MessagingError where error.code == .overloaded {
-                            refused.withLock { $0 += 1 }
+                            rejected.withLock { $0 += 1 }
                         }
                     }
                 }
-                try await eventually { refused.withLock { $0 } == 11 }
+                try await eventually { rejected.withLock { $0 } == 11 }
                 tasks.addTask { try await bench.publish(kilobyte) }
                 hanging.goOn()
             }
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `a full disk refuses publishers, lets consumers go on, and heals`() async throws {
+    @Test func `a full disk rejects publishers, lets consumers continue, and recovers`() async throws {
         let isFull = Locked(false)
         var (disk, accepted) = (Disk.posix, 0)
         disk.write = { file, bytes, offset in
@@ -133,7 +133,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1, 2])
-    func `a missing segment is rejected, and skipped once it is given up`(index: Int) async throws {
+    func `a missing segment is rejected, and skipped once its loss is accepted`(index: Int) async throws {
         try await open { bench in for _ in 0..<14 { try await bench.publish(kilobyte) } }
         let lost = try segments[index == 2 ? segments.count - 1 : index]
         try FileManager.default.removeItem(at: lost)

@@ -11,8 +11,7 @@ import Testing
 @Suite(.tags(.system, .heavy), .serialized) struct KillTests {
     /// From an outbox in PostgreSQL to an inbox in SQLite, by two publishers and two consumers.
     @Test(arguments: ([.remote, .rabbitMQ] + Engine.clustered).prefix(Search.count(1, of: .max)))
-    func `whoever is killed, each message has its effect once, and in the order of its key`(engine: Engine) async throws
-    {
+    func `whichever process is killed, each message takes effect once, in key order`(engine: Engine) async throws {
         let (kills, total) =
             engine == .rabbitCluster ? (10, 4000) : (Search.count(5, of: 100), Search.count(500, of: 100_000))
         let (folder, url) = try await (TemporaryDirectory(), PostgresServer.shared.newDatabase())

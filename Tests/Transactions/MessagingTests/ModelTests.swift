@@ -15,7 +15,7 @@ import Testing
     }
 }
 
-/// A group as a list of what it has yet to finish.
+/// A model of a group: the list of its unfinished messages.
 private struct NaiveGroup {
     struct Item {
         let message: Message
@@ -24,7 +24,7 @@ private struct NaiveGroup {
         var holder: Int?
         var due = 0
 
-        /// It lost its last attempt, and is a dead letter as soon as the broker looks at it.
+        /// Whether the last attempt was lost, so that the broker's next pass makes the message a dead letter.
         var isDoomed: Bool { holder == nil && attempts >= maxAttempts }
     }
 
@@ -90,10 +90,10 @@ private final class BrokerSimulation {
     private var limits = EmbeddedBrokerLimits()
     private var random: SeededRandom
     private var model = NaiveGroup()
-    /// The model as of the last commit: a power failure leaves it, or the current one.
+    /// The model as of the last commit. A power failure leaves either this state or the current one.
     private var committed = NaiveGroup()
     private var mayBeDead: Set<String> = []
-    /// Whether a nack was cut off, so that its message may rest or not.
+    /// Whether a nack was interrupted, so that its message may or may not be in a backoff.
     private var isUnsure = false
     private var held: [(member: Int, delivery: Delivery)] = []
     private var (now, count) = (1_000_000, 0)

@@ -38,7 +38,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]), [false, true])
-    func `what is committed leaves in order, in batches that fit, past a topic that is refused`(
+    func `committed messages are relayed in order, in batches that fit, past a failing topic`(
         onServer: Bool, hasBatches: Bool
     ) async throws {
         let database = try await database(onServer: onServer)
@@ -65,7 +65,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
-    func `after the migration a call writes one row, which leaves behind the older rows`(onServer: Bool) async throws {
+    func `after the migration a call writes one row, relayed after the older rows`(onServer: Bool) async throws {
         let database = try await database(onServer: onServer)
         let messages = (0..<1304).map { Message("\($0)", key: "k") }
         func add(_ range: Range<Int>) async throws {

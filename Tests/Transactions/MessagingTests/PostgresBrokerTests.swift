@@ -50,13 +50,13 @@ import Testing
         }
     }
 
-    @Test func `a former owner can neither acknowledge, bury nor deliver`() async throws {
+    @Test func `a former owner can neither acknowledge, reject nor deliver`() async throws {
         try await with { bench, database, _ in
             try await bench.publish("a1", "a2", "b1")
             try await bench.consume { consumer in
                 let held = try await consumer.next(2)
                 try await database.execute("INSERT INTO apus_broker_members VALUES (\(Int.max), 'other', 't g')")
-                // Until its next heartbeat, the process would take the new owner for dead.
+                // Until its next heartbeat, the process would consider the new owner dead.
                 try await bench.consume { _ in }
                 try await database.execute("UPDATE apus_broker_progress SET owner = 'other', version = version + 1")
                 try await consumer.settle([held[1]], .reject(reason: "late"))
@@ -104,7 +104,7 @@ import Testing
         async throws
     {
         try await with(partitions: 64) { bench, _, _ in
-            // Each of so many partitions reads 512 KiB ahead, which is less than the backlog of the key.
+            // With this many partitions, each reads 512 KiB ahead, which is less than the backlog of the key.
             let partition = bench.topic.partition(of: Message("", key: "a"))
             let id = try #require(
                 (0...).lazy.map { "\($0)" }.first { bench.topic.partition(of: Message("", id: $0)) == partition })

@@ -8,7 +8,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// Inside the conformance suite, because its other tests disturb the server.
+/// These tests are in the conformance suite, because its other tests disturb the server.
 extension ConformanceTests {
     @Suite struct RabbitAddressTests {
         @Test(arguments: [

@@ -6,10 +6,10 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// Inside the conformance suite, because they disturb the server that it uses.
+/// These tests are in the conformance suite, because they disturb the server that it uses.
 extension ConformanceTests {
     @Suite(.tags(.system)) struct RabbitMQTests {
-        @Test func `what RabbitMQ cannot do is an error`() async throws {
+        @Test func `operations that RabbitMQ does not support throw`() async throws {
             try await Engine.rabbitMQ.with(partitions: 1) { bench in
                 let (broker, name) = (bench.broker, bench.topic.name)
                 await expect(.unsupported, saying: "Outbox") {
@@ -26,11 +26,11 @@ extension ConformanceTests {
         }
 
         @Test func `a key waits for a retry only as long as the server lets a consumer hold it`() async throws {
-            let patient = try await RabbitMQBroker(url: RabbitServer.shared().url + "?consumer_timeout=7200000")
+            let longTimeout = try await RabbitMQBroker(url: RabbitServer.shared().url + "?consumer_timeout=7200000")
             try await Engine.rabbitMQ.with(partitions: 1) { bench in
                 let slow = ConsumerGroup("slow", topic: bench.topic.name, ackTimeout: .seconds(3600))
                 await expect(.invalid, saying: "consumer_timeout=7200000") { try await bench.broker.declare(slow) }
-                try await patient.declare(slow)
+                try await longTimeout.declare(slow)
                 try await bench.publish("a1", "2")
                 try await bench.consume { consumer in
                     let (held, later) = (try await consumer.next(2), Verdict.nack(delay: .seconds(86_400)))
@@ -41,7 +41,7 @@ extension ConformanceTests {
                 try await bench.publish("a3")
                 #expect(try await bench.drain(1).texts == ["a3"])
             }
-            await patient.close()
+            await longTimeout.close()
         }
 
         @Test func `a wrong address, password or certificate is named, and the password is not`() async throws {
@@ -67,7 +67,7 @@ extension ConformanceTests {
             await secure.close()
         }
 
-        @Test func `during a memory alarm publishers wait or are refused, and consumers go on`() async throws {
+        @Test func `during a memory alarm publishers wait or fail, and consumers continue`() async throws {
             let server = try await RabbitServer.shared()
             try await Engine.rabbitMQ.with(partitions: 1) { bench in
                 try await bench.publish("a1")

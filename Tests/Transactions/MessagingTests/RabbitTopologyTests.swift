@@ -4,7 +4,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// Inside the conformance suite, because they delete the catalog of the server that it uses.
+/// These tests are in the conformance suite, because they delete the catalog of the server that it uses.
 extension ConformanceTests {
     @Suite(.tags(.system)) struct RabbitTopologyTests {
         private static let deleteStream = "channel.queue_delete('apus:catalog')\n"
@@ -69,7 +69,7 @@ extension ConformanceTests {
             }
         }
 
-        /// A member on a lost node looks the same.
+        /// To the other members, a member on a lost node looks like one that consumes nothing.
         @Test func `the share of a member that consumes nothing is adopted`() async throws {
             try await Engine.rabbitMQ.with { bench in
                 #expect(try await bench.status.consumers == 0)

@@ -136,7 +136,7 @@ private struct Relayed {
         }
     }
 
-    /// In a process of its own, because the topics of the other tests fill the registry.
+    /// Runs in its own process, because the topics of the other tests fill the registry.
     @Test func `the oldest messages expire at either limit, and all are counted`() async {
         await #expect(processExitsWith: .success) { try await expireMessages() }
     }

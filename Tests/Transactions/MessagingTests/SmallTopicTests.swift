@@ -25,7 +25,7 @@ import Testing
         #expect(got.withLock { $0 } == sent.withLock { sent in (0..<150).map { sent[$0] } })
     }
 
-    @Test func `it keeps its capacity, and tells a follower what it has missed`() async throws {
+    @Test func `it keeps its capacity, and reports missed messages to a follower`() async throws {
         let topic = try SmallTopic("t", capacity: 2, store: store)
         for _ in 0..<5 { try await topic.publish(Message("")) }
         await expect(.notFound, saying: "2 is no longer kept") { try await topic.follow(from: 2) { _, _ in } }

@@ -15,9 +15,9 @@ import Testing
     }
 
     private struct Services {
-        /// Of stock and wallet.
+        /// The URLs of the stock and wallet services.
         let urls: [String]
-        /// "free|held" of both.
+        /// Returns "free|held" for both services.
         let pools: () async throws -> [String]
     }
 
@@ -92,9 +92,10 @@ import Testing
                     (Order(pieces: .min, price: 1), "positive amount"),
                     (Order(pieces: 1, price: .min), "a positive amount"),
                 ] {
-                    let refused = try await transaction.run(id: "\(transaction.name) \(reason)", order)
+                    let rejected = try await transaction.run(id: "\(transaction.name) \(reason)", order)
                     #expect(
-                        refused?.phase == .compensated && refused?.error?.hasSuffix(reason) == true, "\(refused as Any)"
+                        rejected?.phase == .compensated && rejected?.error?.hasSuffix(reason) == true,
+                        "\(rejected as Any)"
                     )
                     #expect(try await services.pools() == left)
                 }
@@ -102,7 +103,7 @@ import Testing
         }
     }
 
-    @Test(.tags(.system)) func `doubled, empty and late calls change nothing, also when they come at once`()
+    @Test(.tags(.system)) func `duplicate, empty and late calls change nothing, even concurrent ones`()
         async throws
     {
         let stories: [KeyValuePairs<SagaOperation, String>] = [

@@ -12,7 +12,7 @@ extension Logger {
 }
 
 extension Saga {
-    /// Runs one to its end, on a coordinator of its own.
+    /// Runs one saga to its end, on a coordinator of its own.
     func run(id: String, _ state: State) async throws -> SagaStatus? {
         let database = try SQLiteDatabase.inMemory()
         try await database.migrate(SagaCoordinator.migrations)

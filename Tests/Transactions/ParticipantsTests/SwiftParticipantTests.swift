@@ -39,7 +39,7 @@ import Testing
         try await body(host.boundAddress.url, ServiceClient(directory: directory, logger: .silent))
     }
 
-    /// Gives `body` a maker of steps and TCC branches that call `handler`, and keep its reply as their state.
+    /// Passes `body` a factory of steps and TCC branches that call `handler`, and keep its reply as their state.
     private func serving(
         by wire: Wire, _ handler: @escaping @Sendable (BranchCall) async throws -> String,
         _ body: ((_ isTCC: Bool) -> SagaStep<String>) async throws -> Void
@@ -94,7 +94,7 @@ import Testing
             switch calls.withLock({ $0.count }) {
             case 1: throw SagaWait("in line", pause: .zero)
             case 2: throw SQLError(.busy, "locked")
-            case 4: throw SagaAbort("a confirm cannot refuse")
+            case 4: throw SagaAbort("a confirm cannot reject")
             default: return "reply"
             }
         } _: { step in
@@ -110,7 +110,7 @@ import Testing
         #expect(received.allSatisfy { $0.transactionID == id && $0.branch == "a b%" && $0.fencingToken > 0 })
     }
 
-    @Test(arguments: Wire.allCases) func `a refusal is not repeated, and is compensated`(wire: Wire) async throws {
+    @Test(arguments: Wire.allCases) func `a rejection is not retried, and is compensated`(wire: Wire) async throws {
         let calls = Locked<[SagaOperation]>([])
         try await serving(by: wire) { call in
             calls.withLock { $0.append(call.operation) }
@@ -229,7 +229,7 @@ import Testing
         }
     }
 
-    @Test func `a bad URL is refused at once, and an ID that is too long fails its saga`() async throws {
+    @Test func `a bad URL is rejected immediately, and an ID that is too long fails its saga`() async throws {
         for url in [
             "", "stock/x", "ftp://localhost/", "http:///x", "http://localhost:0/", "http://localhost/a b",
             "http://localhost/#x", "http://u:p@localhost/",

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusSQL
 
-/// One life of a process: a database handle that dies at a chosen transaction, and everything with it.
+/// A database handle for one run of a process, which crashes at a chosen transaction.
 final class CrashingDatabase: SQLDatabase {
     enum Crash: Sendable {
         case beforeCommit
@@ -25,7 +25,7 @@ final class CrashingDatabase: SQLDatabase {
     private let crash: Crash
     private let state = Locked(State())
 
-    /// - Parameter point: the number of the transaction, from 1, at which it dies; 0 for never.
+    /// - Parameter point: the number of the transaction, from 1, at which it crashes; 0 for never.
     init(_ base: any SQLDatabase, crash: Crash = .beforeCommit, at point: Int = 0) {
         self.base = base
         self.crash = crash
@@ -79,7 +79,7 @@ final class CrashingDatabase: SQLDatabase {
 
     private func end(_ ending: Ending) {
         let waiter: CheckedContinuation<Ending, Never>? = state.withLock { state in
-            // It may die with nothing open; a dead one stays dead.
+            // The crash may happen when no saga is open, and must not be overwritten by another ending.
             guard state.ending != .crashed else { return nil }
             state.ending = ending
             defer { state.waiter = nil }

@@ -60,17 +60,17 @@ struct SagaBackPressureTests {
         let fixture = try await Fixture()
         try await fixture.whileFull {
             let late = fixture.start("late")
-            try await fixture.start("impatient", maxWait: .zero).value
+            try await fixture.start("eager", maxWait: .zero).value
             fixture.bench.clock.advance(by: .milliseconds(500))
             try await late.value
             let last = fixture.start("last")
             for _ in 0..<3 { try await fixture.permits.send(0) }
             try await last.value
         }
-        #expect(fixture.starts.withLock { $0 } == ["impatient queues", "late queues", "last"])
+        #expect(fixture.starts.withLock { $0 } == ["eager queues", "late queues", "last"])
     }
 
-    @Test func `nobody waits for a coordinator that has stopped`() async throws {
+    @Test func `no caller waits for a coordinator that has stopped`() async throws {
         let fixture = try await Fixture()
         var caller: Task<Void, any Error>?
         try await fixture.whileFull { caller = fixture.start("a") }

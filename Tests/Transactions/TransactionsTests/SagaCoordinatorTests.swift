@@ -21,7 +21,7 @@ import Testing
         #expect(status.endedAt != nil && status.owner == nil && status.error == nil)
     }
 
-    @Test func compensatesInReverseAtOnceWhenAStepAborts() async throws {
+    @Test func compensatesInReverseImmediatelyWhenAStepAborts() async throws {
         let bench = try await Bench()
         let coordinator = bench.coordinator()
         let saga = bench.world.saga()

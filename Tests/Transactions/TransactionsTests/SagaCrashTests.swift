@@ -7,9 +7,9 @@ import Testing
 
 @testable import ApusTransactions
 
-/// Coordinators that die at any point, over services that remember: whatever happens, the books are right at the end.
+/// Crashes coordinators at any point, and checks that the simulated services are consistent at the end.
 @Suite struct SagaCrashTests {
-    /// Where a life of the coordinator ends.
+    /// The point at which a coordinator crashes.
     enum CrashPoint: Sendable {
         case never
         case database(CrashingDatabase.Crash, transaction: Int)
@@ -18,7 +18,7 @@ import Testing
 
     static let steps = ["create", "reserve", "charge", "confirm"]
 
-    /// The world of one run: a database, services, and the sagas in it.
+    /// The fixture of one run: a database, services, and the sagas.
     struct Run {
         let database: SQLiteDatabase
         let services: SimulatedServices
@@ -72,7 +72,7 @@ import Testing
             return Saga("order", steps: steps)
         }
 
-        /// The promise that all others stand on: what is done is on disk before it is done.
+        /// Checks the basic invariant: each attempt is on disk before it is made.
         private func check(_ context: SagaContext, isCompensation: Bool) async throws {
             let found = try await database.read {
                 try $0.queryOne("SELECT steps, token FROM apus_sagas WHERE id = \(context.sagaID)")
@@ -147,7 +147,7 @@ import Testing
         var owner = "order-1"
         for life in 0..<Int.random(in: 1...5, using: &random) {
             if Bool.random(using: &random) {
-                // The same slot takes its own claims over; another one must wait until they have expired.
+                // The same owner takes over its own claims; another owner must wait until they have expired.
                 owner = "order-\(life + 2)"
                 run.clock.advance(by: .seconds(11))
             }
@@ -177,7 +177,7 @@ import Testing
         }
     }
 
-    /// One saga, one crash, at each point there is, one after the other.
+    /// Crashes one saga once, at each possible point.
     @Test(
         arguments: ["charge declines", "confirm loses answers", "all work", "charge never answers"].prefix(
             Search.count(2, of: 4)))

@@ -13,7 +13,7 @@ struct Trip: Codable, Hashable, Sendable {
     var done: [String] = []
 }
 
-/// What the steps of a test did, in order, and what they are told to do.
+/// Records the calls of a test's steps in order, and scripts their failures.
 final class World: Sendable {
     struct Call: Hashable, Sendable {
         let step: String
@@ -102,12 +102,12 @@ struct Bench {
         try await database.migrate(SagaCoordinator.migrations)
     }
 
-    /// What the coordinators' wall clock shows, in milliseconds since 1970.
+    /// The coordinators' wall-clock time, in milliseconds since 1970.
     var now: Int64 { 1_000_000 + clock.now.nanoseconds / 1_000_000 }
 
-    /// Moves the clock once `coordinator` rests: a clock that runs ahead of it expires claims and times steps out.
+    /// Advances the clock once `coordinator` is idle. Advancing it earlier would expire claims and time steps out.
     func pass(_ duration: Duration, whenIdle coordinator: SagaCoordinator) async throws {
-        // Its renewal, its poll and its housekeeping.
+        // The sleepers are the claim renewal, the poll and the maintenance.
         try await eventually { clock.sleeperCount >= 3 && coordinator.active.withLock { $0.ids.isEmpty } }
         clock.advance(by: duration)
     }

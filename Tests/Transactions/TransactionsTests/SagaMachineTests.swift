@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusTransactions
 
-/// The machine against a naive model, with events in any order, late, doubled and made up, and crashes between them.
+/// Compares the machine with a naive model, under reordered, late, duplicate and invented events, and crashes.
 @Suite struct SagaMachineTests {
     typealias Outcome = SagaMachine.Outcome
 
@@ -15,19 +15,19 @@ import Testing
         let maxAttempts: Int
     }
 
-    /// What the model says must come next.
+    /// The next action according to the model.
     enum Expected: Equatable {
         case work(index: Int, isCompensation: Bool)
         case end(SagaPhase)
     }
 
-    /// What happened and is on disk: an outcome, or a crash in the middle of the work before it.
+    /// A stored fact: an outcome, or a crash in the middle of an attempt.
     enum Fact {
         case outcome(Outcome)
         case begunAndCrashed
     }
 
-    /// Walks through everything that happened, from the beginning, and says what must come next.
+    /// Replays all facts from the beginning, and returns the expected next action.
     static func replay(_ steps: [Step], _ facts: [Fact]) -> Expected {
         var index = 0
         var attempts = 0
@@ -93,10 +93,10 @@ import Testing
         var facts: [Fact] = []
         var now: Int64 = 1
         var events = 0
-        // Each turn of this loop is one claim; a crash, a wait or a stop ends it.
+        // Each iteration of this loop is one claim; a crash, a wait or a stop ends it.
         while !disk.phase.isFinal {
             var machine = SagaMachine(record: disk, plans: plans, overdueAfter: .seconds(1_000_000))
-            // An attempt that is put off is none.
+            // A postponed attempt does not count.
             let isPostponed = !machine.dueSteps(at: now).isEmpty && Int.random(in: 0..<4, using: &random) == 0
             let beginning: SagaMachine.Event = .claimed(postponed: isPostponed ? [disk.openSteps[0]: .seconds(1)] : [:])
             var pending = machine.step(beginning, at: now, using: &random).first
@@ -120,7 +120,7 @@ import Testing
                     if let fact = unsaved { facts.append(fact) }
                     unsaved = nil
                     if Int.random(in: 0..<10, using: &random) == 0 {
-                        // Crashed between the save and the effect: after it, nobody can tell.
+                        // After a crash between the save and the effect, it is unknown whether the effect happened.
                         if disk.isBegun { facts.append(.begunAndCrashed) }
                         break claim
                     }
@@ -155,7 +155,7 @@ import Testing
         #expect(disk.phase == .succeeded || open == 0, "seed \(seed): \(open) steps were left undone")
     }
 
-    /// Events that must change nothing: of the past, of other tickets, out of place.
+    /// Returns events that must change nothing: outdated ones, those of other tickets, and unexpected ones.
     private static func noise(
         _ old: [SagaMachine.Event], using random: inout SeededRandom
     ) -> [SagaMachine.Event] {
@@ -229,7 +229,7 @@ import Testing
         #expect(late.record.phase == .compensating && late.record.error == "a: no answer")
         #expect(late.record.steps[0].phase == .compensating && late.record.steps[0].retryAt == nil)
 
-        // One that is due before it is made, however late; its failure is the last.
+        // An attempt that was scheduled before the deadline is made, however late, and is not retried.
         var due = SagaMachine(record: record, plans: ["a": plan])
         #expect(due.step(.claimed(), at: 100_000, using: &random) == [.save(revision: 2, .kept)])
         #expect(due.step(.saved(revision: 2), at: 100_000, using: &random).count == 1)
@@ -250,7 +250,7 @@ import Testing
 }
 
 extension SagaRecord {
-    /// Whether an action or a compensation was begun, and neither ended nor waits.
+    /// Whether an action or a compensation has begun, and has neither ended nor is waiting.
     fileprivate var isBegun: Bool {
         steps.contains { ($0.phase == .running || $0.phase == .compensating) && $0.retryAt == nil }
     }

@@ -7,9 +7,9 @@ import Testing
 
 @testable import ApusTransactions
 
-/// Claims, take-overs, and what ends them.
+/// Claims, their loss, and takeovers.
 @Suite struct SagaRecoveryTests {
-    /// A saga whose only step waits until it is let go, or cancelled.
+    /// Returns a saga whose only step waits until it is released or cancelled.
     private func blocking(_ gate: Locked<Int>, begun: Locked<[Int64]>) -> Saga<Trip> {
         Saga(
             "blocking",
@@ -22,7 +22,7 @@ import Testing
             ])
     }
 
-    @Test func aRestartOfTheSameSlotGoesOnAtOnce() async throws {
+    @Test func aRestartOfTheSameSlotContinuesImmediately() async throws {
         let bench = try await Bench()
         let gate = Locked(0)
         let begun = Locked<[Int64]>([])
@@ -88,7 +88,8 @@ import Testing
             try await eventually { begun.withLock { $0 } == [1] }
             try await whileRunning(second) {
                 for _ in 0..<60 {
-                    // Each of the two: its renewal, its poll and its housekeeping; and the timeout of the step.
+                    // The sleepers are the renewal, poll and maintenance of both coordinators, and the timeout of the
+                    // step.
                     try await bench.clock.waitForSleepers(7)
                     bench.clock.advance(by: .milliseconds(500))
                     let due = try await dueTime(bench, "s1")
@@ -120,7 +121,7 @@ import Testing
         try await whileRunning(first) {
             try await first.start(saga, id: "s1", state: Trip())
             try await eventually { begun.withLock { $0 } == [1] }
-            // Somebody else claims it, with the next token.
+            // Another coordinator claims the saga, with the next token.
             _ = try await bench.database.transaction {
                 try $0.execute(
                     "UPDATE apus_sagas SET owner = 'order-9', run = 'x', token = 2, due_at_ms = \(Int64.max - 1)")
@@ -146,7 +147,7 @@ import Testing
                 let before = begun.withLock { $0.count }
                 try await coordinator.start(saga, id: "s\(round)", state: Trip())
                 try await eventually { begun.withLock { $0.count } == before + 1 }
-                // A renewal that begins after the jump misses it. The poll, the housekeeping and each timeout sleep too.
+                // A renewal that begins after the jump misses it. The poll, the maintenance and each timeout sleep too.
                 try await bench.clock.waitForSleepers(3 + round)
                 bench.clock.advance(by: .seconds(60))
                 try await eventually { begun.withLock { $0.count } == before + 1 + round }
@@ -198,7 +199,7 @@ import Testing
             try await eventually { begun.withLock { $0 } == [1] }
             await group.triggerGracefulShutdown()
             try await eventually { first.isStopping }
-            // The time in which it would finish the saga.
+            // Skip the time for which the shutdown would still finish sagas.
             bench.clock.advance(by: .seconds(4))
             gate.withLock { $0 = 1 }
             try await tasks.waitForAll()
@@ -206,7 +207,7 @@ import Testing
         let stopped = try #require(try await first.status(of: "s1"))
         #expect(stopped.owner == nil && stopped.steps.map(\.phase) == [.succeeded, .pending])
         #expect(bench.world.calls.isEmpty)
-        // Another goes on at once, from there.
+        // Another coordinator continues immediately from that point.
         let second = bench.coordinator("order-2")
         second.register(saga)
         try await whileRunning(second) {
@@ -227,7 +228,7 @@ import Testing
             try await first.start(saga, id: "s1", state: Trip())
             try await eventually { begun.withLock { $0 } == [1] }
             await group.triggerGracefulShutdown()
-            // Claims that expire before the stop is heard would start the step again.
+            // If the claims expired before the coordinator noticed the stop, the step would start again.
             try await eventually { first.isStopping }
             try await eventually {
                 bench.clock.advance(by: .seconds(1))

@@ -7,9 +7,9 @@ import Testing
 
 @testable import ApusTransactions
 
-/// Retries, waits, and what a person sees.
+/// Retries, waits, and the status that an operator sees.
 @Suite struct SagaRetryTests {
-    @Test func aLostAnswerIsAskedForAgainWithTheSameKey() async throws {
+    @Test func aLostResponseIsRetriedWithTheSameKey() async throws {
         let bench = try await Bench()
         let coordinator = bench.coordinator()
         let saga = bench.world.saga(["a", "b"])
@@ -46,7 +46,7 @@ import Testing
         #expect(status.steps.map(\.phase) == [.compensated, .compensated, .skipped] && status.error == "b: broken")
     }
 
-    @Test func anAbortAfterALostAnswerCompensatesTheStepToo() async throws {
+    @Test func anAbortAfterALostResponseCompensatesTheStepToo() async throws {
         let bench = try await Bench()
         let coordinator = bench.coordinator()
         let saga = bench.world.saga(retry: RetryPolicy(maxAttempts: 3, baseDelay: .zero))
@@ -102,7 +102,7 @@ import Testing
         #expect(status.steps[0].compensationAttempts == 13 && status.steps[0].error == "broken")
     }
 
-    @Test func aStepThatIsTooSlowIsCutOffAndTriedAgain() async throws {
+    @Test func aStepThatIsTooSlowIsCancelledAndTriedAgain() async throws {
         let bench = try await Bench()
         let coordinator = bench.coordinator()
         let calls = Locked(0)
@@ -121,7 +121,7 @@ import Testing
         try await whileRunning(coordinator) {
             try await coordinator.start(saga, id: "s1", state: Trip())
             try await eventually { calls.withLock { $0 } == 1 }
-            // The three of the coordinator, the step and its timeout.
+            // The sleepers are the coordinator's three, the step and its timeout.
             try await bench.clock.waitForSleepers(5)
             bench.clock.advance(by: .seconds(5))
             try await eventually {
@@ -132,7 +132,7 @@ import Testing
         #expect(calls.withLock { $0 } == 2)
     }
 
-    /// While a service is away the number of sagas that want it does not matter; when it is back, all of them get on.
+    /// During an outage, the retry rate does not depend on the number of sagas. Afterwards, all of them complete.
     @Test func furtherAttemptsKeepWithinTheBudgetAndNothingIsLost() async throws {
         let bench = try await Bench()
         let budget = RetryBudget.Configuration(share: 2, floorPerSecond: 1, window: .seconds(10))
@@ -154,10 +154,10 @@ import Testing
             // A delay of under a millisecond is drawn in one run of 17, and that retry needs no time to pass.
             try await eventually { calls.withLock { $0 } >= sagas }
             for _ in 0..<60 { try await bench.pass(.seconds(1), whenIdle: coordinator) }
-            // What the floor allows in sixty seconds, and the whole window that it may use up at once.
+            // The bound is the floor rate for sixty seconds, plus the whole window, which may be used in a burst.
             let further = calls.withLock { $0 } - sagas
             #expect((1...80).contains(further))
-            // Each success earns two more.
+            // Each success earns two more retries.
             isAway.withLock { $0 = false }
             try await eventually(within: .seconds(60)) {
                 bench.clock.advance(by: .milliseconds(100))

@@ -11,7 +11,7 @@ struct SagaStartTests {
         try await eventually { coordinator.active.withLock { !$0.hasBacklog } }
     }
 
-    @Test func `an idle coordinator begins a saga in the commit that creates it, and tells of its end`() async throws {
+    @Test func `an idle coordinator begins a saga in the commit that creates it, and reports its end`() async throws {
         let bench = try await Bench()
         let (coordinator, saga, ends) = (bench.coordinator(), bench.world.saga(), Locked([SagaStatus]()))
         coordinator.register(saga)
@@ -31,7 +31,7 @@ struct SagaStartTests {
         #expect(try await [coordinator.status(of: "s1")] == ends.withLock { $0 })
     }
 
-    @Test func `a new saga passes none that queue, and never more run than may`() async throws {
+    @Test func `a new saga overtakes no queued one, and the concurrency limit holds`() async throws {
         let bench = try await Bench()
         let coordinator = bench.coordinator { $0.maxConcurrent = 2 }
         let state = Locked((begun: [Int](), allowed: 0, running: 0, most: 0))

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusTransactions
 
-/// What is stored and who may read it.
+/// The stored data, and who may read it.
 @Suite struct SagaStorageTests {
     @Test func aSagaExistsIfAndOnlyIfItsTransactionIsCommitted() async throws {
         let bench = try await Bench()
@@ -26,7 +26,7 @@ import Testing
         #expect(error?.code == .uniqueViolation)
     }
 
-    @Test func aChangedDefinitionIsShownAsStuckAndGoesOnWhenItIsBack() async throws {
+    @Test func aChangedDefinitionIsShownAsStuckAndContinuesWhenItIsBack() async throws {
         let bench = try await Bench()
         try await bench.coordinator().start(bench.world.saga(["a", "b"]), id: "s1", state: Trip())
         let changed = bench.coordinator()
@@ -57,7 +57,7 @@ import Testing
         #expect(try await coordinator.status(of: "s1")?.error?.contains("cannot decode") == true)
     }
 
-    @Test func aSagaThatNobodyKnowsIsShownAsStuckAndLeftAlone() async throws {
+    @Test func aSagaThatNoCoordinatorKnowsIsShownAsStuckAndLeftAlone() async throws {
         let bench = try await Bench()
         let coordinator = bench.coordinator()
         try await coordinator.start(bench.world.saga(), id: "s1", state: Trip())
@@ -103,7 +103,7 @@ import Testing
         #expect(!old)
     }
 
-    @Test func `a claim whose answer was lost is left to expire`() async throws {
+    @Test func `a claim whose response was lost is left to expire`() async throws {
         let bench = try await Bench()
         let coordinator = bench.coordinator()
         for id in ["known", "lost"] { try await coordinator.start(bench.world.saga(), id: id, state: Trip()) }

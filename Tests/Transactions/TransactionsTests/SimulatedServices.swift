@@ -1,16 +1,15 @@
 import ApusPrimitives
 import ApusTransactions
 
-/// The services that sagas act on: each effect once for each key, as a real service with idempotency keys does, and a
-/// judge of every call that reaches them.
+/// The services that sagas act on. They apply each effect once per idempotency key, and check every call.
 final class SimulatedServices: Sendable {
-    /// What a step is going to meet, decided once for each saga and step.
+    /// The behavior of a service, chosen once for each saga and step.
     enum Fate: Sendable {
         case works
-        /// Answers with an error this many times, after doing it or before.
+        /// Responds with an error this many times, before or after applying the effect.
         case fails(times: Int, afterEffect: Bool)
         case declines
-        /// Every attempt fails, after doing it or before.
+        /// Fails every attempt, before or after applying the effect.
         case neverAnswers(afterEffect: Bool)
     }
 
@@ -22,7 +21,7 @@ final class SimulatedServices: Sendable {
         var calls = 0
         var effects = 0
         var undone = 0
-        /// Asked to undo: an action that comes later must have no effect.
+        /// Whether a compensation has arrived, so that a later action must have no effect.
         var isBarred = false
     }
 
@@ -131,7 +130,7 @@ final class SimulatedServices: Sendable {
         if let failure { throw failure }
     }
 
-    /// What is wrong at the end with the saga, given what its row says.
+    /// Returns the inconsistencies between the saga's final status and the services' state.
     func audit(_ status: SagaStatus) -> [String] {
         state.withLock { state in
             var wrongs: [String] = []

@@ -10,7 +10,7 @@ import Testing
 final class Bank: Sendable {
     static let preparing = ["max_prepared_transactions = 50"]
 
-    /// Two servers, for tests that do them no harm.
+    /// Two shared servers, for tests that do not damage them.
     static var servers: [PostgresServer] { get async throws { try await first.value } }
 
     private static let first = Task { [try await PostgresServer(preparing), try await PostgresServer(preparing)] }
@@ -110,7 +110,7 @@ extension Logger {
     static let silent = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 }
 
-/// Nil when it succeeds.
+/// Returns the error of `body`, or nil if it succeeds.
 func failure(of body: () async throws -> some Any) async throws -> SQLError? {
     do {
         _ = try await body()

@@ -62,7 +62,7 @@ import Testing
         #expect(try await bank.prepared() == 0)
     }
 
-    @Test func `what cannot prepare is named, with the remedy`() async throws {
+    @Test func `a database that cannot prepare is named, with the fix`() async throws {
         let bank = try await Bank([Bank.servers[0].url(), PostgresServer.shared.url()])
         let coordinator = try bank.coordinator()
         let turnedOff = try await failure { try await coordinator.transfer(1) }
@@ -189,7 +189,7 @@ import Testing
         #expect(try await bank.prepared() == 0)
     }
 
-    @Test func `a branch whose failed statement was caught does not pass for prepared`() async throws {
+    @Test func `a branch whose failed statement was caught does not count as prepared`() async throws {
         let bank = try await Bank()
         let error = try await failure {
             try await bank.east.prepare(as: "caught") { _ = try? $0.execute("DELETE FROM nothing") }

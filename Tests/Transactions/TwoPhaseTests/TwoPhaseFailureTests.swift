@@ -8,14 +8,14 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.system, .heavy), .serialized) struct TwoPhaseFailureTests {
-    /// What four clients of two coordinators were told.
+    /// The results that four clients of two coordinators received.
     private struct Answers {
         var last = 0
         var committed: Set<Int> = []
         var failed: Set<Int> = []
     }
 
-    /// Runs transfers beside `harm`, and checks the books.
+    /// Runs transfers concurrently with `harm`, and checks that the databases agree.
     private func transfers(in bank: Bank, harm: (_ answers: Locked<Answers>) async throws -> Void) async throws {
         let coordinators = try ["bank-1", "bank-2"].map { try bank.coordinator($0) { $0.takeOverAfter = .seconds(2) } }
         let (answers, isOver) = (Locked(Answers()), Locked(false))
@@ -34,9 +34,9 @@ import Testing
             try await eventually { try await bank.prepared() == 0 }
             try await eventually { try await bank.log.query("SELECT branch FROM apus_two_phase_decisions").isEmpty }
         }
-        let (books, told) = (try await bank.transfers(), answers.withLock { $0 })
+        let (books, results) = (try await bank.transfers(), answers.withLock { $0 })
         #expect(books[0] == books[1] && Set(books[0]).count == books[0].count)
-        #expect(told.committed.isSubset(of: books[0]) && told.failed.isDisjoint(with: books[0]))
+        #expect(results.committed.isSubset(of: books[0]) && results.failed.isDisjoint(with: books[0]))
     }
 
     private func transfer(by coordinator: TwoPhaseCoordinator, _ answers: Locked<Answers>) async throws {
@@ -56,7 +56,7 @@ import Testing
     }
 
     @Test(.tags(.prove))
-    func `kills, restarts and cut connections of databases and log leave no half transaction`() async throws {
+    func `kills, restarts and lost connections of databases and log leave no partial commit`() async throws {
         let servers = [try await PostgresServer(Bank.preparing), try await PostgresServer(Bank.preparing)]
         let bank = try await Bank([servers[0].url(), servers[1].url(), servers[0].url()])
         try await transfers(in: bank) { answers in
@@ -112,11 +112,11 @@ import Testing
         #expect(interrupted > 0)
     }
 
-    @Test func `a branch that is prepared although its answer never came is rolled back`() async throws {
+    @Test func `a branch that is prepared although its response was lost is rolled back`() async throws {
         let (west, east) = (try await PostgresServer(Bank.preparing), try await Bank.servers[0])
         let bank = try await Bank([east.url(), west.url()])
         let coordinator = try bank.coordinator()
-        // It writes what it is sent to its disk, and then waits for a standby that is not there.
+        // The server writes the request to its disk, and then waits for a standby that does not exist.
         try await west.sql("ALTER SYSTEM SET synchronous_standby_names = 'absent'")
         try await west.stop()
         try await west.start()
@@ -146,7 +146,7 @@ import Testing
         try await transfers(in: Bank(urls)) { answers in
             let before = answers.withLock { $0.failed.count }
             try await server.run("head -c 96m /dev/zero > ../ballast || :")
-            // The next segment of its own log finds no room.
+            // The disk has no space for the server's next WAL segment.
             _ = try? await server.sql("SELECT pg_switch_wal()")
             try await eventually { answers.withLock { $0.failed.count } > before }
             try await server.run("rm ../ballast")
@@ -155,7 +155,7 @@ import Testing
         }
     }
 
-    @Test func `a database that is away holds up only its own, and what waits is shown`() async throws {
+    @Test func `an unavailable database blocks only its own branches, which the status shows`() async throws {
         let (west, urls) = (try await PostgresServer(Bank.preparing), try await Bank.servers.map { $0.url() })
         let (bank, other) = (try await Bank([urls[0], west.url()]), try await Bank())
         let coordinator = try bank.coordinator(more: ["north": other.west])
@@ -163,8 +163,8 @@ import Testing
             try await coordinator.transfer(1) { try await west.kill() }
             try await eventually { coordinator.status[2].failure != nil }
             #expect(coordinator.status.map { $0.waiting.map(\.fate) } == [[], [], [.commit]])
-            let refused = try await failure { try await coordinator.transfer(2) }
-            #expect(refused?.code == .unavailable && refused?.message.hasPrefix("west: ") == true)
+            let rejected = try await failure { try await coordinator.transfer(2) }
+            #expect(rejected?.code == .unavailable && rejected?.message.hasPrefix("west: ") == true)
             try await coordinator.transaction { transaction in
                 for name in ["east", "north"] { try await transaction.book(3, on: name) }
             }

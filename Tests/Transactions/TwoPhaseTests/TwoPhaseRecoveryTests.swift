@@ -10,7 +10,7 @@ import Testing
 @testable import ApusTransactions
 
 @Suite(.tags(.system), .serialized) struct TwoPhaseRecoveryTests {
-    /// Writes the first decision, and loses the answer.
+    /// Writes the first decision, and loses the response.
     private struct SilentLog: SQLDatabase {
         let real: any SQLDatabase
         let meanwhile: @Sendable () async -> Void
@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    /// Leaves what a coordinator leaves that dies before the second phase.
+    /// Creates the state that a coordinator leaves if it dies before the second phase.
     private func crash(in bank: Bank, transfer: Int, isDecided: Bool) async throws {
         let log = TwoPhaseLog(database: bank.log)
         let id = TwoPhaseID(run: try await log.beginRun(of: "bank-1"), sequence: 1)
@@ -45,7 +45,7 @@ import Testing
         if isDecided { #expect(try await log.commit(decisions, in: id.run)) }
     }
 
-    @Test func `a restart ends its own branches at once, and nobody else's`() async throws {
+    @Test func `a restart ends its own branches immediately, and no others`() async throws {
         let (bank, other) = (try await Bank(), try await Bank())
         try await crash(in: bank, transfer: 1, isDecided: true)
         try await crash(in: bank, transfer: 2, isDecided: false)
@@ -141,9 +141,9 @@ import Testing
         #expect(attempts.withLock { $0 } >= runs)
     }
 
-    /// The first recovery strikes the run out and commits; the second forgets the decision.
+    /// The first recovery evicts the run and commits; the second deletes the decision.
     @Test(arguments: [(0, nil), (1, nil), (2, SQLError.Code.outcomeUnknown)])
-    func `a decision whose answer is lost is never taken for a rollback`(recoveries: Int, code: SQLError.Code?)
+    func `a decision whose response is lost is never treated as a rollback`(recoveries: Int, code: SQLError.Code?)
         async throws
     {
         let bank = try await Bank()

@@ -4,7 +4,7 @@ import Testing
 @Suite struct TwoPhaseSearchTests {
     private static let steps = 400
 
-    @Test func `with faults from seeds, every transfer is booked everywhere or nowhere, as its caller was told`()
+    @Test func `under seeded faults, a transfer commits everywhere or nowhere, as reported`()
         async throws
     {
         let seeds = Search.seeds(15, of: 1...1_000)
@@ -27,7 +27,7 @@ import Testing
         }
     }
 
-    @Test func `a decision whose copy arrives after the log was away is not rolled back`() async throws {
+    @Test func `a decision whose duplicate arrives after a log outage is not rolled back`() async throws {
         try await TwoPhaseSimulation(seed: 201_656_962).run(steps: Self.steps)
     }
 

@@ -78,7 +78,7 @@ import Testing
         #expect(try await code { try await old.replay(historiesIn: folder.path) } == .invalid)
     }
 
-    @Test func `a run that the code does not fit is stuck, and goes on when code comes that does`() async throws {
+    @Test func `a run that the code does not fit is stuck, and continues with code that fits`() async throws {
         let bench = try await WorkflowBench()
         let old = flow(bench, "a", "wait", "b")
         try await bench.worker().with(old).running { worker in

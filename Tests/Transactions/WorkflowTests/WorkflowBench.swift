@@ -63,7 +63,7 @@ extension WorkflowWorker {
         return self
     }
 
-    /// Runs it during `body`, and cancels it afterwards.
+    /// Runs the worker during `body`, and cancels it afterwards.
     @discardableResult func running<Value>(_ body: (WorkflowWorker) async throws -> Value) async throws -> Value {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.run() }

@@ -6,13 +6,13 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// A process dies before or after a commit or a side effect, and another life goes on from what the database has.
+/// A process dies before or after a commit or a side effect, and the next one continues from the database.
 @Suite(.timeLimit(.minutes(30))) struct WorkflowCrashTests {
-    /// One life of a process. Its points are the moments before and after each write and each side effect.
+    /// One run of a process. Its crash points are before and after each write and each side effect.
     final class Life: SQLDatabase {
         private let base: any SQLDatabase
         private let pointsLeft: Locked<Int>
-        /// False: the point is a database error or a lost answer, and the process lives on.
+        /// If false, the fault is a database error or a lost response, and the process survives.
         private let isFatal: Bool
 
         init(_ base: any SQLDatabase, failsAt point: Int, isFatal: Bool) {
@@ -39,7 +39,8 @@ import Testing
             let (value, hasWritten) = try await base.transaction { connection in
                 let watched = Watched(connection)
                 let value = try body(watched)
-                // Polls that find nothing are no points: their number depends on the speed of the machine.
+                // Polls that find nothing are not crash points, because their number depends on the speed of the
+                // machine.
                 try self.pass(counts: watched.hasWritten)
                 return (value, watched.hasWritten)
             }
@@ -71,7 +72,8 @@ import Testing
 
     let go = WorkflowSignal<Int>("go")
 
-    /// Has everything once. Each effect is recorded with its key, and each step returns a number that no other attempt does.
+    /// Registers a workflow with every feature. Each effect is recorded with its key, and each attempt returns a unique
+    /// number.
     private func register(on worker: WorkflowWorker, _ bench: WorkflowBench, _ life: Life, id: String) -> Workflow<
         [Int], [Int]
     > {
@@ -158,7 +160,7 @@ import Testing
         #expect(point > 40)
     }
 
-    @Test(.tags(.engines), arguments: Engine.inTier) func `so it does after many failures, on changing workers`(
+    @Test(.tags(.engines), arguments: Engine.inTier) func `a run survives many failures on changing workers`(
         engine: Engine
     )
         async throws

@@ -5,7 +5,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// What an operator sees of workflows, and does to them.
+/// The operator's view of workflows, and the actions on them.
 struct WorkflowRunsTests {
     private static let hourly: RetryPolicy = RetryPolicy(maxAttempts: 9, baseDelay: .seconds(3_600))
 

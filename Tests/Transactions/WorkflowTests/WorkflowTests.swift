@@ -214,7 +214,7 @@ import Testing
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `a run is created with the caller's transaction, and bad input is refused`(
+    func `a run is created with the caller's transaction, and bad input is rejected`(
         engine: Engine
     ) async throws {
         let bench = try await WorkflowBench(engine)
@@ -270,7 +270,7 @@ import Testing
             ).isEmpty)
     }
 
-    @Test func `an id that is used again, or as long as can be, gets keys and children of its own`() async throws {
+    @Test func `a reused ID, or one of maximum length, gets its own keys and children`() async throws {
         let bench = try await WorkflowBench()
         let child = Workflow("child") { (_: Int, step) in try await step.sleep("long", for: .seconds(86_400)) }
         let parent = Workflow("parent") { (_: Int, step) in

@@ -13,7 +13,7 @@ import Testing
 @testable import ApusTransactions
 
 @Suite(.timeLimit(.minutes(5))) struct WorkflowWorkersTests {
-    /// Runs a transaction, and then refuses to commit it if it has stored an event and there is a refusal left.
+    /// Runs a transaction, and fails its commit with the next of `rejections` if it has stored an event.
     private struct RefusingDatabase: SQLDatabase {
         let real: any SQLDatabase
         let refusals = Locked<[SQLError.Code]>([.busy, .overloaded, .unavailable])
@@ -97,7 +97,7 @@ import Testing
         try await worker.start(flow, id: "r", input: 0)
         try await worker.with(flow).running { worker in
             try await eventually { bench.calls == ["first 1"] }
-            // The poll, the housekeeping, the step's timeout and the renewal.
+            // The sleepers are the poll, the maintenance, the step's timeout and the renewal.
             try await time.waitForSleepers(4)
             bench.advance(by: .seconds(4))
             time.advance(by: .seconds(4))
@@ -114,7 +114,7 @@ import Testing
         #expect(try await worker.status(of: "r")?.phase == .cancelled)
     }
 
-    @Test func `a graceful shutdown records the running step, begins no other, and lets go`() async throws {
+    @Test func `a graceful shutdown records the running step, begins no other, and releases`() async throws {
         let bench = try await WorkflowBench()
         let worker = try bench.worker { $0.shutdownTimeout = .seconds(600) }
         let flow = gated(bench) { _ in worker.isStopping }
@@ -162,7 +162,7 @@ import Testing
         #expect(bench.calls.count == count && Set(bench.calls).count == count)
     }
 
-    @Test(.tags(.system)) func `a run goes on after PostgreSQL was killed during its step`() async throws {
+    @Test(.tags(.system)) func `a run continues after PostgreSQL was killed during its step`() async throws {
         let (bench, server) = (try await WorkflowBench(), try await PostgresServer())
         let database = try await PostgresDatabase(PostgresAddress(server.url()))
         try await database.migrate(WorkflowWorker.migrations)
@@ -280,7 +280,7 @@ import Testing
         }
     }
 
-    @Test func `a commit that is refused is made again, and its step is not`() async throws {
+    @Test func `a rejected commit is retried, and its step is not`() async throws {
         let bench = try await WorkflowBench()
         let (flow, database) = (gated(bench) { _ in true }, RefusingDatabase(real: bench.database))
         try await bench.worker(on: database).with(flow).running { worker in

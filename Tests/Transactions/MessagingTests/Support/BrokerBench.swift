@@ -87,7 +87,7 @@ struct BrokerBench {
         try await broker.withConsumer(of: group, credit: credit, body)
     }
 
-    /// Receives and acknowledges so many.
+    /// Receives and acknowledges `count` messages.
     func drain(_ count: Int, of other: ConsumerGroup? = nil) async throws -> [Delivery] {
         try await broker.withConsumer(of: other ?? group, credit: 100) { try await $0.next(count, .ack) }
     }
@@ -118,7 +118,7 @@ struct BrokerBench {
 }
 
 extension MessageConsumer {
-    /// Exactly so many deliveries.
+    /// Receives exactly the given number of deliveries.
     @discardableResult
     func next(_ count: Int = 1, _ verdict: Verdict? = nil) async throws -> [Delivery] {
         var all: [Delivery] = []
@@ -140,7 +140,7 @@ extension [Delivery] {
 }
 
 extension EmbeddedBrokerLimits {
-    /// Segments end all the time.
+    /// Limits with tiny segments, so that they rotate constantly.
     static var small: Self {
         var limits = Self()
         limits.segmentBytes = 4096

@@ -84,7 +84,7 @@ struct SagaCheckpointTests {
             #expect(coordinator.runningStatus(of: "s")?.steps.map(\.phase) == progress)
             #expect(
                 try await coordinator.status(of: "s")?.steps.map(\.phase) == [.running, .pending, .pending, .pending])
-            // The timeout of the step is the fourth.
+            // The fourth sleeper is the timeout of the step.
             try await sagas.bench.clock.waitForSleepers(4)
             sagas.bench.clock.advance(by: .seconds(1))
             try await eventually { try await coordinator.status(of: "s")?.steps.map(\.phase) == progress }

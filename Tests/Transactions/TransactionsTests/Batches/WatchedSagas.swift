@@ -58,7 +58,7 @@ struct WatchedSagas {
         let coordinator = bench.coordinator(on: database) { $0.maxConcurrent = 256 }
         coordinator.register(saga)
         try await whileRunning(coordinator) {
-            // Its renewal, its poll and its maintenance.
+            // The sleepers are the claim renewal, the poll and the maintenance.
             try await bench.clock.waitForSleepers(3)
             try await body(coordinator)
         }

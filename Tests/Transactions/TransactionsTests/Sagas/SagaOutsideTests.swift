@@ -56,7 +56,7 @@ struct SagaOutsideTests {
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `a signal between the look and the release makes the saga due`(engine: Engine) async throws {
+    func `a signal between the check and the release makes the saga due`(engine: Engine) async throws {
         let bench = try await Bench()
         let (coordinator, now) = (bench.coordinator(on: try await engine.open()), bench.now)
         try await coordinator.start(saga(.wait(for: approval, timeout: nil) { $0 = $1 }), id: "s", state: 0)
@@ -97,7 +97,7 @@ struct SagaOutsideTests {
         #expect(await refusal { try await coordinator.send(approval, 1, to: "s") } == .wrongPhase)
     }
 
-    @Test func `a signal that cannot be taken is refused or shown`() async throws {
+    @Test func `an unusable signal is rejected or shown in the status`() async throws {
         let bench = try await Bench()
         let coordinator = bench.coordinator()
         let (saga, text) = (saga(.wait(for: approval, timeout: nil) { $0 = $1 }), SagaSignal<String>("approval"))
@@ -117,7 +117,7 @@ struct SagaOutsideTests {
         #expect(seen.withLock { $0 } == [7])
     }
 
-    @Test func `a signal that comes as its time runs out is taken or refused, never lost`() async throws {
+    @Test func `a signal that races with the timeout is accepted or rejected, never lost`() async throws {
         let coordinator = try await Bench().coordinator()
         let saga = saga(.wait(for: approval, timeout: .zero, receive: { $0 = $1 }, onTimeout: { $0 = -1 }))
         coordinator.register(saga)

@@ -10,7 +10,7 @@ struct SagaParallelTests {
         var flight: Int64?
         var hotel: String?
         var total = 0
-        /// Written in another order each time.
+        /// A set is encoded in a different order each time.
         var seats = Set(0..<50)
     }
 
@@ -68,7 +68,7 @@ struct SagaParallelTests {
         #expect(status.phase == .succeeded && status.steps.map(\.attempts) == [2, 1])
     }
 
-    @Test func `after a refusal the other branches return before anything is undone`() async throws {
+    @Test func `after a rejection the other branches return before anything is undone`() async throws {
         func step(_ name: String, _ action: @escaping SagaStep<Booking>.Body) -> SagaStep<Booking> {
             SagaStep(name, action: action) { booking, _ in note("undo \(name) \(booking.hotel ?? "")") }
         }
@@ -91,7 +91,7 @@ struct SagaParallelTests {
         [#"{"a":1}"#, #"{"a":2}"#, #"{"a":2}"#], [#"{"a":1}"#, "{}", #"{"a":2}"#], ["[]", "[1]", "[2]"],
         ["1", "1", "2", "2"],
     ])
-    func `two changes are merged unless they meet`(texts: [String]) {
+    func `two changes are merged unless they conflict`(texts: [String]) {
         let json = texts.map { Array($0.utf8) }
         #expect(SagaState.merge(json[1], from: json[0], into: json[2]) == json.dropFirst(3).first)
     }

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ApusTransactions
 
-/// What an operator sees of sagas, and does to them.
+/// The operator's view of sagas, and the actions on them.
 struct SagaRunsTests {
     private static let hourly: RetryPolicy = RetryPolicy(maxAttempts: 9, baseDelay: .seconds(3_600))
 

@@ -2,16 +2,16 @@ import ApusResilience
 
 @testable import ApusTransactions
 
-/// A participant behind a barrier, and its books.
+/// A participant behind a barrier, and the record of its effects.
 final class SimulatedBranch {
     let name: String
     let stage: Int
     let isTCC: Bool
-    /// Its compensation, confirm and cancel fail until somebody does them by hand.
+    /// Whether its compensation, confirm and cancel fail until an operator does them by hand.
     let cannotEnd: Bool
     /// Its step adds one to a property of the state that others change too.
     let counts: Bool
-    /// It refuses every action or try, not only the first.
+    /// Whether it rejects every action or try, not only the first.
     let refusesForGood: Bool
     private var refusals: Int
     private var last: SagaOperation?
@@ -25,9 +25,9 @@ final class SimulatedBranch {
         refusesForGood = refusals == .max
     }
 
-    /// One transaction.
+    /// Handles a call in one transaction.
     ///
-    /// - Returns: false for a refusal, which leaves no trace.
+    /// - Returns: false for a rejection, which leaves no trace.
     func take(_ operation: SagaOperation, bug: SagaSimulation.Bug?) -> Bool {
         let isOpen = last == .action || last == .try
         switch operation {
@@ -86,7 +86,7 @@ extension SagaSimulation {
         }
     }
 
-    /// Loses, doubles and delays, and so reorders.
+    /// Delivers a message, which may be lost, duplicated or delayed, and so reordered.
     private func transmit(_ deliver: @escaping () -> Void) {
         guard !isFault() else { return }
         for _ in 0..<(isFault() ? 2 : 1) { after(isFault() ? 1...8_000 : 1...50, deliver) }
@@ -107,7 +107,7 @@ extension SagaSimulation {
         check(
             !sent.contains(.confirm) || sent.isDisjoint(with: [.cancel, .compensation]),
             "one step was confirmed, and one undone")
-        // These two bugs are to be found by the harm that they do.
+        // These two bugs must be found by their consequences, so this check is skipped for them.
         if isClaimed, execution.token == token, bug != .marksNotSaved, bug != .decisionNotSaved {
             let (step, isUndo) = (disk.steps[index], operation == .cancel || operation == .compensation)
             let isMarked = skipping == .steps && step.isMarked && (operation == .action || operation == .try)
@@ -128,7 +128,7 @@ extension SagaSimulation {
         }
     }
 
-    /// When the last late message has arrived.
+    /// Returns the violated invariants. Call it after the last late message has arrived.
     func audit() -> [String] {
         guard disk.phase.isFinal else { return ["it never ended: \(disk.steps)"] }
         let state: [String: Int] = (try? SagaState.decode(disk.state)) ?? [:]

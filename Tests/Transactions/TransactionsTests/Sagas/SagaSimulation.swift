@@ -5,11 +5,12 @@ import ApusResilience
 
 /// One saga or TCC, two coordinators with the real `SagaMachine`, its participants and an operator, all from one seed.
 ///
-/// Until `calm`, messages are lost, doubled and delayed, commits stall, processes crash and clocks jump. Then it must end.
+/// Until `calm`, messages are lost, duplicated and delayed, commits stall, processes crash and clocks jump. Then the
+/// saga must end.
 final class SagaSimulation {
     enum Shape: CaseIterable { case saga, tcc, mixed }
 
-    /// Planted around the machine: in what it reads, in what it is told, and in what is done with its actions.
+    /// A bug planted around the machine: in the record that it reads, in its events, or in the handling of its actions.
     enum Bug: CaseIterable {
         case callBeforeCommit, commitWithoutToken, forgetLostAnswers, confirmGivesUp, noCancelAfterRefusal
         case undoAllAtOnce, forgetState, neverOverdue, missSignal
@@ -23,7 +24,7 @@ final class SagaSimulation {
         }
     }
 
-    /// A coordinator's hold on the saga.
+    /// A coordinator's claim on the saga.
     final class Execution {
         var machine: SagaMachine
         let node: Int
@@ -59,7 +60,7 @@ final class SagaSimulation {
     var sent: Set<SagaOperation> = []
     var wrongs: [String] = []
     private(set) var now: Int64 = 0
-    /// How many places there were to crash at.
+    /// The number of possible crash points so far.
     private(set) var points = 0
     private(set) var interventions = 0
     private(set) var skippedSaves = 0
@@ -110,7 +111,7 @@ final class SagaSimulation {
         return Saga("saga", stages: stages)
     }
 
-    /// - Returns: the promises that were broken.
+    /// - Returns: the violated invariants.
     func run() -> [String] {
         for node in nodes.indices { after(0...200) { self.poll(node) } }
         after(0...300) { self.signal() }
@@ -132,7 +133,7 @@ final class SagaSimulation {
         agenda.insert((at, body), at: agenda.firstIndex { $0.at <= at } ?? agenda.count)
     }
 
-    /// A place to crash at.
+    /// Marks a possible crash point, and returns whether to crash here.
     func crashes() -> Bool {
         points += 1
         return points == crashPoint || isFault() && chance(10)

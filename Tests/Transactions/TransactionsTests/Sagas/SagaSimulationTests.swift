@@ -5,7 +5,7 @@ import Testing
 
 struct SagaSimulationTests {
     @Test(arguments: SagaSimulation.Shape.allCases)
-    func `all or nothing is done, whoever crashes wherever`(shape: SagaSimulation.Shape) {
+    func `all or nothing is done, whichever process crashes at any point`(shape: SagaSimulation.Shape) {
         crashEverywhere(in: shape, skipping: .nothing)
     }
 

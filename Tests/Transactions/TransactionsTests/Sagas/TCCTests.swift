@@ -55,7 +55,7 @@ struct TCCTests {
     }
 
     @Test(arguments: [false, true])
-    func `a refused try is cancelled with the others, unless its refusal is final`(isFinal: Bool) async throws {
+    func `a rejected try is cancelled with the others, unless its rejection is final`(isFinal: Bool) async throws {
         let branches = ["a", "b"].map {
             branch($0) { call, _ in if call == "try b" { throw SagaAbort("sold out", isFinal: isFinal) } }
         }
@@ -118,7 +118,7 @@ struct TCCTests {
     }
 
     @Test(arguments: [false, true], [CrashingDatabase.Crash.beforeCommit, .afterCommit])
-    func `behind real barriers it ends whole after a crash at each commit`(refuses: Bool, crash: CrashingDatabase.Crash)
+    func `behind real barriers it is atomic after a crash at each commit`(rejects: Bool, crash: CrashingDatabase.Crash)
         async throws
     {
         for point in 1... {
@@ -128,7 +128,7 @@ struct TCCTests {
             let body: SagaStep<Int>.Body = { _, context in
                 try await bank.transaction { connection in
                     guard try connection.barrier(BranchCall(context)) else { return }
-                    if refuses, context.step == "b" { throw SagaAbort("no") }
+                    if rejects, context.step == "b" { throw SagaAbort("no") }
                     try connection.execute(
                         "INSERT INTO books VALUES (\(context.operation.rawValue + " " + context.step))")
                 }
@@ -152,7 +152,7 @@ struct TCCTests {
                 try $0.decode(at: 0) as String
             }
             #expect(
-                books == (refuses ? ["cancel a", "try a"] : ["confirm a", "confirm b", "try a", "try b"]), "\(point)")
+                books == (rejects ? ["cancel a", "try a"] : ["confirm a", "confirm b", "try a", "try b"]), "\(point)")
             guard lives[0].isDead else { return #expect(point > 5) }
         }
     }

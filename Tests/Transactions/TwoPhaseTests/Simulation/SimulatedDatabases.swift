@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusSQL
 
-/// A rule of the protocol that is broken on the way between the coordinator and its databases.
+/// A violation of the protocol that is injected between the coordinator and its databases.
 enum PlantedBug: CaseIterable {
     case decidesInAnyRun, commitsBeforeTheDecisionIsWritten, takesALostAnswerForARefusal, forgetsDecisionsEarly
     case rollsBackWithoutStrikingOut, neverTakesOver, recoversWithoutTheDecisions, sharesNamesWithOthers

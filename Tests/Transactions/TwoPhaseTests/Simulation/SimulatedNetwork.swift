@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusSQL
 import Dispatch
 
-/// Runs the tasks of all coordinators one at a time, and holds their calls until the simulation lets them go on.
+/// Runs the tasks of all coordinators one at a time, and holds their calls until the simulation releases them.
 final class SimulatedNetwork: TaskExecutor {
     struct Call: Sendable {
         let id: Int
@@ -13,9 +13,9 @@ final class SimulatedNetwork: TaskExecutor {
         let isRepeatable: Bool
         let sender = SimulatedNetwork.process
         let effect: @Sendable () async throws -> any Sendable
-        /// Nil when nobody waits for it any more.
+        /// Nil once no caller is waiting for the call.
         var caller: CheckedContinuation<any Sendable, any Error>?
-        /// Set once it has arrived.
+        /// Set once the call has arrived.
         var answer: Result<any Sendable, any Error>?
     }
 
@@ -48,7 +48,7 @@ final class SimulatedNetwork: TaskExecutor {
         }
     }
 
-    /// Cancelled, a call stays on its way, and its outcome is unknown.
+    /// Makes a call. If it is cancelled, it stays in flight, and its outcome is unknown.
     func call<T: Sendable>(
         _ label: String, to target: Int?, isRepeatable: Bool = true, _ effect: @escaping @Sendable () async throws -> T
     ) async throws -> T {
@@ -68,7 +68,7 @@ final class SimulatedNetwork: TaskExecutor {
         return value
     }
 
-    /// Sends a call that nobody waits for.
+    /// Sends a call without waiting for its response.
     func post(_ label: String, to target: Int?, _ effect: @escaping @Sendable () async throws -> any Sendable) {
         let call = Call(id: nextID(), label: label, target: target, isRepeatable: false, effect: effect)
         calls.withLock { $0.append(call) }

@@ -37,19 +37,19 @@ final class TwoPhaseSimulation {
     private let log: SQLiteDatabase
     private let transfers = Locked<[Transfer]>([])
     private var processes: [Process] = []
-    /// Of 100 steps.
+    /// The number of faults per 100 steps.
     private var faults: Int
-    /// Servers, and nil for the log.
+    /// The unavailable servers; nil stands for the log.
     private var away: [Int?] = []
-    /// How the labels begin of calls that this seed tends to hold up, on their way there or back.
+    /// The label prefixes of the calls whose requests or responses this seed tends to delay.
     private let slow: [String]
     /// The steps for which a call, by its ID, is still held up.
     private var stalls: [Int: Int] = [:]
-    /// The IDs of calls of which a copy is on its way. `unavailable` would falsely promise that they have no effect.
+    /// The IDs of calls with a duplicate in flight. `unavailable` would falsely promise that they have no effect.
     private var duplicated: Set<Int> = []
     private var everDecided: Set<String> = []
 
-    /// - Parameter faults: of 100 steps; nil leaves it to the seed.
+    /// - Parameter faults: per 100 steps; with nil the seed decides.
     init(seed: UInt64, faults: Int? = nil, bug: PlantedBug? = nil) throws {
         (random, self.bug, log) = (SeededRandom(seed: seed), bug, try SQLiteDatabase.inMemory())
         self.faults = faults ?? [3, 8, 20][Int(seed % 3)]
@@ -60,7 +60,7 @@ final class TwoPhaseSimulation {
         }
     }
 
-    /// - Parameter steps: after so many the first coordinator crashes for good, and the second to come back.
+    /// - Parameter steps: after this many, the first coordinator crashes permanently, and the second one restarts.
     /// - Throws: `Broken`.
     func run(steps: Int) async throws {
         defer { log.close() }
@@ -146,7 +146,7 @@ final class TwoPhaseSimulation {
         await network.runTasks()
         stalls = faults > 0 ? stalls.compactMapValues { $0 > 1 ? $0 - 1 : nil } : [:]
         let calls = network.calls.withLock { $0 }.filter { stalls[$0.id] == nil }
-        // What nobody waits for tends to stay on its way, so that it comes late.
+        // Calls without a waiting caller tend to stay in flight, so that they arrive late.
         let awaited = calls.filter { $0.caller != nil }
         let pool = faults > 0 && Int.random(in: 0..<10, using: &random) > 0 ? awaited : calls
         guard let call = pool.randomElement(using: &random) else {
@@ -181,7 +181,7 @@ final class TwoPhaseSimulation {
         }
     }
 
-    /// Lets the call arrive, or its answer.
+    /// Delivers the call, or its response.
     private func deliver(_ call: SimulatedNetwork.Call) async {
         trace.append("\(call.answer == nil ? "to" : "from") \(call.target ?? -1): \(call.label)")
         if let answer = call.answer { return remove(call, answering: answer) }
@@ -231,7 +231,7 @@ final class TwoPhaseSimulation {
         throw Broken(description: "never: \(goal)")
     }
 
-    /// What would be half a transaction after one more fault.
+    /// Checks for states in which one more fault would break atomicity.
     private func checkLog() async throws {
         let rows = try await log.query("SELECT branch FROM apus_two_phase_decisions")
         let decided = try rows.map { try $0.decode(at: 0, as: String.self) }
