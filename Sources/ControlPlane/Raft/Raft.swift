@@ -42,7 +42,7 @@ public struct Raft: Sendable {
     var handedIndex: LogIndex
     var pendingRestore: SnapshotMetadata?
 
-    // A follower: Raft+Following, Raft+Installing.
+    // Follower state: Raft+Following, Raft+Installing.
     /// The log matches the current leader's through this index.
     var matchedIndex = LogIndex.zero
     var acknowledgedIndex = LogIndex.zero
@@ -52,7 +52,7 @@ public struct Raft: Sendable {
     var incoming: IncomingSnapshot?
     var unwrittenChunk: SnapshotChunk?
 
-    // A leader: Raft+Replication, Raft+Transfer.
+    // Leader state: Raft+Replication, Raft+Transfer.
     /// All members in ascending order of id.
     var peers: [Progress] = []
     var firstIndexOfTerm = LogIndex.zero
@@ -108,13 +108,12 @@ public struct Raft: Sendable {
     }
 }
 
-// Inspection.
 extension Raft {
     public var standing: Standing { Standing(role: role, term: term, leader: leader) }
     public var lastIndex: LogIndex { log.lastIndex }
-    /// The first entry that is in memory.
+    /// The index of the first entry that is in memory.
     public var firstIndex: LogIndex { log.firstIndex }
-    /// Everything in the log up to here is on this node's disk.
+    /// The log is on this node's disk through this index.
     public var durableIndex: LogIndex { writes.durableIndex }
     /// The configuration in effect: the last in the log, committed or not (dissertation, section 4.1).
     public var configuration: Configuration { log.configuration }
@@ -123,7 +122,7 @@ extension Raft {
     /// Returns the term of the entry at `index`, or nil if it is compacted or not yet appended.
     public func term(at index: LogIndex) -> Term? { log.term(at: index) }
 
-    /// Entries from `first` on, at most `bytes` of them but at least one; none when `first` is not in the log.
+    /// Returns the entries from `first` on that fit in `bytes`, but at least one; none if `first` is not in the log.
     public func entries(from first: LogIndex, upTo bytes: Int = .max) -> [Entry] {
         guard first >= log.firstIndex, first <= log.lastIndex else { return [] }
         return log.copy(from: first, through: log.last(from: first, through: log.lastIndex, upTo: bytes))

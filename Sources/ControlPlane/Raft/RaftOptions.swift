@@ -22,11 +22,11 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumInflightBytes = 32 << 20
     /// The maximum bytes of uncommitted entries. A leader rejects proposals beyond it.
     public var maximumUncommittedBytes = 64 << 20
-    /// Bytes of entries handed out in `Ready.committed` and not yet applied.
+    /// The maximum bytes of entries that were returned in `Ready.committed` and are not yet applied.
     public var maximumUnappliedBytes = 16 << 20
     /// The maximum bytes of entries in memory. Beyond it, a leader rejects proposals until the log is compacted.
     public var maximumLogBytes = 512 << 20
-    /// Entries kept before a snapshot, so that slow followers need none.
+    /// The number of entries kept before a snapshot's index, so that slow followers can catch up from the log.
     public var trailingEntries = 5_000
     /// The approximate bytes of applied entries to keep in memory; up to twice as many are kept. A leader also keeps
     /// all that a member lacks. If a new leader has already dropped entries that a follower needs, it sends a snapshot.
@@ -42,18 +42,18 @@ public struct RaftOptions: Hashable, Sendable {
 
     /// A copy with the values clamped to their valid ranges.
     var sane: RaftOptions {
-        var sane = self
-        sane.electionTicks = min(max(2, electionTicks), 1 << 20)
-        sane.heartbeatTicks = min(max(1, heartbeatTicks), sane.electionTicks - 1)
-        sane.leaseMarginTicks = min(max(1, leaseMarginTicks), sane.electionTicks)
-        sane.maximumMessageBytes = max(1, maximumMessageBytes)
-        sane.maximumInflightMessages = max(1, maximumInflightMessages)
-        sane.maximumInflightBytes = max(1, maximumInflightBytes)
-        sane.maximumUnappliedBytes = max(1, maximumUnappliedBytes)
-        sane.trailingEntries = max(0, trailingEntries)
-        sane.trailingBytes = max(0, trailingBytes)
-        sane.snapshotChunkBytes = max(1, snapshotChunkBytes)
-        sane.stalledDiskTicks = max(1, stalledDiskTicks)
-        return sane
+        var clamped = self
+        clamped.electionTicks = min(max(2, electionTicks), 1 << 20)
+        clamped.heartbeatTicks = min(max(1, heartbeatTicks), clamped.electionTicks - 1)
+        clamped.leaseMarginTicks = min(max(1, leaseMarginTicks), clamped.electionTicks)
+        clamped.maximumMessageBytes = max(1, maximumMessageBytes)
+        clamped.maximumInflightMessages = max(1, maximumInflightMessages)
+        clamped.maximumInflightBytes = max(1, maximumInflightBytes)
+        clamped.maximumUnappliedBytes = max(1, maximumUnappliedBytes)
+        clamped.trailingEntries = max(0, trailingEntries)
+        clamped.trailingBytes = max(0, trailingBytes)
+        clamped.snapshotChunkBytes = max(1, snapshotChunkBytes)
+        clamped.stalledDiskTicks = max(1, stalledDiskTicks)
+        return clamped
     }
 }

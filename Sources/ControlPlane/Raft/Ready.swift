@@ -1,5 +1,5 @@
 /// The work that a node's owner must do, from `Raft.takeReady()`. The fields may be processed in any order, but the
-/// elements of each field in theirs.
+/// elements of each field must be processed in order.
 ///
 /// The core withholds everything that depends on durability (votes, acknowledgements, its own share of a majority)
 /// until `Raft.persisted(through:)`. So messages are always safe to send immediately, and a leader replicates entries

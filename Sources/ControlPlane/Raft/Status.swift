@@ -6,12 +6,12 @@ public struct Status: Hashable, Sendable {
     public let appliedIndex: LogIndex
     public let firstIndex: LogIndex
     public let lastIndex: LogIndex
-    /// Everything up to here is on this node's disk.
+    /// The log is on this node's disk through this index.
     public let durableIndex: LogIndex
     public let configuration: Configuration
     /// The log index of the configuration; 0 before the first.
     public let configurationIndex: LogIndex
-    /// The newest on disk.
+    /// The newest snapshot on disk.
     public let snapshot: SnapshotMetadata?
     public let logBytes: Int
     public let uncommittedBytes: Int

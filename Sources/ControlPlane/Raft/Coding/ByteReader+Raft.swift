@@ -3,7 +3,7 @@ import ApusPrimitives
 extension ByteReader {
     typealias Failure = ByteReader.Malformed
 
-    /// A number below 2^62.
+    /// Reads a number below 2^62.
     mutating func readNumber(_ what: String) throws(Failure) -> UInt64 {
         let start = offset
         let value = try readVariable(UInt64.self)
@@ -51,7 +51,7 @@ extension ByteReader {
         return tag
     }
 
-    /// Nodes in ascending order.
+    /// Reads node IDs, which must be in ascending order.
     mutating func readNodes() throws(Failure) -> [NodeID] {
         var nodes: [NodeID] = []
         let count = try readCount()

@@ -8,7 +8,7 @@ public protocol RaftCodable: Sendable {
     /// Writes the value without its version.
     func write(to writer: inout ByteWriter)
 
-    /// Reads what `write(to:)` wrote, of version 1.
+    /// Reads the output of `write(to:)`, in format version 1.
     init(reading reader: inout ByteReader) throws(ByteReader.Malformed)
 }
 

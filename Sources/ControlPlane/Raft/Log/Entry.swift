@@ -5,7 +5,7 @@ public struct Entry: Hashable, Sendable {
     public enum Payload: Hashable, Sendable {
         /// The no-op that a new leader appends to learn the commit index (Raft, section 8).
         case empty
-        /// A command for the state machine; the core never looks into it.
+        /// A command for the state machine, which is opaque to the core.
         case command(Bytes)
         /// The new membership, effective as soon as the entry is in a node's log (dissertation, section 4.1). `context`
         /// is application data, such as the addresses of new members.
@@ -34,6 +34,6 @@ public struct Entry: Hashable, Sendable {
         }
     }
 
-    /// Bytes in memory beside the payload.
+    /// The bytes that an entry occupies in memory apart from its payload.
     static let overhead = 64
 }

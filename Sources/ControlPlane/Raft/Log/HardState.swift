@@ -1,7 +1,7 @@
 /// The state that must survive a restart, apart from the log (Raft, figure 2, "persistent state").
 public struct HardState: Hashable, Sendable {
     public var term: Term
-    /// Whom this node voted for in `term`.
+    /// The node that this node voted for in `term`.
     public var votedFor: NodeID?
     /// Not needed for safety: it lets a restarted node apply committed entries immediately.
     public var commitIndex: LogIndex

@@ -1,4 +1,4 @@
-/// What a node has on disk when it starts.
+/// The state that a node has on disk when it starts.
 public struct PersistentState: Hashable, Sendable {
     public var hardState: HardState
     /// The metadata of the newest snapshot. The caller stores its contents.

@@ -13,9 +13,9 @@ enum Quorum {
     static func agreed(_ values: UnsafeMutableBufferPointer<UInt64>) -> UInt64 {
         guard !values.isEmpty else { return .max }
         // Insertion sort, because there are seldom more than seven values.
-        for place in 1..<max(1, values.count) {
-            let value = values[place]
-            var hole = place
+        for position in 1..<max(1, values.count) {
+            let value = values[position]
+            var hole = position
             while hole > 0, values[hole - 1] > value {
                 values[hole] = values[hole - 1]
                 hole -= 1
@@ -30,8 +30,8 @@ enum Quorum {
         withUnsafeTemporaryAllocation(of: UInt64.self, capacity: max(1, peers.count)) { buffer in
             func half(_ belongs: (Progress) -> Bool) -> UInt64 {
                 var count = 0
-                for place in peers.indices where belongs(peers[place]) {
-                    buffer.initializeElement(at: count, to: value(peers[place]))
+                for position in peers.indices where belongs(peers[position]) {
+                    buffer.initializeElement(at: count, to: value(peers[position]))
                     count += 1
                 }
                 return agreed(UnsafeMutableBufferPointer(rebasing: buffer[..<count]))
@@ -43,16 +43,16 @@ enum Quorum {
     static func verdict(of voters: [NodeID], _ vote: (NodeID) -> Bool?) -> Verdict {
         guard !voters.isEmpty else { return .won }
         var granted = 0
-        var refused = 0
+        var denied = 0
         for voter in voters {
             switch vote(voter) {
             case true?: granted += 1
-            case false?: refused += 1
+            case false?: denied += 1
             case nil: break
             }
         }
         if granted >= majority(of: voters.count) { return .won }
-        return voters.count - refused < majority(of: voters.count) ? .lost : .pending
+        return voters.count - denied < majority(of: voters.count) ? .lost : .pending
     }
 
     static func verdict(of configuration: Configuration, _ vote: (NodeID) -> Bool?) -> Verdict {

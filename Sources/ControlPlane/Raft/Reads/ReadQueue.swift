@@ -1,6 +1,6 @@
 import DequeModule
 
-/// Batches pending linearizable reads. A leader's wait for a heartbeat round, and a follower's for the leader.
+/// Batches pending linearizable reads. On a leader they wait for a heartbeat round, and on a follower for the leader.
 struct ReadQueue: Sendable {
     enum Origin: Hashable, Sendable {
         case here(ReadID)
@@ -101,9 +101,9 @@ struct ReadQueue: Sendable {
     }
 
     mutating func answered(_ ticket: ReadID) -> [ReadID] {
-        guard let place = forwarded.firstIndex(where: { $0.ticket == ticket }) else { return [] }
-        count -= forwarded[place].reads.count
-        return forwarded.remove(at: place).reads
+        guard let position = forwarded.firstIndex(where: { $0.ticket == ticket }) else { return [] }
+        count -= forwarded[position].reads.count
+        return forwarded.remove(at: position).reads
     }
 
     mutating func expire(before tick: UInt64) -> [ReadID] {

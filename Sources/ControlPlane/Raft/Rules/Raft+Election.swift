@@ -25,9 +25,9 @@ extension Raft {
     /// A voter may have to campaign until its removal is committed, because it may be the only node with that entry.
     /// Its own vote does not count (dissertation, section 4.2.2).
     private var isNeededAsVoter: Bool {
-        let place = log.configurationIndex
+        let configurationIndex = log.configurationIndex
         return configuration.isVoter(id)
-            || place > commitIndex && log.configuration(at: place.previous).isVoter(id)
+            || configurationIndex > commitIndex && log.configuration(at: configurationIndex.previous).isVoter(id)
     }
 
     /// Whether this node withholds its vote because it is, or has, a live leader (dissertation, section 4.2.3).
@@ -144,7 +144,7 @@ extension Raft {
         send(.preVote(granted: granted), to: message.from, in: granted ? message.term : term)
     }
 
-    /// Raft, end of section 5.4.1.
+    /// Returns whether the candidate's log is at least as up to date as this one (Raft, end of section 5.4.1).
     private func isUpToDate(lastIndex: LogIndex, lastTerm: Term) -> Bool {
         (lastTerm, lastIndex) >= (log.lastTerm, log.lastIndex)
     }

@@ -66,7 +66,7 @@ extension Raft {
     /// sends the commit index to the others, and asks one of them to campaign.
     private mutating func leaveLeadership() {
         isReplicationDue = true
-        for place in peers.indices { peers[place].isProbeSent = false }
+        for position in peers.indices { peers[position].isProbeSent = false }
         replicate()
         if let heir { send(.timeoutNow, to: heir) }
         becomeFollower(in: term, leader: nil)

@@ -1,4 +1,3 @@
-// Outputs.
 extension Raft {
     /// Whether `takeReady()` has any work to return.
     public var hasReady: Bool {
@@ -37,7 +36,7 @@ extension Raft {
         return ready
     }
 
-    /// The state machine has applied everything up to `index`.
+    /// Reports that the state machine has applied all entries through `index`.
     public mutating func applied(through index: LogIndex) {
         guard index <= handedIndex else { return }
         appliedIndex = max(appliedIndex, index)
@@ -47,7 +46,7 @@ extension Raft {
     private mutating func takeRestore() -> SnapshotMetadata? {
         guard let restore = pendingRestore else { return nil }
         pendingRestore = nil
-        // A newer one may be on its way to the disk already; it comes next.
+        // A newer snapshot may already be being written. It is restored after this one.
         handedIndex = max(handedIndex, restore.index)
         return restore
     }

@@ -68,47 +68,47 @@ extension Raft {
         guard isReplicationDue else { return }
         isReplicationDue = false
         guard role == .leader else { return }
-        for place in peers.indices where peers[place].id != id { replicate(to: place) }
+        for position in peers.indices where peers[position].id != id { replicate(to: position) }
     }
 
-    private mutating func replicate(to place: Int) {
-        switch peers[place].state {
+    private mutating func replicate(to position: Int) {
+        switch peers[position].state {
         case .snapshot: break
         case .probe:
-            if !peers[place].isProbeSent { peers[place].isProbeSent = sendAppend(to: place) }
+            if !peers[position].isProbeSent { peers[position].isProbeSent = sendAppend(to: position) }
         case .replicate:
-            while peers[place].nextIndex <= log.lastIndex, !peers[place].isWindowFull(options) {
-                guard sendAppend(to: place) else { return }
+            while peers[position].nextIndex <= log.lastIndex, !peers[position].isWindowFull(options) {
+                guard sendAppend(to: position) else { return }
             }
             // No entries can be sent, but the follower still needs the new commit index.
-            if peers[place].sentCommit < commitIndex { sendAppend(to: place, isEmpty: true) }
+            if peers[position].sentCommit < commitIndex { sendAppend(to: position, isEmpty: true) }
         }
     }
 
     /// Sends an append from `nextIndex`. If the preceding entry is compacted, starts a snapshot and returns false.
     @discardableResult
-    private mutating func sendAppend(to place: Int, isEmpty: Bool = false) -> Bool {
-        let next = peers[place].nextIndex
+    private mutating func sendAppend(to position: Int, isEmpty: Bool = false) -> Bool {
+        let next = peers[position].nextIndex
         let previous = next.previous
         guard let previousTerm = log.term(at: previous) else {
-            startSnapshot(to: place)
+            startSnapshot(to: position)
             return false
         }
         var entries: [Entry] = []
         if !isEmpty, next <= log.lastIndex {
             let last = log.last(from: next, through: log.lastIndex, upTo: options.maximumMessageBytes)
             entries = log.slice(from: next, through: last)
-            if peers[place].isReplicating {
-                peers[place].sent(through: last, bytes: log.bytes(after: previous, through: last))
+            if peers[position].isReplicating {
+                peers[position].sent(through: last, bytes: log.bytes(after: previous, through: last))
             } else {
-                peers[place].probedIndex = last
+                peers[position].probedIndex = last
             }
         }
-        peers[place].sentCommit = max(peers[place].sentCommit, commitIndex)
+        peers[position].sentCommit = max(peers[position].sentCommit, commitIndex)
         send(
             .append(
                 previousIndex: previous, previousTerm: previousTerm, entries: entries, commitIndex: commitIndex),
-            to: peers[place].id)
+            to: peers[position].id)
         return true
     }
 
@@ -124,68 +124,68 @@ extension Raft {
     // MARK: Responses
 
     mutating func appendAccepted(by follower: NodeID, lastIndex: LogIndex) {
-        guard role == .leader, let place = place(of: follower), lastIndex <= log.lastIndex else { return }
-        peers[place].isRecentlyActive = true
-        let isNews = lastIndex > peers[place].matchIndex
-        peers[place].accepted(lastIndex)
-        switch peers[place].state {
-        case .probe: peers[place].replicate()
+        guard role == .leader, let position = place(of: follower), lastIndex <= log.lastIndex else { return }
+        peers[position].isRecentlyActive = true
+        let hasAdvanced = lastIndex > peers[position].matchIndex
+        peers[position].accepted(lastIndex)
+        switch peers[position].state {
+        case .probe: peers[position].replicate()
         case .replicate: break
-        case .snapshot: if peers[place].matchIndex >= log.compactedIndex { peers[place].replicate() }
+        case .snapshot: if peers[position].matchIndex >= log.compactedIndex { peers[position].replicate() }
         }
         isReplicationDue = true
-        guard isNews else { return }
+        guard hasAdvanced else { return }
         advanceCommit()
         finishTransferIfReady()
     }
 
     /// Uses the follower's hint to skip all entries that cannot match (Raft, end of section 5.3).
     mutating func appendRejected(by follower: NodeID, rejectedIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term) {
-        guard role == .leader, let place = place(of: follower) else { return }
-        peers[place].isRecentlyActive = true
-        switch peers[place].state {
+        guard role == .leader, let position = place(of: follower) else { return }
+        peers[position].isRecentlyActive = true
+        switch peers[position].state {
         case .snapshot: return
         // Ignore the rejection of an older probe.
-        case .probe: guard peers[place].nextIndex.previous == rejectedIndex else { return }
-        case .replicate: guard rejectedIndex > peers[place].matchIndex else { return }
+        case .probe: guard peers[position].nextIndex.previous == rejectedIndex else { return }
+        case .replicate: guard rejectedIndex > peers[position].matchIndex else { return }
         }
-        let meeting = log.lastPlace(upTo: min(hintIndex, rejectedIndex.previous), notAfter: hintTerm)
-        peers[place].probe(from: meeting.next)
+        let lastMatch = log.lastPlace(upTo: min(hintIndex, rejectedIndex.previous), notAfter: hintTerm)
+        peers[position].probe(from: lastMatch.next)
         isReplicationDue = true
     }
 
     mutating func heartbeatAnswered(by follower: NodeID, round: UInt64) {
-        guard role == .leader, let place = place(of: follower), round <= reads.round else { return }
-        peers[place].isRecentlyActive = true
-        peers[place].answeredRound = max(peers[place].answeredRound, round)
-        nudge(place)
+        guard role == .leader, let position = place(of: follower), round <= reads.round else { return }
+        peers[position].isRecentlyActive = true
+        peers[position].answeredRound = max(peers[position].answeredRound, round)
+        nudge(position)
         roundsAnswered()
     }
 
     /// The follower is alive, so if it makes no progress, an append or its response may have been lost.
-    private mutating func nudge(_ place: Int) {
-        let match = peers[place].matchIndex
-        let isStuck = peers[place].matchAtHeartbeat == match
-        peers[place].matchAtHeartbeat = match
-        if isStuck || !peers[place].isReplicating { askAgain(place) }
+    private mutating func nudge(_ position: Int) {
+        let match = peers[position].matchIndex
+        let isStuck = peers[position].matchAtHeartbeat == match
+        peers[position].matchAtHeartbeat = match
+        if isStuck || !peers[position].isReplicating { askAgain(position) }
     }
 
     /// Resends the probe, or sends an empty append if any entries are unacknowledged.
-    mutating func askAgain(_ place: Int) {
-        switch peers[place].state {
+    mutating func askAgain(_ position: Int) {
+        switch peers[position].state {
         case .snapshot: break
         case .probe:
-            peers[place].isProbeSent = false
+            peers[position].isProbeSent = false
             isReplicationDue = true
         case .replicate:
-            if peers[place].nextIndex > peers[place].matchIndex.next { sendAppend(to: place, isEmpty: true) }
+            if peers[position].nextIndex > peers[position].matchIndex.next { sendAppend(to: position, isEmpty: true) }
         }
     }
 
     /// Reports that the connection to `id` was lost, along with any messages in flight.
     public mutating func peerUnreachable(_ id: NodeID) {
-        guard role == .leader, let place = place(of: id), peers[place].isReplicating else { return }
-        peers[place].probe(from: .zero)
+        guard role == .leader, let position = place(of: id), peers[position].isReplicating else { return }
+        peers[position].probe(from: .zero)
     }
 
     func place(of id: NodeID) -> Int? { peers.firstIndex { $0.id == id } }
@@ -205,10 +205,10 @@ extension Raft {
 
     /// Counts the leader's own durable entries towards the majority, like a follower's acknowledgement.
     mutating func ownEntriesPersisted() {
-        guard role == .leader, let place = place(of: id) else { return }
+        guard role == .leader, let position = place(of: id) else { return }
         let match = min(writes.durableIndex, log.lastIndex)
-        guard match > peers[place].matchIndex else { return }
-        peers[place].accepted(match)
+        guard match > peers[position].matchIndex else { return }
+        peers[position].accepted(match)
         advanceCommit()
     }
 }

@@ -43,33 +43,33 @@ extension Raft {
 
     // MARK: Sending
 
-    mutating func startSnapshot(to place: Int) {
+    mutating func startSnapshot(to position: Int) {
         guard let snapshot, snapshot.index >= log.compactedIndex, snapshot.index > .zero else {
             needsSnapshot = appliedIndex > snapshot?.index ?? .zero
             return
         }
-        peers[place].send(SnapshotTransfer(snapshot: snapshot))
-        requestChunk(for: place)
+        peers[position].send(SnapshotTransfer(snapshot: snapshot))
+        requestChunk(for: position)
     }
 
-    private mutating func requestChunk(for place: Int) {
-        guard var transfer = peers[place].transfer else { return }
+    private mutating func requestChunk(for position: Int) {
+        guard var transfer = peers[position].transfer else { return }
         transfer.stage = .reading
         transfer.ticks = 0
-        peers[place].state = .snapshot(transfer)
+        peers[position].state = .snapshot(transfer)
         chunkRequests.append(
             Ready.ChunkRequest(
-                to: peers[place].id, snapshot: transfer.snapshot, offset: transfer.offset,
+                to: peers[position].id, snapshot: transfer.snapshot, offset: transfer.offset,
                 maximumBytes: options.snapshotChunkBytes))
     }
 
     /// Supplies the chunk that `request` asked for. `isLast` is true at the end of the file.
     public mutating func chunkRead(_ request: Ready.ChunkRequest, bytes: Bytes, isLast: Bool) {
-        guard let place = place(asking: request), var transfer = peers[place].transfer, isLast || !bytes.isEmpty
+        guard let position = place(asking: request), var transfer = peers[position].transfer, isLast || !bytes.isEmpty
         else { return }
         transfer.stage = .sent
         transfer.ticks = 0
-        peers[place].state = .snapshot(transfer)
+        peers[position].state = .snapshot(transfer)
         let chunk = SnapshotChunk(
             snapshot: transfer.snapshot, source: id, offset: transfer.offset, bytes: bytes, isLast: isLast)
         send(.snapshot(chunk), to: request.to)
@@ -77,38 +77,38 @@ extension Raft {
 
     /// Reports that the file is missing, corrupt or too short. The follower is probed again.
     public mutating func chunkUnavailable(_ request: Ready.ChunkRequest) {
-        guard let place = place(asking: request) else { return }
-        peers[place].probe(from: .zero)
+        guard let position = place(asking: request) else { return }
+        peers[position].probe(from: .zero)
         // Wait for the follower's next response, so that an unreadable file is not requested in a tight loop.
-        peers[place].isProbeSent = true
+        peers[position].isProbeSent = true
     }
 
     /// Returns the position in `peers` of the member whose transfer waits for exactly this chunk.
     private func place(asking request: Ready.ChunkRequest) -> Int? {
-        guard role == .leader, let place = place(of: request.to), let transfer = peers[place].transfer,
+        guard role == .leader, let position = place(of: request.to), let transfer = peers[position].transfer,
             case .reading = transfer.stage, transfer.snapshot == request.snapshot, transfer.offset == request.offset
         else { return nil }
-        return place
+        return position
     }
 
     /// Continues at the follower's offset, which may jump forwards or backwards after either side restarts.
     mutating func snapshotProgressed(at follower: NodeID, index: LogIndex, nextOffset: UInt64) {
-        guard role == .leader, let place = place(of: follower) else { return }
-        peers[place].isRecentlyActive = true
-        guard var transfer = peers[place].transfer, transfer.snapshot.index == index, transfer.offset != nextOffset
+        guard role == .leader, let position = place(of: follower) else { return }
+        peers[position].isRecentlyActive = true
+        guard var transfer = peers[position].transfer, transfer.snapshot.index == index, transfer.offset != nextOffset
         else { return }
         transfer.offset = nextOffset
-        peers[place].state = .snapshot(transfer)
-        requestChunk(for: place)
+        peers[position].state = .snapshot(transfer)
+        requestChunk(for: position)
     }
 
     /// Resends a chunk that is unacknowledged for `electionTicks`.
     mutating func tickSnapshotTransfers() {
-        for place in peers.indices {
-            guard var transfer = peers[place].transfer else { continue }
+        for position in peers.indices {
+            guard var transfer = peers[position].transfer else { continue }
             transfer.ticks += 1
-            peers[place].state = .snapshot(transfer)
-            if transfer.ticks >= options.electionTicks { requestChunk(for: place) }
+            peers[position].state = .snapshot(transfer)
+            if transfer.ticks >= options.electionTicks { requestChunk(for: position) }
         }
     }
 }

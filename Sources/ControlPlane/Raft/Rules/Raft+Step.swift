@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-// Messages, and what they do to the term (Raft, section 5.1).
+// Message dispatch and term updates (Raft, section 5.1).
 extension Raft {
     /// Processes a message. Stale, duplicated, misaddressed and malformed messages are harmless.
     public mutating func step(_ message: Message) {

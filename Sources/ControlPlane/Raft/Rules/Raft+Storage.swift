@@ -29,7 +29,7 @@ extension Raft {
         }
     }
 
-    /// Every write up to `sequence` is on disk. What waited for them is in the next `Ready`.
+    /// Reports that all writes through `sequence` are on disk. The next `Ready` has the work that waited for them.
     public mutating func persisted(through sequence: UInt64) {
         guard sequence > writes.persistedSequence, sequence < writes.nextSequence else { return }
         let wasVoteDurable = isVoteDurable

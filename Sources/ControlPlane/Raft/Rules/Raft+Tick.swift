@@ -1,4 +1,3 @@
-// Time, in ticks.
 extension Raft {
     /// Advances time by one tick, the unit of all `…Ticks` options.
     public mutating func tick() {
@@ -37,10 +36,10 @@ extension Raft {
     /// Returns whether a majority responded since the last check, and resets the flags (dissertation, section 6.2).
     private mutating func hasActiveQuorum() -> Bool {
         let active = Quorum.agreed(peers) { $0.id == id || $0.isRecentlyActive ? 1 : 0 }
-        for place in peers.indices {
+        for position in peers.indices {
             // Abandon the transfer, so that a dead follower does not pin a snapshot file.
-            if !peers[place].isRecentlyActive, peers[place].transfer != nil { peers[place].probe(from: .zero) }
-            peers[place].isRecentlyActive = false
+            if !peers[position].isRecentlyActive, peers[position].transfer != nil { peers[position].probe(from: .zero) }
+            peers[position].isRecentlyActive = false
         }
         return active >= 1
     }

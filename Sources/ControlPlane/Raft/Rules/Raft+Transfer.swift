@@ -7,19 +7,19 @@ extension Raft {
         guard role == .leader else {
             throw Refusal(.notLeader, "only the leader can transfer leadership", leader: leader)
         }
-        guard target != id, configuration.voters.contains(target), let place = place(of: target) else {
+        guard target != id, configuration.voters.contains(target), let position = place(of: target) else {
             throw Refusal(.invalid, "node \(target) cannot become leader: it is not another voter", leader: id)
         }
         guard transferTarget != target else { return }
         transferTarget = target
         transferElapsed = 0
-        askAgain(place)
+        askAgain(position)
         finishTransferIfReady()
     }
 
     /// Sends `timeoutNow` once the target has the whole log, and so can win the election.
     mutating func finishTransferIfReady() {
-        guard let transferTarget, let place = place(of: transferTarget), peers[place].matchIndex == log.lastIndex
+        guard let transferTarget, let position = place(of: transferTarget), peers[position].matchIndex == log.lastIndex
         else { return }
         reads.isLeaseForfeited = true
         send(.timeoutNow, to: transferTarget)

@@ -1,6 +1,6 @@
 /// The log position and membership of a snapshot.
 public struct SnapshotMetadata: Hashable, Sendable {
-    /// The last entry whose effect the snapshot has.
+    /// The index of the last entry that the snapshot includes.
     public let index: LogIndex
     /// The term of that entry.
     public let term: Term
