@@ -32,7 +32,7 @@ struct MemberBook: Hashable, Sendable {
         members[id].map { Member(id, at: $0) }
     }
 
-    /// In ascending order of id.
+    /// The members in ascending order of ID.
     var sorted: [Member] {
         members.sorted { $0.key < $1.key }.map { Member($0.key, at: $0.value) }
     }

@@ -13,7 +13,7 @@ public struct NodeError: Error, Sendable {
 
         /// The cluster has no leader; a majority may be down.
         public static let noLeader = Code(rawValue: "no leader")
-        /// Only the leader can do this; `leader` says who that is.
+        /// Only the leader can serve this request; `leader` names it.
         public static let notLeader = Code(rawValue: "not leader")
         /// No result within the configured time.
         public static let timeout = Code(rawValue: "timeout")
@@ -44,7 +44,7 @@ public struct NodeError: Error, Sendable {
     }
 
     public var code: Code
-    /// Human-readable.
+    /// A human-readable description.
     public var message: String
     public var retry: RetryAdvice
     /// The request was a write with an unknown outcome: it may have taken effect, or still may. Check before you retry,
@@ -81,16 +81,15 @@ extension NodeError {
     /// The error for `async` callers.
     var thrown: any Error { code == .cancelled ? CancellationError() : self }
 
-    /// Converts a rejection from the Raft core.
-    init(_ refusal: Refusal, leader: Member?) {
+    init(_ rejection: Refusal, leader: Member?) {
         let soon = RetryAdvice.after(.milliseconds(100))
-        switch refusal.code {
-        case .noLeader: self.init(.noLeader, refusal.message, retry: soon)
-        case .notLeader: self.init(.notLeader, refusal.message, retry: soon, leader: leader)
-        case .transferring, .changeUnderWay: self.init(.changeUnderWay, refusal.message, retry: soon, leader: leader)
-        case .busy: self.init(.overloaded, refusal.message, retry: soon)
-        case .storage: self.init(.noSpace, refusal.message, retry: .after(.seconds(1)))
-        default: self.init(.invalidRequest, refusal.message)
+        switch rejection.code {
+        case .noLeader: self.init(.noLeader, rejection.message, retry: soon)
+        case .notLeader: self.init(.notLeader, rejection.message, retry: soon, leader: leader)
+        case .transferring, .changeUnderWay: self.init(.changeUnderWay, rejection.message, retry: soon, leader: leader)
+        case .busy: self.init(.overloaded, rejection.message, retry: soon)
+        case .storage: self.init(.noSpace, rejection.message, retry: .after(.seconds(1)))
+        default: self.init(.invalidRequest, rejection.message)
         }
     }
 }

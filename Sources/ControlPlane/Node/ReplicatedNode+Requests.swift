@@ -4,7 +4,7 @@ public import ApusRaft
 extension ReplicatedNode {
     /// Proposes a command. Waits for a leader if necessary, and until the command is applied on this node.
     ///
-    /// - Returns: what `StateMachine.apply` returned here.
+    /// - Returns: the result of `StateMachine.apply` on this node.
     /// - Throws: `NodeError`; `CancellationError` when the task is cancelled: the command may still take effect.
     public func propose(_ command: some Collection<UInt8> & Sendable) async throws -> Machine.Answer {
         try check(command.count)
@@ -105,7 +105,7 @@ extension ReplicatedNode {
 
     /// Reads the state of this node, which may be stale by any amount.
     ///
-    /// - Throws: `NodeError`: `.overloaded`, `.stopped` or what the node ended with; `CancellationError`.
+    /// - Throws: `NodeError`: `.overloaded`, `.stopped` or the error that stopped the node; `CancellationError`.
     public func readLocally<Value: Sendable>(_ body: @escaping @Sendable (Machine) -> Value) async throws -> Value {
         try await see(nil, body)
     }
@@ -132,7 +132,7 @@ extension ReplicatedNode {
         }
     }
 
-    /// As `askLeader(_:then:)`.
+    /// The async form of `askLeader(_:then:)`.
     ///
     /// - Throws: `NodeError`, `CancellationError`.
     public func askLeader(_ request: [UInt8]) async throws -> [UInt8] {

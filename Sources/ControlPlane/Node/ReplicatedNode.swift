@@ -37,7 +37,7 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
     /// - Parameters:
     ///   - id: unique, and never reused after the node's data is lost.
     ///   - machine: the state before the first command; the same on every node.
-    ///   - beginning: how this node came to its cluster; the same at every start.
+    ///   - beginning: whether this node founded or joined its cluster; the same at every start.
     ///   - storage: the node's persistent data.
     ///   - observer: notified of what the node does; the node retains it.
     ///   - eventLoop: runs the node and the state machine; by default one of the process's.
@@ -92,7 +92,7 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
         await handOver()
     }
 
-    /// A leader that stops transfers leadership first, so that nobody has to wait for an election.
+    /// Transfers leadership before a shutdown, so that clients do not have to wait for an election.
     private func handOver() async {
         guard case .every(let tick) = settings.ticks, !Task.isCancelled, standing.role == .leader else { return }
         let others = (try? await status)?.raft.peers.filter { $0.id != id && $0.isRecentlyActive } ?? []
@@ -208,13 +208,13 @@ extension ReplicatedNode {
     /// The node's role, as of its last round.
     public var standing: Standing { shared.withLock { $0.standing } }
 
-    /// One tick of the clock, with `.byHand`.
+    /// Advances the node's clock by one tick. Use it with `NodeSettings.Ticks.byHand`.
     public func tick() {
         inbox.add { $0.tick() }
     }
 }
 
-/// How a node came to its cluster.
+/// Whether a node founded its cluster or joined it later.
 public enum Beginning: Sendable {
     /// A founding member; all of them pass the same list.
     case founding([Member])

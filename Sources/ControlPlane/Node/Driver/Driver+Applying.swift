@@ -2,7 +2,6 @@ import ApusPrimitives
 import ApusRaft
 import NIOCore
 
-/// Committed entries that wait to be applied.
 struct CommittedEntries {
     private var batches: [[Entry]] = []
     private var offset = 0

@@ -22,7 +22,7 @@ extension Driver {
         guard !unsentAsks.isEmpty, let leader = raft.standing.leader else { return }
         let waiting = unsentAsks
         unsentAsks = []
-        for (place, ask) in waiting.enumerated() {
+        for (position, ask) in waiting.enumerated() {
             nextAskNumber &+= 1
             ask.number = nextAskNumber
             ask.target = leader
@@ -34,7 +34,7 @@ extension Driver {
             } else if !transport.send(call) {
                 sentAsks[ask.number] = nil
                 ask.target = nil
-                unsentAsks += waiting[place...]
+                unsentAsks += waiting[position...]
                 return
             }
         }
@@ -133,7 +133,8 @@ extension Driver {
         endAsks("the connection to the leader was lost before it responded") { $0.target == peer }
     }
 
-    /// A removed peer can no longer respond, so requests that asked it for completed removals succeed here.
+    /// Completes the requests sent to a removed peer, which can no longer respond. Those that only asked for removals
+    /// that are now applied succeed, and the rest fail.
     func askedIsRemoved(_ peer: NodeID) {
         for ask in sentAsks.values.sorted(by: { $0.number < $1.number }) {
             guard ask.target == peer, ask.kind == .change, let changes = try? MemberChange.decode(ask.request),

@@ -102,8 +102,8 @@ extension Driver {
     func updatePeers() {
         let members = raft.configuration.members
         // A lagging node must be able to respond to a leader that its own log does not list yet.
-        let strangers = callers.filter { !members.contains($0) && !book.removed.contains($0) }
-        let reachable = members.isEmpty ? known.sorted : (members + strangers).compactMap { known[$0] }
+        let nonMembers = callers.filter { !members.contains($0) && !book.removed.contains($0) }
+        let reachable = members.isEmpty ? known.sorted : (members + nonMembers).compactMap { known[$0] }
         let others = reachable.filter { $0.id != id }
         guard others != peers || book.removed != removedPeers else { return }
         peers = others

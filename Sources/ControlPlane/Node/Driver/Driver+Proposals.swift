@@ -61,11 +61,11 @@ extension Driver {
     }
 
     /// Fails the batch and returns true if the rejection is final. Otherwise the batch stays queued.
-    private func refused(_ batch: [ProposalWaiter], _ refusal: Refusal) -> Bool {
-        switch refusal.code {
+    private func refused(_ batch: [ProposalWaiter], _ rejection: Refusal) -> Bool {
+        switch rejection.code {
         case .storage, .invalid:
             queue.removeFirst(batch.count)
-            let error = NodeError(refusal, leader: leader)
+            let error = NodeError(rejection, leader: leader)
             for waiter in batch { finish(waiter) { $0.fail(error) } }
             return true
         default:
@@ -117,13 +117,13 @@ extension Driver {
 
     /// Resends forwarded proposals that were not applied within two election timeouts.
     func repeatProposals() {
-        let patience = UInt64(2 * settings.raft.electionTicks)
-        guard now > patience, raft.standing.leader != nil else { return }
-        if case .opening(let id, let since) = session, since + patience <= now {
+        let timeout = UInt64(2 * settings.raft.electionTicks)
+        guard now > timeout, raft.standing.leader != nil else { return }
+        if case .opening(let id, let since) = session, since + timeout <= now {
             proposeSession(id)
         }
-        if raft.standing.role != .leader, let first = outstanding.first, first.sentAt + patience <= now {
-            _ = repeatProposals(sentBefore: now - patience + 1)
+        if raft.standing.role != .leader, let first = outstanding.first, first.sentAt + timeout <= now {
+            _ = repeatProposals(sentBefore: now - timeout + 1)
         }
     }
 

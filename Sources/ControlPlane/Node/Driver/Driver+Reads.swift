@@ -106,8 +106,8 @@ extension Driver {
     }
 
     func expireReads() {
-        let patience = UInt64(settings.raft.electionTicks)
-        for group in askedReads where group.sentAt + patience <= now { refused(group.id) }
+        let timeout = UInt64(settings.raft.electionTicks)
+        for group in askedReads where group.sentAt + timeout <= now { refused(group.id) }
         repeatReads()
         let late =
             freshReads.filter { $0.deadline <= now } + confirmedReads.flatMap(\.waiters).filter { $0.deadline <= now }

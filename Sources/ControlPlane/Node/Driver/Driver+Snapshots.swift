@@ -177,10 +177,10 @@ struct NodeImage: Sendable {
             var isLast = false
             var input = SnapshotInput {
                 if isLast { return nil }
-                let piece = try storage.readSnapshot(metadata, at: offset, maximumBytes: 256 << 10)
-                offset += UInt64(piece.bytes.count)
-                isLast = piece.isLast
-                return piece.bytes.array
+                let chunk = try storage.readSnapshot(metadata, at: offset, maximumBytes: 256 << 10)
+                offset += UInt64(chunk.bytes.count)
+                isLast = chunk.isLast
+                return chunk.bytes.array
             }
             let image = try NodeImage(from: &input)
             let machine = try restore(&input)

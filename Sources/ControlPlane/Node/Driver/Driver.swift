@@ -22,7 +22,7 @@ final class Driver {
 
     var raft: Raft
     var random: SeededRandom
-    /// Ticks so far.
+    /// The number of ticks so far.
     var now: UInt64 = 0
     var isEnded = false
     /// The requests completed since the last `inbox.take`.
@@ -78,7 +78,7 @@ final class Driver {
 
     // Snapshots.
     var bytesSinceSnapshot = 0
-    /// The size of the last one that was taken here; 0 for none.
+    /// The size of the last snapshot that this node took, or 0.
     var snapshotBytes = 0
     var isTakingSnapshot = false
     /// The earliest tick for a snapshot on behalf of a follower.
@@ -137,7 +137,7 @@ final class Driver {
     /// The number of rounds before the driver yields the event loop.
     private static let roundsPerTurn = 16
 
-    /// Processes the inbox until it is empty, or for `roundsPerTurn` rounds.
+    /// Processes the inbox until it is empty, or for `roundsPerDrain` rounds.
     func drain() {
         for _ in 0..<Self.roundsPerTurn {
             if isEnded { return }
@@ -207,7 +207,7 @@ final class Driver {
         if standing.leader != nil { leaderChanged() }
     }
 
-    /// Runs `body` in a later turn of the event loop.
+    /// Runs `body` in a later iteration of the event loop.
     func later(_ body: @escaping (Driver) -> Void) {
         let driver = NIOLoopBound((self, body), eventLoop: eventLoop)
         eventLoop.execute { driver.value.1(driver.value.0) }
@@ -225,7 +225,6 @@ final class Driver {
         }
     }
 
-    /// Stops the node because of a fatal error.
     func fail(_ error: NodeError) {
         if isEnded { return }
         logger.critical("the node stops", metadata: ["node": "\(id)", "error": "\(error)"])

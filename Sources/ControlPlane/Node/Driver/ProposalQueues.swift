@@ -1,6 +1,6 @@
 import DequeModule
 
-/// Proposals in the order in which they came.
+/// Proposals in order of arrival.
 struct WaiterQueue {
     private var waiters: Deque<ProposalWaiter> = []
 

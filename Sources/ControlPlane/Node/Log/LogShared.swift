@@ -50,10 +50,10 @@ final class LogShared: Sendable {
         }
     }
 
-    func add(_ write: Write, bytes: Int, _ answer: @escaping LogAnswer) throws(RaftLogError) {
+    func add(_ write: Write, bytes: Int, _ completion: @escaping LogAnswer) throws(RaftLogError) {
         if let failure { throw failure }
         do throws(WorkQueue<Job>.Refusal) {
-            try queue.add(.write(write, answer), bytes: bytes)
+            try queue.add(.write(write, completion), bytes: bytes)
         } catch {
             switch error {
             case .closed: throw RaftLogError(.closed, "the log of \(path) was closed")

@@ -48,7 +48,7 @@ final class LogWorker {
             shared.queue.take(into: &jobs, until: shared.hasRoom ? .distantFuture : nextLook)
             for job in jobs {
                 switch job {
-                case .write(let write, let answer): add(write, answer)
+                case .write(let write, let completion): add(write, completion)
                 case .compact:
                     flush()
                     compact()
@@ -68,7 +68,7 @@ final class LogWorker {
         for continuation in closing { continuation.resume() }
     }
 
-    private func add(_ write: Write, _ answer: @escaping LogAnswer) {
+    private func add(_ write: Write, _ completion: @escaping LogAnswer) {
         let bytes = write.byteCount
         if batchBytes + bytes > maximumBatchBytes { flush() }
         if let chunk = write.chunk {
@@ -76,7 +76,7 @@ final class LogWorker {
             store(chunk, of: write)
         }
         batch.append(write)
-        answers.append(answer)
+        answers.append(completion)
         batchBytes += bytes
         if let chunk = write.chunk, chunk.isLast {
             flush(resettingTo: chunk.snapshot)
@@ -93,7 +93,7 @@ final class LogWorker {
             putOnDisk(resettingTo: snapshot)
         }
         let failure = shared.failure
-        for answer in answers { answer(failure.map { .failure($0) } ?? .success(())) }
+        for completion in answers { completion(failure.map { .failure($0) } ?? .success(())) }
         batch.removeAll(keepingCapacity: true)
         answers.removeAll(keepingCapacity: true)
         batchBytes = 0

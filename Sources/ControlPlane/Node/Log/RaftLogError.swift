@@ -38,7 +38,6 @@ public struct RaftLogError: Error, CustomStringConvertible {
         RaftLogError(.corrupt, "\(path) is damaged at byte \(offset): \(why). Nothing was changed")
     }
 
-    /// Maps a failed system call to `.full` or `.failed`.
     init(_ error: DiskError, in folder: String) {
         if error.isFull {
             self.init(.full, "the disk of \(folder) is full", cause: error)

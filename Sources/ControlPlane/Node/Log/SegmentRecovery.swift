@@ -12,7 +12,7 @@ struct SegmentRecovery {
 
     struct Outcome {
         var state = LogState()
-        /// In ascending order. Appends continue in the last segment.
+        /// The segments in ascending order. Appends continue in the last one.
         var segments: [Segment] = []
         /// Where the next record goes, in the last segment.
         var offset = SegmentHeader.bytes
@@ -32,7 +32,7 @@ struct SegmentRecovery {
     let folder: SegmentFolder
     let options: RaftLogOptions
 
-    /// - Parameter snapshot: the newest one.
+    /// - Parameter snapshot: the newest snapshot.
     /// - Throws: `RaftLogError` `.corrupt`, `DiskError`.
     func run(after snapshot: SnapshotMetadata?) throws -> Outcome {
         var outcome = Outcome()

@@ -162,8 +162,8 @@ struct SegmentWriter {
         for segment in dropped {
             let name = SegmentFolder.segment(segment.number)
             let isUsual = try folder.open(name, .read).size() == options.segmentBytes
-            let hasPlace = spares.count + recycled.count < options.maximumSpareSegments
-            if isUsual, hasPlace, !spares.contains(segment.number) {
+            let hasRoom = spares.count + recycled.count < options.maximumSpareSegments
+            if isUsual, hasRoom, !spares.contains(segment.number) {
                 try folder.folder.move(name, to: SegmentFolder.spare(segment.number))
                 recycled.append(segment.number)
             } else {

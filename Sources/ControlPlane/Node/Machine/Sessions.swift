@@ -73,9 +73,9 @@ extension Sessions.Session {
             if !beyond.isEmpty { close() }
             return .fresh
         }
-        let place = beyond.firstIndex { $0 >= sequence } ?? beyond.endIndex
-        if place < beyond.endIndex, beyond[place] == sequence { return .duplicate }
-        beyond.insert(sequence, at: place)
+        let position = beyond.firstIndex { $0 >= sequence } ?? beyond.endIndex
+        if position < beyond.endIndex, beyond[position] == sequence { return .duplicate }
+        beyond.insert(sequence, at: position)
         return .fresh
     }
 

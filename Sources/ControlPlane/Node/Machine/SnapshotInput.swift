@@ -1,6 +1,6 @@
 public import ApusPrimitives
 
-/// Reads back what a state machine wrote into its snapshot.
+/// The stream from which a state machine reads its snapshot.
 public struct SnapshotInput {
     private var piece = ByteReader([])
     /// Bytes from the source that are not yet decoded into a chunk.
@@ -49,7 +49,7 @@ public struct SnapshotInput {
         try !fill()
     }
 
-    /// Loads the next chunk if `piece` is exhausted. Returns false at the end.
+    /// Loads the next chunk if `chunk` is exhausted. Returns false at the end.
     private mutating func fill() throws -> Bool {
         if piece.remaining > 0 { return true }
         if isEnded { return false }

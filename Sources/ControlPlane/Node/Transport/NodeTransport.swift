@@ -28,7 +28,7 @@ public protocol NodeTransport: Sendable {
 
 public enum NodeTransportEvent: Sendable {
     case received([Message])
-    /// A connection was lost or a queue is full: what was sent last may not have arrived.
+    /// A connection was lost or a queue is full, so recent messages may not have arrived.
     case unreachable(NodeID)
     case called([PeerCall])
     /// The connection for peer calls was lost, so some may not have arrived.

@@ -23,7 +23,7 @@ struct Hello: Equatable {
     let from: NodeID
     let to: NodeID
     let lane: Lane
-    /// Where `from` listens.
+    /// The address on which `from` listens.
     let address: String
 
     func encoded() -> [UInt8] {

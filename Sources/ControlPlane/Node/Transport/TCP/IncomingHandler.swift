@@ -83,8 +83,8 @@ final class IncomingHandler: ChannelInboundHandler {
 
     private func greet(_ frame: [UInt8]) throws {
         let hello = try Hello(decoding: frame)
-        if let refusal = hub.refusal(of: hello) {
-            throw refusal
+        if let rejection = hub.refusal(of: hello) {
+            throw rejection
         }
         self.hello = hello
         if hello.lane == .inquiry { return introduce() }

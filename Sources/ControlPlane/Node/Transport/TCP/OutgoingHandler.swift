@@ -28,7 +28,7 @@ final class OutgoingHandler: ChannelInboundHandler {
                 guard !isWelcome else { throw NodeError(.wrongPeer, "unexpected data") }
                 let welcome = try Welcome(decoding: frame)
                 try link.checkCertificate(context)
-                if let refusal = welcome.refusal { return link.refused(refusal, isRemoved: welcome.isRemoved) }
+                if let rejection = welcome.refusal { return link.refused(rejection, isRemoved: welcome.isRemoved) }
                 isWelcome = true
                 link.welcomed(on: context.channel)
             }

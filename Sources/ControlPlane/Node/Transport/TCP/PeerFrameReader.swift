@@ -17,7 +17,7 @@ struct PeerFrameReader {
         let description: String
     }
 
-    /// The same stream, with larger frames from here on.
+    /// Returns a reader that continues this stream with another frame size limit.
     func allowing(_ maximumBytes: Int) -> PeerFrameReader {
         var reader = self
         reader.maximumBytes = maximumBytes

@@ -183,7 +183,6 @@ final class PeerLink {
         channel?.close(promise: nil)
     }
 
-    /// The TLS handshake failed.
     func distrusted(_ reason: String) { needsCorrection("no TLS connection with a peer", reason) }
 
     /// Handles a configuration error, which needs an operator: logs it once, and retries with the maximum backoff.

@@ -15,11 +15,11 @@ extension TCPTransport {
         let (host, port) = try parse(address)
         let tls = try settings.tls.map { try TCPTransportTLS.Contexts($0) }
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
-        let answer = eventLoop.makePromise(of: [UInt8].self)
+        let response = eventLoop.makePromise(of: [UInt8].self)
         let limit = settings.maximumFrameBytes
         let late = NodeError(.timeout, "\(address) did not identify its cluster in time", retry: .after(.seconds(1)))
         let timeout = eventLoop.scheduleTask(in: TimeAmount(settings.connectTimeout + settings.handshakeTimeout)) {
-            answer.fail(late)
+            response.fail(late)
         }
         defer { timeout.cancel() }
         let connecting = ClientBootstrap(group: eventLoop)
@@ -28,15 +28,15 @@ extension TCPTransport {
                 channel.eventLoop.makeCompletedFuture {
                     if let tls { try channel.pipeline.syncOperations.addHandler(tls.clientHandler(for: host)) }
                     try channel.pipeline.syncOperations.addHandler(
-                        InquiryHandler(answer: answer, limit: limit, tls: tls))
+                        InquiryHandler(answer: response, limit: limit, tls: tls))
                 }
             }
             .connect(host: host, port: port)
         connecting.whenFailure { error in
-            if case ChannelError.connectTimeout = error { answer.fail(late) } else { answer.fail(error) }
+            if case ChannelError.connectTimeout = error { response.fail(late) } else { response.fail(error) }
         }
         defer { connecting.whenSuccess { $0.close(promise: nil) } }
-        return try await answer.futureResult.get()
+        return try await response.futureResult.get()
     }
 }
 
@@ -71,7 +71,7 @@ private final class InquiryHandler: ChannelInboundHandler {
             while let frame = try frames.next() {
                 if isWelcome { return answer.succeed(frame) }
                 try tls?.check(context)
-                if let refusal = try Welcome(decoding: frame).refusal { throw NodeError(.wrongPeer, refusal) }
+                if let rejection = try Welcome(decoding: frame).refusal { throw NodeError(.wrongPeer, rejection) }
                 isWelcome = true
                 frames = frames.allowing(limit)
             }

@@ -23,7 +23,7 @@ public final class TCPTransport: NodeTransport {
     private let hub = Locked<NIOLoopBound<TCPHub>?>(nil)
 
     /// Produces the application's response to an inquiry, at most `maximumFrameBytes`. Called on the event loop.
-    public typealias Introduction = @Sendable (_ tell: @escaping @Sendable ([UInt8]) -> Void) -> Void
+    public typealias Introduction = @Sendable (_ reply: @escaping @Sendable ([UInt8]) -> Void) -> Void
 
     /// - Parameters:
     ///   - address: Where to listen, as `host:port` or `[host]:port`. Port 0 picks a free port.
