@@ -49,7 +49,7 @@ extension AuthState {
         for key in store.keys(attachedTo: id) { try check(caller, .key(key), \.writable) }
     }
 
-    /// Asking for the keys of a lease reads them.
+    /// Listing the keys of a lease needs read permission for them.
     func check(_ caller: Caller?, keysOf id: LeaseID, on store: KVStore) throws(EtcdError) {
         guard isEnabled else { return }
         guard let caller else { throw .userEmpty }
@@ -57,7 +57,7 @@ extension AuthState {
         for key in store.keys(attachedTo: id) { try check(caller, range: .key(key)) }
     }
 
-    /// Cluster, maintenance and the auth store itself are for users with the root role.
+    /// Requires the root role, which the Cluster, Maintenance and Auth services need.
     func checkRoot(_ caller: Caller?) throws(EtcdError) {
         guard isEnabled else { return }
         guard let caller, !caller.user.isEmpty else { throw .userEmpty }

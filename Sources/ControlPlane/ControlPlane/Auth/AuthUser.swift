@@ -32,7 +32,7 @@ struct AuthUser: Hashable, Sendable {
         return true
     }
 
-    /// As etcd orders names: by their bytes.
+    /// Orders names by their bytes, as etcd does.
     static func precedes(_ left: String, _ right: String) -> Bool {
         left.utf8.lexicographicallyPrecedes(right.utf8)
     }

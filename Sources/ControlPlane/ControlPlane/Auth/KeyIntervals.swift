@@ -1,7 +1,7 @@
 import ApusKV
 import ApusPrimitives
 
-/// A set of keys as half-open intervals, merged and in order: what a role may read, or write.
+/// A set of keys as sorted, merged half-open intervals. It holds the keys that a role may read or write.
 struct KeyIntervals: Hashable, Sendable {
     private struct Interval: Hashable {
         let start: Bytes

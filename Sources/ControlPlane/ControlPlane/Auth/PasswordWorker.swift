@@ -33,8 +33,8 @@ final class PasswordWorker: Sendable {
     /// A nil `hash` stands for an unknown user, and matches no password.
     /// - Throws: `.tooManyRequests`, `.stopped`.
     func verify(_ password: String, against hash: Bytes?) async throws(EtcdError) -> Bool {
-        let nobody = nobody
-        return try await run { Bcrypt.verify(password, against: hash ?? nobody) && hash != nil }
+        let dummyHash = nobody
+        return try await run { Bcrypt.verify(password, against: hash ?? dummyHash) && hash != nil }
     }
 
     private func run<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async throws(EtcdError) -> Value {

@@ -18,7 +18,7 @@ struct TokenKey: Sendable {
     let sign: Sign?
     let isSigned: @Sendable (_ content: Data, _ signature: Data) -> Bool
 
-    /// - Throws: `Flaw`, or the library's error for an invalid key.
+    /// - Throws: `KeyError`, or the library's error for an invalid key.
     init(_ method: SignedTokens.Method, privateKey: Data?, publicKey: Data?) throws {
         let keys: Keys = (
             private: privateKey.map { String(decoding: $0, as: UTF8.self) },
@@ -49,7 +49,7 @@ struct TokenKey: Sendable {
 }
 
 extension TokenKey {
-    /// Both in PEM.
+    /// The two keys in PEM format.
     private typealias Keys = (private: String?, public: String?)
 
     /// Loads the key pair, deriving a missing public key. If both are given, `bytes` checks that they match.
@@ -95,7 +95,7 @@ extension TokenKey {
     private static func rsa<Hash: HashFunction>(
         _: Hash.Type, _ padding: _RSA.Signing.Padding, _ keys: Keys
     ) throws -> TokenKey {
-        // Etcd takes keys of any size.
+        // etcd accepts keys of any size.
         let (own, known) = try halves(
             keys, { try _RSA.Signing.PrivateKey(unsafePEMRepresentation: $0) },
             { try _RSA.Signing.PublicKey(unsafeDERRepresentation: $0) }, \.publicKey, \.derRepresentation)

@@ -2,7 +2,7 @@ import ApusEtcdAPI
 
 /// The replicated list of members, with etcd's rules for changes (server/etcdserver/api/membership).
 ///
-/// `ClusterKeeper` makes Raft's configuration match it.
+/// `MembershipReconciler` makes Raft's configuration match it.
 struct ClusterBook: Hashable, Sendable {
     struct Member: Hashable, Sendable {
         var id: UInt64

@@ -30,7 +30,7 @@ struct ClusterKeeper: Service {
 
     /// Changes Raft's configuration until it matches the member list.
     ///
-    /// - Parameter looks: The number of attempts, a heartbeat apart, while another change is in progress.
+    /// - Parameter attempts: The number of attempts, a heartbeat apart, while another change is in progress.
     /// - Throws: `.timeout` or another transient error; `run` retries later.
     func settle(looks: Int = 1) async throws(EtcdError) {
         for _ in 0..<looks {
@@ -43,10 +43,10 @@ struct ClusterKeeper: Service {
 
     /// Returns false if another change is in progress.
     private func change() async throws(EtcdError) -> Bool {
-        let book = try await member.read(linearizable: true) { machine in machine.cluster }
+        let membership = try await member.read(linearizable: true) { machine in machine.cluster }
         let status: NodeStatus = try await member.status()
         // Apply the changes one by one, because a combined change would need a joint configuration.
-        for change in ClusterChanges.between(book, status.raft.configuration, status.members) {
+        for change in ClusterChanges.between(membership, status.raft.configuration, status.members) {
             if case .remove(let leaving) = change { await relieve(leaving, status.raft) }
             do {
                 try await member.node.change([change])
@@ -59,17 +59,17 @@ struct ClusterKeeper: Service {
         return true
     }
 
-    /// Transfers leadership if `leaving` is the leader. Otherwise it would be gone before the others know, and they and the
-    /// caller would have to wait for an election.
+    /// Transfers leadership if `leaving` is the leader. Otherwise it would stop before the other members learn of its
+    /// removal, and they and the caller would have to wait for an election.
     private func relieve(_ leaving: NodeID, _ status: Status) async {
         guard status.standing.leader == leaving else { return }
-        let heirs = status.configuration.voters.filter { $0 != leaving }
+        let candidates = status.configuration.voters.filter { $0 != leaving }
         let own = NodeID(member.id)
-        let newest = status.peers.filter { heirs.contains($0.id) && $0.isRecentlyActive }
+        let newest = status.peers.filter { candidates.contains($0.id) && $0.isRecentlyActive }
             .max { $0.matchIndex < $1.matchIndex }
-        guard let heir = heirs.contains(own) ? own : newest?.id ?? heirs.first else { return }
+        guard let successor = candidates.contains(own) ? own : newest?.id ?? candidates.first else { return }
         do {
-            try await member.node.transferLeadership(to: heir)
+            try await member.node.transferLeadership(to: successor)
         } catch {
             member.logger.info(
                 "cannot transfer leadership from the member to be removed", metadata: ["error": "\(error)"])
@@ -78,13 +78,14 @@ struct ClusterKeeper: Service {
 }
 
 enum ClusterChanges {
-    /// Returns the changes that make the configuration match `book`, except promotions, which need a caught-up learner.
+    /// Returns the changes that make the configuration match `membership`. It omits promotions, which need a learner
+    /// that has caught up.
     static func between(
-        _ book: ClusterBook, _ configuration: Configuration, _ addresses: [Member]
+        _ membership: ClusterBook, _ configuration: Configuration, _ addresses: [Member]
     ) -> [MemberChange] {
         guard !configuration.isJoint else { return [] }
         var changes: [MemberChange] = []
-        for member in book.members {
+        for member in membership.members {
             guard let node = member.node else { continue }
             if !configuration.members.contains(node.id) {
                 changes.append(member.isLearner ? .addLearner(node) : .addVoter(node))
@@ -92,7 +93,7 @@ enum ClusterChanges {
                 changes.append(.update(node))
             }
         }
-        for id in configuration.members where book[id.rawValue] == nil { changes.append(.remove(id)) }
+        for id in configuration.members where membership[id.rawValue] == nil { changes.append(.remove(id)) }
         return changes
     }
 }

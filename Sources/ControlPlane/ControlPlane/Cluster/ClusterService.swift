@@ -50,12 +50,12 @@ struct ClusterService: Sendable {
             }
             // Clients list the members before they authenticate.
             service.unary("MemberList") { (request: EtcdMemberListRequest, _) in
-                let book: ClusterBook = try await EtcdError.asStatus {
+                let membership: ClusterBook = try await EtcdError.asStatus {
                     try await member.read(linearizable: request.linearizable) { machine in machine.cluster }
                 }
                 return EtcdMemberListResponse.with {
                     $0.header = member.header(.zero)
-                    $0.members = book.members.map(EtcdMember.init)
+                    $0.members = membership.members.map(EtcdMember.init)
                 }
             }
         }
@@ -64,20 +64,20 @@ struct ClusterService: Sendable {
     private func add(
         _ new: ClusterBook.Member, _ caller: Caller?
     ) async throws(EtcdError) -> [ClusterBook.Member] {
-        let book = try await book(for: caller)
+        let membership = try await book(for: caller)
         if member.settings.strictReconfigurationCheck {
-            if !new.isLearner { try book.checkVoterMayJoin() }
-            try await checkHealth(of: book.voters)
+            if !new.isLearner { try membership.checkVoterMayJoin() }
+            try await checkHealth(of: membership.voters)
         }
         return try await change(.add(new))
     }
 
     private func remove(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterBook.Member] {
-        let book = try await book(for: caller)
-        // The last voter cannot leave: nobody could commit its removal.
-        if member.settings.strictReconfigurationCheck || book.voters.count == 1 {
-            try book.checkMayLeave(id)
-            if book[id]?.isLearner == false { try await checkHealth(of: book.voters, without: id) }
+        let membership = try await book(for: caller)
+        // The last voter cannot be removed, because no member could commit its removal.
+        if member.settings.strictReconfigurationCheck || membership.voters.count == 1 {
+            try membership.checkMayLeave(id)
+            if membership[id]?.isLearner == false { try await checkHealth(of: membership.voters, without: id) }
         }
         return try await change(.remove(id))
     }
@@ -92,10 +92,10 @@ struct ClusterService: Sendable {
 
     /// Changes Raft's configuration first, because only the leader knows whether the learner has caught up.
     private func promote(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterBook.Member] {
-        let book = try await book(for: caller)
-        guard let candidate = book[id] else { throw .memberNotFound }
+        let membership = try await book(for: caller)
+        guard let candidate = membership[id] else { throw .memberNotFound }
         guard candidate.isLearner else { throw .memberNotLearner }
-        if member.settings.strictReconfigurationCheck { try book.checkMayBePromoted(id) }
+        if member.settings.strictReconfigurationCheck { try membership.checkMayBePromoted(id) }
         // The learner may not be in Raft's configuration yet.
         try await keeper.settle(looks: 30)
         do {
@@ -122,12 +122,12 @@ struct ClusterService: Sendable {
     private func change(_ command: ClusterCommand) async throws(EtcdError) -> [ClusterBook.Member] {
         guard case .member(.members(let members)) = try await member.propose(.member(command)).0 else { return [] }
         // Adding a second voter cannot commit until that voter runs, and it starts only after this response. So
-        // `ClusterKeeper` changes the configuration in the background.
+        // `MembershipReconciler` changes the configuration in the background.
         if case .add = command { return members }
         do {
             try await keeper.settle()
         } catch {
-            // The change is committed. If the removed member was the leader, the next leader's `ClusterKeeper` completes it.
+            // The change is committed. If the removed member was the leader, the next leader completes the change.
             member.logger.info(
                 "Raft's configuration does not match the member list yet", metadata: ["error": "\(error)"])
         }
@@ -153,7 +153,7 @@ struct ClusterService: Sendable {
             guard active.count == voters.count else { throw .unhealthy }
             return
         }
-        // Removing an unavailable member cannot make it worse.
+        // Removing an unavailable member cannot endanger the quorum.
         guard active.contains(where: { $0.id == leaving }) else { return }
         guard active.count - 1 >= 1 + (voters.count - 1) / 2 else { throw .unhealthy }
     }
@@ -168,7 +168,7 @@ extension ClusterBook.Member {
             peerURLs: urls, isLearner: request.isLearner)
     }
 
-    /// Sorted, as etcd keeps them.
+    /// Returns the URLs sorted, as etcd stores them, or nil if there are none or one is invalid.
     static func checked(_ peerURLs: [String]) -> [String]? {
         guard !peerURLs.isEmpty else { return nil }
         return try? peerURLs.map { try ServiceURL($0).description }.sorted()

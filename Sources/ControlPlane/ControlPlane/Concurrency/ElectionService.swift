@@ -4,7 +4,6 @@ import ApusKV
 import ApusPrimitives
 import SwiftProtobuf
 
-/// etcd's Election service.
 struct ElectionService: Sendable {
     let member: LocalMember
     let recipes: ConcurrencyRecipes

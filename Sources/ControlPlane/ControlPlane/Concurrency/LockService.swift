@@ -4,7 +4,6 @@ import ApusKV
 import ApusPrimitives
 import SwiftProtobuf
 
-/// etcd's Lock service.
 struct LockService: Sendable {
     let member: LocalMember
     let recipes: ConcurrencyRecipes

@@ -59,16 +59,17 @@ final class ClusterHost: Sendable {
     }
 
     /// Does not respond if the node is unavailable, so that the inquiry times out.
-    func introduce(_ tell: @escaping @Sendable ([UInt8]) -> Void) {
+    func introduce(_ reply: @escaping @Sendable ([UInt8]) -> Void) {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // Until the replay it knows only the founders, and would let a member that lost its data bootstrap again.
+            // Until its log is replayed, this member knows only the founders, and its response would let a member that
+            // lost its data bootstrap again.
             guard member.observer.view.appliedIndex >= member.recovered else {
-                member.observer.watches.eventLoop.scheduleTask(in: Self.pause) { self.introduce(tell) }
+                member.observer.watches.eventLoop.scheduleTask(in: Self.pause) { self.introduce(reply) }
                 return
             }
-            tell(
+            reply(
                 ClusterIntroduction(
                     clusterID: plan.identity.clusterID, founders: plan.founders, members: machine.cluster
                 ).encoded())

@@ -31,7 +31,7 @@ struct ClusterPlan: Hashable, Sendable {
         advertisedPeer = own.address
     }
 
-    /// - Parameter patience: How long to retry name resolution, and joining: the other members may not have applied the
+    /// - Parameter timeout: How long to retry name resolution, and joining: the other members may not have applied the
     ///   membership change yet.
     /// - Throws: `ControlPlaneError`.
     static func make(
@@ -89,12 +89,12 @@ extension ClusterPlan {
         let identity = ClusterIdentity(
             clusterID: ClusterIdentity.clusterID(founders: members.map(\.id)),
             memberID: ClusterIdentity.memberID(peerURLs: named.own, token: token))
-        let book = ClusterBook(members)
-        return try ClusterPlan(identity, founders: book, known: book)
+        let membership = ClusterBook(members)
+        return try ClusterPlan(identity, founders: membership, known: membership)
     }
 
-    /// Asks the other founding members, as etcd does: a member whose disk is not mounted must not start with an empty store in a
-    /// cluster that already runs. Members that do not answer have not started yet.
+    /// Checks with the other founding members, as etcd does: a member whose disk is not mounted must not start with an
+    /// empty store in a running cluster. Members that do not respond have not started yet.
     ///
     /// - Throws: `ControlPlaneError` `.cannotJoin`.
     private func checkIsNew(_ settings: ControlPlaneSettings) async throws {
@@ -104,8 +104,8 @@ extension ClusterPlan {
                 group.addTask {
                     let address = try ServiceURL(url).authority
                     guard
-                        let answer = try? await TCPTransport.inquire(at: address, settings: settings.peerConnections),
-                        let cluster = try? ClusterIntroduction(decoding: answer)
+                        let response = try? await TCPTransport.inquire(at: address, settings: settings.peerConnections),
+                        let cluster = try? ClusterIntroduction(decoding: response)
                     else { return }
                     try check(cluster, at: url, settings.dataFolder)
                 }
@@ -139,7 +139,6 @@ extension ClusterPlan {
                 + "`member remove \(id)` and `member add`, and start with --initial-cluster-state existing")
     }
 
-    /// The members in the settings.
     private struct NamedMembers {
         private(set) var members: [(name: String, urls: [String])] = []
         private(set) var own: [String] = []
@@ -175,7 +174,7 @@ extension ClusterPlan {
 
 extension ClusterPlan {
     private static func joining(
-        _ settings: ControlPlaneSettings, _ addresses: PeerAddresses, _ patience: Duration, _ logger: Logger
+        _ settings: ControlPlaneSettings, _ addresses: PeerAddresses, _ timeout: Duration, _ logger: Logger
     ) async throws -> ClusterPlan {
         let named = try NamedMembers(settings)
         let others = named.members.flatMap(\.urls).filter { !named.own.contains($0) }
@@ -185,14 +184,14 @@ extension ClusterPlan {
                 "--initial-cluster-state is existing, but \(settings.dataFolder) has no data, and --initial-cluster has no other "
                     + "member to get them from: is a disk not mounted? To create an empty store, set it to new")
         }
-        let end = ContinuousClock.now + patience
+        let end = ContinuousClock.now + timeout
         var failure = ControlPlaneError(.cannotJoin, "no member could be reached")
         while true {
             for url in others {
                 do {
                     let (address, tcp) = (try ServiceURL(url), settings.peerConnections)
-                    let answer = try await TCPTransport.inquire(at: address.authority, settings: tcp)
-                    return try await joining(ClusterIntroduction(decoding: answer), named, addresses)
+                    let response = try await TCPTransport.inquire(at: address.authority, settings: tcp)
+                    return try await joining(ClusterIntroduction(decoding: response), named, addresses)
                 } catch let error as ControlPlaneError {
                     failure = error
                 } catch {
@@ -217,13 +216,13 @@ extension ClusterPlan {
                 "error validating peerURLs: member count is unequal: the cluster has \(members.count) members, "
                     + "--initial-cluster \(named.members.count)")
         }
-        let places = members.map(\.peerURLs)
-        for (name, urls) in named.members where try await addresses.position(of: urls, in: places) == nil {
+        let peerURLLists = members.map(\.peerURLs)
+        for (name, urls) in named.members where try await addresses.position(of: urls, in: peerURLLists) == nil {
             throw ControlPlaneError(
                 .cannotJoin,
                 "error validating peerURLs: the cluster has no member at \(urls.joined(separator: ",")), as \(name)")
         }
-        guard let own = try await addresses.position(of: named.own, in: places).map({ members[$0] }) else {
+        guard let own = try await addresses.position(of: named.own, in: peerURLLists).map({ members[$0] }) else {
             throw ControlPlaneError(.cannotJoin, "the cluster has no member at \(named.own.joined(separator: ","))")
         }
         guard !own.hasStarted else {

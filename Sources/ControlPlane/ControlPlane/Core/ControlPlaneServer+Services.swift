@@ -10,7 +10,7 @@ extension ControlPlaneServer {
     /// Returns the services that run beside the node, in start order. They stop in reverse order.
     func services(of member: LocalMember, _ watches: WatchHub, _ leases: LeaseKeeper) -> [any Service] {
         let monitor = LeaderMonitor(node: member.node, interval: settings.electionTimeout)
-        let keeper = ClusterKeeper(member: member)
+        let reconciler = ClusterKeeper(member: member)
         // One budget for the buffered requests and responses of all ports.
         let memory = GRPCMemoryBudget(limitBytes: settings.maxHeldBytes)
         // As in etcd, a member that has joined reports SERVING as long as it runs, with or without a leader.
@@ -27,7 +27,7 @@ extension ControlPlaneServer {
             AccessControlService(
                 member: member, tokens: member.tokens, passwords: PasswordWorker(cost: settings.bcryptCost)
             ).service,
-            ClusterService(member: member, keeper: keeper).service,
+            ClusterService(member: member, keeper: reconciler).service,
             MaintenanceService(member: member, monitor: monitor).service,
             health.service,
         ]
@@ -42,7 +42,7 @@ extension ControlPlaneServer {
             clientURLs.map { server($0, all, middleware, frontend, memory) }
             + metricsURLs.map { server($0, [], [], pages, memory) }
         let regular: [any Service] = [
-            monitor, AutoCompactor(member: member), Announcement(member: member, joined: joined), keeper,
+            monitor, AutoCompactor(member: member), Announcement(member: member, joined: joined), reconciler,
             CorruptionCheck(member: member),
         ]
         let last: [any Service] = [

@@ -53,7 +53,7 @@ public struct ControlPlaneSettings: Sendable {
     public var minimumPingInterval = Duration.seconds(5)
     /// A client is pinged after this time without traffic; `.zero` for never.
     public var keepaliveInterval = Duration.seconds(7_200)
-    /// A client that does not answer a ping within this time is disconnected.
+    /// A client that does not respond to a ping within this time is disconnected.
     public var keepaliveTimeout = Duration.seconds(20)
 
     /// The origins whose pages may call the HTTP endpoints; "*" allows all. Other cross-site requests get 403.
@@ -91,7 +91,7 @@ public struct ControlPlaneSettings: Sendable {
     public var peerTLS: TLSConfiguration?
     /// Which client certificates are accepted, of those that `clientTLS` trusts; nil: all of them.
     public var acceptsClient: (@Sendable (NIOSSLCertificate) -> Bool)?
-    /// The same for peers, for incoming and outgoing connections.
+    /// Like `acceptsClient`, for the certificates of peers on incoming and outgoing connections.
     public var acceptsPeer: (@Sendable (NIOSSLCertificate) -> Bool)?
     /// Time after its last use at which a token expires. `signedTokens` has its own.
     public var authTokenTTL = Duration.seconds(300)

@@ -8,7 +8,7 @@ package struct DataFolder {
     let path: String
     /// The subdirectory of the member's log, named as in etcd.
     static let logName = "member"
-    /// A file in the place of one of etcd's directories, so that an etcd started here fails instead of creating an
+    /// A file with the name of one of etcd's directories, so that an etcd started here fails instead of creating an
     /// empty store.
     private static let guardName = "snap"
     private static let guardText = """

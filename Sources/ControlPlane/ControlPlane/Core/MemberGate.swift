@@ -17,8 +17,8 @@ struct MemberGate: GRPCServerMiddleware {
             throw EtcdError.notSupportedForLearner.status
         }
         guard !monitor.hasLeader, head.wantsLeader else { return }
-        // etcd's client gives up a watch for good on this error. The streams of a member that stops reconnect just when it hands
-        // leadership over, so a new stream gets the same time as an open one.
+        // etcd's client abandons a watch permanently on this error. The clients of a stopping member reconnect just as
+        // it transfers leadership, so a new stream gets the same grace period as an open one.
         if monitor.isLeaderLost || methods.isStream(head.path) != true { throw EtcdError.noLeader.status }
     }
 }

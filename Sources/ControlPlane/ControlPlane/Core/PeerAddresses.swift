@@ -33,8 +33,8 @@ struct PeerAddresses: Sendable {
     func position(of urls: [String], in lists: [[String]]) async throws -> Int? {
         let urls = try urls.map { url throws(ControlPlaneError) in try ServiceURL(url) }
         let lists = try lists.map { try $0.map { url throws(ControlPlaneError) in try ServiceURL(url) } }
-        let places = urls.map(\.place).sorted()
-        if let found = lists.firstIndex(where: { $0.map(\.place).sorted() == places }) { return found }
+        let forms = urls.map(\.place).sorted()
+        if let found = lists.firstIndex(where: { $0.map(\.place).sorted() == forms }) { return found }
         while true {
             var names: [String: Result<Set<String>, any Error>] = [:]
             for name in (urls + lists.flatMap { $0 }).filter({ !$0.isUnix && $0.addresses == nil }).map(\.host)

@@ -12,7 +12,7 @@ final class HTTPConnection: ChannelDuplexHandler {
     private enum State {
         /// Waiting for a request.
         case idle
-        /// Reading the body. Moves to `answering` or `refusing`.
+        /// Reading the body. Moves to `responding` or `rejecting`.
         case receiving(HTTPRequestHead)
         /// A task is responding. Moves to `idle`, unless the connection closes.
         case answering
@@ -46,7 +46,7 @@ final class HTTPConnection: ChannelDuplexHandler {
     /// Whether the server is shutting down, so that this is the last request.
     private var isQuiescing = false
 
-    /// `answer` must finish by ending the response. If it throws, the connection is closed.
+    /// `respond` must finish by ending the response. If it throws, the connection is closed.
     init(limits: HTTPFrontend.Limits, answer: @escaping @Sendable (HTTPRequest, HTTPReplier) async throws -> Void) {
         self.limits = limits
         self.answer = answer
@@ -100,7 +100,7 @@ final class HTTPConnection: ChannelDuplexHandler {
 
     private func begin(_ head: HTTPRequestHead, _ context: ChannelHandlerContext) {
         wait(limits.request, context)
-        if let refusal = HTTPResponse(refusing: head) { return refuse(head, refusal, context) }
+        if let rejection = HTTPResponse(refusing: head) { return refuse(head, rejection, context) }
         state = .receiving(head)
         if reader.head.expectsContinue {
             context.writeAndFlush(
@@ -128,18 +128,18 @@ final class HTTPConnection: ChannelDuplexHandler {
             local: context.channel.localAddress)
         body = ByteBuffer()
         let channel = context.channel
-        let answer = answer
+        let respond = answer
         let connection = NIOLoopBound(self, eventLoop: context.eventLoop)
         let bound = NIOLoopBound(context, eventLoop: context.eventLoop)
         number += 1
         task = Task { [number] in
-            var isWell = true
+            var succeeded = true
             do {
-                try await answer(request, HTTPReplier(channel: channel, request: head))
+                try await respond(request, HTTPReplier(channel: channel, request: head))
             } catch {
-                isWell = false
+                succeeded = false
             }
-            channel.eventLoop.execute { [isWell] in connection.value.answered(number, isWell, bound.value) }
+            channel.eventLoop.execute { [succeeded] in connection.value.answered(number, succeeded, bound.value) }
         }
     }
 
@@ -166,12 +166,12 @@ final class HTTPConnection: ChannelDuplexHandler {
         context.write(data, promise: sent)
     }
 
-    private func answered(_ number: Int, _ isWell: Bool, _ context: ChannelHandlerContext) {
+    private func answered(_ number: Int, _ succeeded: Bool, _ context: ChannelHandlerContext) {
         guard number == self.number else { return }
         task = nil
         // Closing is the only way to signal an incomplete response.
         if case .answering = state, context.channel.isActive { return context.close(promise: nil) }
-        if !isWell || isQuiescing { context.close(promise: nil) }
+        if !succeeded || isQuiescing { context.close(promise: nil) }
     }
 
     /// Restarts the timer that closes the connection.

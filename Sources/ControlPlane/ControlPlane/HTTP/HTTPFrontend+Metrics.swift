@@ -78,7 +78,7 @@ extension HTTPFrontend {
     }
 }
 
-/// Prometheus' text format, for numbers that are only known when asked for.
+/// Writes Prometheus' text format, for values that are computed at scrape time.
 struct MetricsText {
     private(set) var text = ""
 

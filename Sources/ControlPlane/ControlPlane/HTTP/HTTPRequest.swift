@@ -81,7 +81,7 @@ struct HTTPResponse: Sendable {
         self.body = body
     }
 
-    /// As Go's `http.Error`.
+    /// Returns a plain-text response, as Go's `http.Error` does.
     static func text(_ status: HTTPResponseStatus, _ text: String, headers: HTTPHeaders = [:]) -> HTTPResponse {
         var response = HTTPResponse(
             status, type: "text/plain; charset=utf-8", ByteBuffer(string: text), headers: headers)

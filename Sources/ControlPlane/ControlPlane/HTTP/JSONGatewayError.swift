@@ -12,8 +12,8 @@ struct JSONGatewayError {
     /// As in etcd, a malformed request to a streaming method has the code `unknown`.
     init(_ error: any Error, isStream: Bool = false) {
         switch error {
-        case let flaw as JSONValueScanner.Flaw:
-            (code, message) = (isStream ? .unknown : .invalidArgument, flaw.message)
+        case let error as JSONValueScanner.Flaw:
+            (code, message) = (isStream ? .unknown : .invalidArgument, error.message)
         case let error as GRPCError: (code, message) = (error.code, error.message)
         case is JSONDecodingError, is JSONGatewayRoute.BadValue:
             (code, message) = (isStream ? .unknown : .invalidArgument, "\(error)")

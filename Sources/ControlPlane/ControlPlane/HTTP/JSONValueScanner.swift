@@ -151,8 +151,8 @@ struct JSONValueScanner {
         try digits("in exponent of numeric literal")
     }
 
-    private mutating func digits(_ place: String) throws(Flaw) {
-        guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(try peek()) else { throw flaw(place) }
+    private mutating func digits(_ context: String) throws(Flaw) {
+        guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(try peek()) else { throw flaw(context) }
         while position < bytes.count, (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(bytes[position]) {
             position += 1
         }
@@ -167,11 +167,11 @@ struct JSONValueScanner {
         return bytes[position]
     }
 
-    private func flaw(_ place: String) -> Flaw {
-        Flaw(message: "invalid character \(Self.quoted(bytes[position])) \(place)")
+    private func flaw(_ context: String) -> Flaw {
+        Flaw(message: "invalid character \(Self.quoted(bytes[position])) \(context)")
     }
 
-    /// As Go's strconv quotes a byte.
+    /// Quotes a byte as Go's strconv does.
     private static func quoted(_ byte: UInt8) -> String {
         switch byte {
         case UInt8(ascii: "'"): return "'\\''"

@@ -71,7 +71,7 @@ struct LeaseClock: Sendable {
         return expired
     }
 
-    /// An expired lease could not be revoked: returns it again from `time` on.
+    /// Makes `expired` return the lease again from `time` on, after its revocation failed.
     mutating func retry(_ lease: LeaseID, at time: MonotonicTime) {
         guard entries[lease] != nil else { return }
         entries[lease]?.queued = time

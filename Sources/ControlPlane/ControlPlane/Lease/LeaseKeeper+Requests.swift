@@ -11,18 +11,18 @@ extension LeaseKeeper {
             return reply(.failure(NodeError(.invalidRequest, "unknown request")))
         }
         @Sendable func respond(_ machine: Result<ControlMachine, NodeError>) {
-            let answer: LeaderReply
+            let response: LeaderReply
             do throws(EtcdError) {
                 let machine = try machine.mapError { EtcdError(node: $0) }.get()
                 switch request {
-                case .keepAlive(let id): answer = .seconds(try keepAlive(id, machine.store))
+                case .keepAlive(let id): response = .seconds(try keepAlive(id, machine.store))
                 case .remaining(let id):
-                    answer = try remainingSeconds(id, machine.store).map { .seconds($0) } ?? .none
+                    response = try remainingSeconds(id, machine.store).map { .seconds($0) } ?? .none
                 }
             } catch {
-                answer = .failed(error)
+                response = .failed(error)
             }
-            reply(.success(answer.encoded()))
+            reply(.success(response.encoded()))
         }
         // The read may wait for this member's disk, and the lease must not expire meanwhile.
         if case .keepAlive(let id) = request {

@@ -26,7 +26,7 @@ final class LeaseKeeper: @unchecked Sendable {
     private var clock = LeaseClock()
     private var leads = false
     private var term = Term.zero
-    /// It leads, but has not restarted the leases yet.
+    /// Whether this member leads but has not restarted the lease timers yet.
     private var isNew = false
     /// Leases whose revocation is proposed.
     private var ending: Set<LeaseID> = []
@@ -50,13 +50,13 @@ final class LeaseKeeper: @unchecked Sendable {
 
     /// `term` is that of the last applied entry.
     func applied(_ store: KVStore, _ term: Term) {
-        let news = notices.take()
+        let pending = notices.take()
         guard leads else { return }
         if isNew {
             if term == self.term { promote(store) }
             return
         }
-        for notice in news {
+        for notice in pending {
             switch notice {
             case .granted(let id, let ttlSeconds): clock.start(id, ttlSeconds: ttlSeconds, at: now())
             case .ended(let id):

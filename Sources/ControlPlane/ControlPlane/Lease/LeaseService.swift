@@ -7,7 +7,6 @@ import ApusRaft
 import NIOCore
 import SwiftProtobuf
 
-/// etcd's Lease service.
 struct LeaseService: Sendable {
     /// The maximum concurrent keep-alives of one stream. Further ones wait in the stream.
     private static let keepAlivesAtOnce = 512

@@ -8,11 +8,11 @@ extension ControlMachine {
 
     func write(to snapshot: inout SnapshotOutput) throws {
         try snapshot.write(Self.snapshotVersion)
-        var books = ByteWriter()
-        auth.encode(to: &books)
-        cluster.encode(to: &books)
-        alarms.encode(to: &books)
-        try snapshot.write(Bytes(books.bytes))
+        var metadata = ByteWriter()
+        auth.encode(to: &metadata)
+        cluster.encode(to: &metadata)
+        alarms.encode(to: &metadata)
+        try snapshot.write(Bytes(metadata.bytes))
         for chunk in store.snapshotChunks() {
             try snapshot.write(UInt64(chunk.count))
             try snapshot.write(raw: chunk)
@@ -25,11 +25,11 @@ extension ControlMachine {
         guard version == Self.snapshotVersion else {
             throw NodeError(.corrupt, "unknown snapshot version \(version)")
         }
-        var books = ByteReader(try snapshot.readBytes().array)
-        auth = try AuthState(from: &books, tokens: auth.tokens)
-        cluster = try ClusterBook(from: &books)
-        alarms = try AlarmBook(from: &books)
-        guard books.remaining == 0 else { throw NodeError(.corrupt, "trailing bytes in snapshot") }
+        var metadata = ByteReader(try snapshot.readBytes().array)
+        auth = try AuthState(from: &metadata, tokens: auth.tokens)
+        cluster = try ClusterBook(from: &metadata)
+        alarms = try AlarmBook(from: &metadata)
+        guard metadata.remaining == 0 else { throw NodeError(.corrupt, "trailing bytes in snapshot") }
         var decoder = SnapshotDecoder()
         while true {
             let count = try snapshot.readNumber()

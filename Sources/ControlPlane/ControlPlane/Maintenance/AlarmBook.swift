@@ -45,8 +45,8 @@ struct AlarmBook: Hashable, Sendable {
             hashCheck = HashCheck(at: revision)
             return []
         case .reportHash(let report, let revision):
-            guard hashCheck?.revision == revision, let strangers = hashCheck?.add(report) else { return [] }
-            let raised = strangers.map { Alarm(kind: .corrupt, member: $0) }
+            guard hashCheck?.revision == revision, let outliers = hashCheck?.add(report) else { return [] }
+            let raised = outliers.map { Alarm(kind: .corrupt, member: $0) }
             for alarm in raised { raise(alarm) }
             return raised
         }
@@ -73,7 +73,7 @@ struct AlarmBook: Hashable, Sendable {
     }
 }
 
-/// As etcd numbers them.
+/// The raw values are etcd's.
 enum AlarmKind: UInt8, Sendable, CaseIterable {
     /// The data have reached the quota.
     case noSpace = 1

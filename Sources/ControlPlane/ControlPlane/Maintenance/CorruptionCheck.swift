@@ -56,7 +56,7 @@ struct CorruptionCheck: Service {
                     HashCheck.Report(member: memberID, compacted: store.compactedRevision, hash: hash), at: revision)))
     }
 
-    /// Etcd's hash of a store at a revision, computed on a thread of its own.
+    /// Computes etcd's hash of a store at a revision, on a background thread.
     static func hash(of store: KVStore, at revision: Revision) async throws(EtcdError) -> UInt32 {
         do {
             return try await NIOThreadPool.singleton.runIfActive { try store.hash(at: revision) }

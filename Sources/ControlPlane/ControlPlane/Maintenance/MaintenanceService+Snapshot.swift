@@ -25,17 +25,17 @@ extension MaintenanceService {
         var hash = SHA256()
         var sent = 0
         while sent < size {
-            let piece = try await NIOThreadPool.singleton.runIfActive {
+            let chunk = try await NIOThreadPool.singleton.runIfActive {
                 try file.read(upToCount: Self.pieceBytes) ?? Data()
             }
-            guard !piece.isEmpty else { throw EtcdError(.dataLoss, "etcdserver: incomplete snapshot").status }
-            hash.update(data: piece)
-            sent += piece.count
+            guard !chunk.isEmpty else { throw EtcdError(.dataLoss, "etcdserver: incomplete snapshot").status }
+            hash.update(data: chunk)
+            sent += chunk.count
             let remaining = UInt64(size - sent)
             try await replies.send(
                 .with {
                     $0.remainingBytes = remaining
-                    $0.blob = piece
+                    $0.blob = chunk
                 })
         }
         let digest = Data(hash.finalize())

@@ -5,7 +5,6 @@ import ApusNode
 import ApusRaft
 import SwiftProtobuf
 
-/// etcd's Maintenance service.
 struct MaintenanceService: Sendable {
     let member: LocalMember
     let monitor: LeaderMonitor
@@ -81,7 +80,7 @@ struct MaintenanceService: Sendable {
         }
     }
 
-    /// The store as this member has it, and its hash at `revision`, computed on a thread of its own.
+    /// Returns this member's store and its hash at `revision`, which is computed on a background thread.
     private func hash(at revision: Revision) async throws -> (KVStore, UInt32) {
         try await EtcdError.asStatus {
             let store = try await member.read(linearizable: false) { machine in machine.store }
@@ -94,7 +93,7 @@ struct MaintenanceService: Sendable {
         _ request: EtcdAlarmRequest, _ caller: Caller?
     ) async throws(EtcdError) -> ([AlarmBook.Alarm], Revision) {
         let kind = AlarmKind(request.alarm)
-        let (book, revision) = try await member.read(linearizable: true) { machine throws(EtcdError) in
+        let (table, revision) = try await member.read(linearizable: true) { machine throws(EtcdError) in
             // Clearing an alarm enables writes for all users, so it needs root. etcd 3.5 allowed it to anyone.
             if request.action != .get { try machine.auth.checkRoot(caller) }
             return (machine.alarms, machine.store.revision)
@@ -102,7 +101,7 @@ struct MaintenanceService: Sendable {
         switch (request.action, kind) {
         case (.get, _):
             let isKnown = request.alarm == .none || kind != nil
-            return (book.alarms.filter { isKnown && (kind == nil || $0.kind == kind) }, revision)
+            return (table.alarms.filter { isKnown && (kind == nil || $0.kind == kind) }, revision)
         case (.activate, let kind?):
             return try await apply(.activate(.init(kind: kind, member: request.memberID)))
         case (.deactivate, let kind?):
@@ -139,11 +138,11 @@ struct MaintenanceService: Sendable {
 
     private func moveLeader(to target: UInt64, _ caller: Caller?) async throws(EtcdError) {
         guard member.node.standing.role == .leader else { throw .notLeader }
-        let book = try await member.read(linearizable: false) { machine throws(EtcdError) in
+        let membership = try await member.read(linearizable: false) { machine throws(EtcdError) in
             try machine.auth.checkRoot(caller)
             return machine.cluster
         }
-        guard let heir = book[target], !heir.isLearner else { throw .badLeaderTransferee }
+        guard let successor = membership[target], !successor.isLearner else { throw .badLeaderTransferee }
         guard target != member.id else { return }
         do {
             try await member.node.transferLeadership(to: NodeID(target))
@@ -158,18 +157,18 @@ struct MaintenanceService: Sendable {
         _ request: EtcdDowngradeRequest, _ caller: Caller?
     ) async throws(EtcdError) -> EtcdResponseHeader {
         let target = try Downgrade.target(request)
-        let (book, revision) = try await member.read(linearizable: true) { machine throws(EtcdError) in
+        let (membership, revision) = try await member.read(linearizable: true) { machine throws(EtcdError) in
             try machine.auth.checkRoot(caller)
             return (machine.cluster, machine.store.revision)
         }
-        try Downgrade.check(request.action, to: target, book.downgradeTarget)
+        try Downgrade.check(request.action, to: target, membership.downgradeTarget)
         if request.action != .validate { _ = try await member.propose(.member(.downgrade(to: target))) }
         return member.header(revision)
     }
 }
 
 extension KVStore {
-    /// Etcd has -1 until the first compaction.
+    /// The compacted revision as etcd reports it: -1 until the first compaction.
     var compactedForEtcd: Int64 { hasBeenCompacted ? compactedRevision.rawValue : -1 }
 }
 

@@ -24,7 +24,7 @@ final class QuotaKeeper: Sendable {
         state.withLock { $0.isPassed = true }
     }
 
-    /// After each batch of commands, on the node's event loop.
+    /// Raises the alarm if a write exceeded the quota. Called after each batch of commands, on the node's event loop.
     func settle(_ machine: ControlMachine, _ memberID: UInt64, _ node: ReplicatedNode<ControlMachine>?) {
         guard let quotaBytes, let node else { return }
         let begins = state.withLock { state in

@@ -88,7 +88,7 @@ public enum SnapshotArchive {
             throw error
         }
         await storage.close()
-        // Last, so that an interrupted restore does not start as an empty store.
+        // Write the member file last, so that an interrupted restore does not start as an empty store.
         try MemberFile.write(plan, in: folder)
         try DataFolder(path: folder).recordParts()
         return bump > 0 ? machine.store.revision.rawValue : nil

@@ -8,7 +8,6 @@ public struct SnapshotError: Error, Sendable, CustomStringConvertible {
         self.description = "snapshot: \(description)"
     }
 
-    /// Runs `body`, and converts a `BoltError` to a `SnapshotError`.
     static func mapping<Value>(_ body: () throws -> Value) throws -> Value {
         do {
             return try body()

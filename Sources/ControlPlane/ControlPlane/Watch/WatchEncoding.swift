@@ -18,7 +18,7 @@ struct WatchEncoder {
     private var cache: [Key: [UInt8]] = [:]
     /// A fast path, because most watchers need the same event as the previous one.
     private var last: (key: Key, bytes: [UInt8])?
-    /// The same for a response of several events: comparing them is cheaper than looking each one up.
+    /// The same fast path for a response of several events: comparing them is cheaper than looking each one up.
     private var lastBatch: (events: ArraySlice<Event>, parts: [[UInt8]])?
     private var cachedBytes = 0
 
@@ -36,7 +36,8 @@ struct WatchEncoder {
     ) -> (ByteBuffer, rest: ArraySlice<Event>) {
         if events.count == 1, let event = events.first { return (response(event, of: watch, header), []) }
         let head = ProtoSize.content(header.size) + ProtoSize.field(watch)
-        // As in etcd, to the byte: a fragment of several events stays below the limit, and what fits is not split.
+        // Match etcd to the byte: a fragment of several events stays below the limit, and a response that fits is not
+        // split.
         let limit = fragmentBytes.flatMap { limit in
             events.reduce(head) { $0 + ProtoSize.content($1.wireSize) } < limit ? nil : limit
         }

@@ -116,7 +116,7 @@ final class WatchHub: @unchecked Sendable {
 
     // MARK: Requests
 
-    /// `refusal` is the error of the permission check, if it failed.
+    /// `rejection` is the error of the permission check, if it failed.
     func create(
         _ request: EtcdWatchCreateRequest, on stream: WatchStream, _ store: KVStore, refusal: EtcdError?
     ) {

@@ -3,7 +3,6 @@ import ApusGRPC
 import ApusKV
 import NIOCore
 
-/// etcd's Watch service.
 struct WatchService: Sendable {
     let member: LocalMember
     let hub: WatchHub

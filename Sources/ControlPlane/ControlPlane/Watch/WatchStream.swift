@@ -6,7 +6,7 @@ import NIOCore
 // Safe: the mutable state is confined to the hub's event loop; other threads use only the constants.
 final class WatchStream: @unchecked Sendable {
     enum Sink: Sendable {
-        /// Responses of etcd's Watch, encoded.
+        /// Encoded responses of etcd's Watch service, for a remote client.
         case wire(StreamOutbox<ByteBuffer>)
         case local(StreamOutbox<Event>)
 
@@ -35,7 +35,7 @@ final class WatchStream: @unchecked Sendable {
         var watcher: WatcherID?
         /// Empty unless the watcher is catching up.
         var gathered = GatheredEvents()
-        /// Nothing was sent since the last time that progress was due.
+        /// Whether nothing was sent since a progress notification was last due.
         var isProgressDue = true
 
         init(id: Int64, start: Revision, wantsProgress: Bool, wantsFragments: Bool, watcher: WatcherID?) {

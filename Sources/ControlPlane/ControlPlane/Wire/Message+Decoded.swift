@@ -3,7 +3,7 @@ import NIOCore
 import SwiftProtobuf
 
 extension Message {
-    /// - Throws: `GRPCError` `.invalidArgument`, because the caller sent it.
+    /// - Throws: `GRPCError` `.invalidArgument`, because the client sent the malformed message.
     static func decoded(_ bytes: ByteBuffer) throws(GRPCError) -> Self {
         do {
             return try bytes.withUnsafeReadableBytes { try Self(serializedBytes: $0.isEmpty ? [] : Array($0)) }

@@ -28,14 +28,14 @@ struct ProtoWriter {
     }
 
     private mutating func byte(_ value: UInt8) {
-        precondition(next < end, "a message is longer than was reckoned")
+        precondition(next < end, "the message exceeds its precomputed size")
         next.pointee = value
         next += 1
     }
 
     /// Appends bytes that are already encoded.
     mutating func raw(_ content: [UInt8]) {
-        precondition(content.count <= end - next, "a message is longer than was reckoned")
+        precondition(content.count <= end - next, "the message exceeds its precomputed size")
         content.withUnsafeBufferPointer { content in
             guard let start = content.baseAddress else { return }
             next.update(from: start, count: content.count)
@@ -89,7 +89,7 @@ enum ProtoSize {
     static let maximumNumber = 11
 
     static func varint(_ value: UInt64) -> Int {
-        // Seven bits a byte.
+        // Each byte holds seven bits.
         value == 0 ? 1 : (64 - value.leadingZeroBitCount + 6) / 7
     }
 
