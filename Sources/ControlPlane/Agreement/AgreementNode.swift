@@ -36,7 +36,7 @@ public struct Peer: Hashable, Comparable, Sendable, CustomStringConvertible, Exp
         description = name
     }
 
-    /// `prefix` with the numbers from 1 to `count`.
+    /// Returns the names `prefix` followed by each number from 1 to `count`.
     public static func numbered(_ prefix: String, _ count: Int) -> [Peer] {
         (0..<max(count, 0)).map { Peer("\(prefix)\($0 + 1)") }
     }

@@ -1,4 +1,4 @@
-/// What a node has to do after one input, in this order:
+/// The actions that a node must take after one input, in this order:
 ///
 /// 1. append `records` to its log, and sync it;
 /// 2. act on `decisions`;

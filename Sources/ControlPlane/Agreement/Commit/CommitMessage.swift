@@ -10,7 +10,7 @@ public enum CommitMessage: Hashable, AgreementMessage {
     public enum Doubt: String, Hashable, Sendable {
         /// It voted yes, and knows no more.
         case uncertain
-        /// It knows that everybody voted yes.
+        /// It knows that all participants voted yes.
         case precommitted
         /// It was down, and may have missed anything.
         case restarted
@@ -21,7 +21,7 @@ public enum CommitMessage: Hashable, AgreementMessage {
     /// The sender can commit, and will no longer abort unilaterally.
     case yes
     case no
-    /// Everybody voted yes. Only in three-phase commit.
+    /// All participants voted yes. Only in three-phase commit.
     case precommit
     case outcome(CommitOutcome)
     /// Acknowledges `outcome` in two-phase commit, and `precommit` in three-phase commit.
@@ -48,7 +48,7 @@ public enum CommitMessage: Hashable, AgreementMessage {
     }
 }
 
-/// What a node of two-phase or three-phase commit keeps on disk.
+/// A record that a node of two-phase or three-phase commit stores on disk.
 public enum CommitRecord: Hashable, Sendable, CustomStringConvertible {
     /// The coordinator has asked for votes.
     case begun

@@ -30,7 +30,7 @@ public struct ThreePhaseNode: AgreementNode {
         }
     }
 
-    /// Nil until it is known here.
+    /// Nil until this node knows the outcome.
     public private(set) var outcome: CommitOutcome?
     /// 0 for the coordinator.
     private let rank: Int
@@ -86,9 +86,9 @@ public struct ThreePhaseNode: AgreementNode {
         case .precommit where outcome == nil && (doubt == .uncertain || doubt == .precommitted):
             doubt = .precommitted
             return CommitEffects(sending: .ack, to: [sender])
-        case .outcome(let told) where outcome == nil:
+        case .outcome(let reported) where outcome == nil:
             let reason = "\(sender) said so"
-            return request == .states ? announce(told, because: reason) : decide(told, because: reason)
+            return request == .states ? announce(reported, because: reason) : decide(reported, because: reason)
         case .no where request == .votes:
             return announce(.abort, because: "\(sender) voted no")
         case .state(let theirs) where request == .states:

@@ -1,9 +1,9 @@
 /// A participant of one transaction in two-phase commit.
 ///
-/// From its yes until it hears the outcome it is uncertain, and may neither commit nor abort. It then asks everybody (the
-/// cooperative termination protocol: Bernstein, Hadzilacos and Goodman, section 7.4), and is blocked while nobody knows.
+/// From voting yes until it learns the outcome, it is uncertain and may neither commit nor abort. It then queries all
+/// nodes (cooperative termination: Bernstein, Hadzilacos and Goodman, section 7.4), and blocks while none knows.
 public struct TwoPhaseParticipantNode: AgreementNode {
-    /// Nil until it is known here.
+    /// Nil until this node knows the outcome.
     public private(set) var outcome: CommitOutcome?
     private let coordinator: Peer
     private let others: [Peer]
@@ -42,8 +42,8 @@ public struct TwoPhaseParticipantNode: AgreementNode {
                 effects.records = [.prepared]
             }
             effects.send(outcome == .abort ? .no : .yes, to: [sender])
-        case .outcome(let told):
-            if outcome == nil { effects = decide(told, because: "\(sender) said so") }
+        case .outcome(let reported):
+            if outcome == nil { effects = decide(reported, because: "\(sender) said so") }
             if sender == coordinator { effects.send(.ack, to: [sender]) }
         case .query:
             if outcome == nil, !isPrepared {

@@ -62,7 +62,7 @@ struct Campaign: Sendable {
     }
 }
 
-/// What a proposer does when a higher ballot preempts its own.
+/// A proposer's strategy when a higher ballot preempts its own.
 public enum Rivalry: Sendable {
     /// It waits for a random time, so that the other can finish.
     case backsOff

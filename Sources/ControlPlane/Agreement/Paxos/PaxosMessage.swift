@@ -18,7 +18,7 @@ public struct Ballot: Hashable, Comparable, Sendable, CustomStringConvertible {
 /// A value that is put forward in a ballot.
 public struct Proposal: Hashable, Sendable, CustomStringConvertible {
     public let ballot: Ballot
-    /// As in `Decision`.
+    /// The position in the log, as in `Decision.slot`.
     public let slot: Int
     public let value: String
 
@@ -76,7 +76,7 @@ public enum PaxosMessage: Hashable, AgreementMessage {
     }
 }
 
-/// What a node of Paxos keeps on disk.
+/// A record that a Paxos node stores on disk.
 public enum PaxosRecord: Hashable, Sendable, CustomStringConvertible {
     /// The proposer has used this ballot.
     case began(Ballot)

@@ -4,7 +4,7 @@ public import ApusPrimitives
 ///
 /// Lamport, "Paxos Made Simple" (2001), sections 2.2 to 2.4.
 public struct PaxosProposer: AgreementNode {
-    /// Nil until it is known here.
+    /// Nil until this node knows the chosen value.
     public private(set) var chosen: String?
     private let id: Peer
     private let value: String

@@ -21,7 +21,7 @@ public struct PaxosReplica: AgreementNode {
     private let rivalry: Rivalry
     private var random: SeededRandom
     private var acceptor: PaxosAcceptor
-    /// Chosen after a gap.
+    /// The decisions for slots after a gap in `log`.
     private var ahead: [Int: Decision] = [:]
     private var pending: [String] = []
     /// The highest round that it has used or seen.
@@ -108,8 +108,8 @@ public struct PaxosReplica: AgreementNode {
             effects.messages += answer.messages
             if let promised = acceptor.promised, promised.proposer == sender { yield(to: promised) }
         case .heartbeat(let ballot, let length):
-            if let refusal = acceptor.refusal(of: ballot, to: sender) {
-                effects.messages += refusal.messages
+            if let rejection = acceptor.refusal(of: ballot, to: sender) {
+                effects.messages += rejection.messages
             } else {
                 yield(to: ballot)
             }

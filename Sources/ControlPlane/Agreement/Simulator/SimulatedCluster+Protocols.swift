@@ -1,7 +1,7 @@
 extension SimulatedCluster {
-    /// The coordinator `c` and the participants `p1`, `p2`, …, at least one.
+    /// Creates a cluster of the coordinator `c` and the participants `p1`, `p2`, …, at least one.
     ///
-    /// - Parameter refusing: those that vote no.
+    /// - Parameter refusing: The participants that vote no.
     public static func twoPhaseCommit(participants count: Int, refusing: [Peer] = []) -> SimulatedCluster {
         commit(participants: count) { id, participants, records in
             if id == "c" { return TwoPhaseCoordinatorNode(participants: participants, records: records) }
@@ -11,7 +11,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// As `twoPhaseCommit`.
+    /// Like `twoPhaseCommit`, for three-phase commit.
     public static func threePhaseCommit(participants count: Int, refusing: [Peer] = []) -> SimulatedCluster {
         commit(participants: count) { id, participants, records in
             ThreePhaseNode(

@@ -1,6 +1,6 @@
 /// The trace and the result of a simulation.
 public struct SimulatedRun: Hashable, Sendable {
-    /// What became of a message.
+    /// The delivery outcome of a message.
     public enum Fate: Hashable, Sendable {
         case underWay
         case arrived(tick: Int)
@@ -26,7 +26,7 @@ public struct SimulatedRun: Hashable, Sendable {
         public internal(set) var event: Event
     }
 
-    /// A node at the end.
+    /// The final state of a node.
     public struct Node: Hashable, Sendable {
         public let peer: Peer
         /// All its decisions across restarts, in order.
@@ -45,6 +45,6 @@ public struct SimulatedRun: Hashable, Sendable {
     /// The indexes in `Faults.script` of the incidents that were never triggered, or had no effect.
     public let missedIncidents: [Int]
 
-    /// No node that is up waits for a decision.
+    /// Whether no running node still waits for a decision.
     public var isSettled: Bool { !nodes.contains(where: \.isWaiting) }
 }

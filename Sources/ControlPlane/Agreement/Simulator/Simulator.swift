@@ -27,7 +27,7 @@ struct Simulator<Message: AgreementMessage, Record: Sendable & CustomStringConve
     var nodes: [Peer: Node] = [:]
     var disks: [Peer: [Record]] = [:]
     var startTicks: [Peer: Int] = [:]
-    /// By the tick of their arrival.
+    /// The messages in flight, by the tick of their arrival.
     var flights: [Int: [Flight]] = [:]
     /// Empty unless the network is partitioned.
     var groups: [[Peer]] = []
