@@ -7,7 +7,7 @@ import Hummingbird
 
 /// Apollo's config service and meta server: at the root for the default namespace, below `/apollo/<namespace>` for any.
 struct ApolloDialect: Dialect {
-    /// As in Apollo, whose clients wait longer than this.
+    /// How long a long poll is held. It is the same as in Apollo, whose clients wait longer than this.
     static let hold = Duration.seconds(60)
     static let maximumWatchedNamespaces = 100
 

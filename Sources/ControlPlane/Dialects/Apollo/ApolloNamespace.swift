@@ -1,7 +1,7 @@
 import ApusConfig
 import ApusCoordination
 
-/// What Apollo calls a namespace: a file of an application, looked up in several clusters.
+/// An Apollo namespace: a file of an application, looked up in several clusters.
 ///
 /// Names match in any letter case, as they do in Apollo's MySQL database.
 struct ApolloNamespace: Sendable {
@@ -10,7 +10,7 @@ struct ApolloNamespace: Sendable {
     /// The extensions to try for a name without one. A later file overrides an earlier one.
     private static let itemEndings = [".json", ".yaml", ".yml", ".properties"]
 
-    /// Without `.properties`, which clients may leave out.
+    /// The name without `.properties`, which clients may omit.
     let name: String
     /// The environment is the client's cluster.
     let scope: ConfigScope

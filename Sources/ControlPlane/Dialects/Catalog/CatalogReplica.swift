@@ -70,15 +70,15 @@ struct CatalogReplica: Sendable {
         if revision > listedAt {
             take(entry, now: now)
             self.revision = revision
-        } else if case .registration(let key, nil) = entry, let doubt = doubts[key] {
+        } else if case .registration(let key, nil) = entry, let mismatch = doubts[key] {
             // An event from before the listing shows that the deletion was intentional.
-            dismiss(doubt, now: now)
+            dismiss(mismatch, now: now)
         }
     }
 
-    /// Resolves a doubt in favour of the store.
-    mutating func dismiss(_ doubt: Doubt, now: MonotonicTime) {
-        if doubts[doubt.known.key] == doubt { take(.registration(doubt.known.key, doubt.listed), now: now) }
+    /// Resolves a mismatch in favour of the store.
+    mutating func dismiss(_ mismatch: Doubt, now: MonotonicTime) {
+        if doubts[mismatch.known.key] == mismatch { take(.registration(mismatch.known.key, mismatch.listed), now: now) }
     }
 
     private mutating func take(_ entry: Entry, now: MonotonicTime) {

@@ -41,7 +41,7 @@ struct CatalogTable: Sendable {
     private var changed: Set<String> = []
     private var indexes: [String: Int64] = [:]
     private var latestIndex: Int64 = 0
-    /// The index of the services that `indexes` lacks.
+    /// The index to report for services that are missing from `indexes`.
     private var floorIndex: Int64 = 0
 
     subscript(key: InstanceKey) -> Registration? { services[key.service]?[key.id] }

@@ -69,21 +69,22 @@ extension ServiceCatalog: Service {
     }
 
     /// Writes back a registration that the store lost, because Consul's clients register only once.
-    private func settle(_ doubt: CatalogReplica.Doubt) async throws {
-        let known = doubt.known
-        if known.dialect != nil, try await isLost(doubt) {
-            try await write(known, as: known.key, over: doubt.listed?.revision ?? .zero) { _ in true }
+    private func settle(_ mismatch: CatalogReplica.Doubt) async throws {
+        let known = mismatch.known
+        if known.dialect != nil, try await isLost(mismatch) {
+            try await write(known, as: known.key, over: mismatch.listed?.revision ?? .zero) { _ in true }
         } else {
-            change { $0.dismiss(doubt, now: time.now()) }
+            change { $0.dismiss(mismatch, now: time.now()) }
         }
     }
 
     /// Also detects a store that has grown again since its loss, because its history lacks the known version.
-    private func isLost(_ doubt: CatalogReplica.Doubt) async throws -> Bool {
-        if doubt.isLost { return true }
+    private func isLost(_ mismatch: CatalogReplica.Doubt) async throws -> Bool {
+        if mismatch.isLost { return true }
         do {
-            let past = try await store.range(RangeRequest(.key(doubt.known.key.record), revision: doubt.known.revision))
-            return past.kvs.first?.modRevision != doubt.known.revision
+            let past = try await store.range(
+                RangeRequest(.key(mismatch.known.key.record), revision: mismatch.known.revision))
+            return past.kvs.first?.modRevision != mismatch.known.revision
         } catch let error as CoordinationError where error.code == .compacted || error.code == .futureRevision {
             return error.code == .futureRevision
         }

@@ -63,8 +63,9 @@ extension ServiceCatalog {
         try await retryingConflicts {
             let kv = try await store.get(key.record)
             // If the store lost the registration and it has not been written back yet, do that first.
-            let lost = replica.withLock { $0.doubts[key] }.flatMap { doubt in
-                doubt.isLost && doubt.known.dialect != nil && doubt.listed?.revision == kv?.modRevision ? doubt : nil
+            let lost = replica.withLock { $0.doubts[key] }.flatMap { mismatch in
+                mismatch.isLost && mismatch.known.dialect != nil && mismatch.listed?.revision == kv?.modRevision
+                    ? mismatch : nil
             }
             if let lost {
                 try await write(lost.known, as: key, over: kv?.modRevision ?? .zero) { _ in true }

@@ -3,7 +3,6 @@ import ApusHosting
 import ApusJSON
 import Hummingbird
 
-/// Converts a `ConfigRefusal` to a `Problem`.
 struct ConfigRefusals: RouterMiddleware {
     func handle(
         _ request: Request, context: ServiceContext,
@@ -11,16 +10,16 @@ struct ConfigRefusals: RouterMiddleware {
     ) async throws -> Response {
         do {
             return try await next(request, context)
-        } catch let refusal as ConfigRefusal {
-            throw Problem(refusal)
+        } catch let error as ConfigRefusal {
+            throw Problem(error)
         }
     }
 }
 
 extension Problem {
-    init(_ refusal: ConfigRefusal) {
-        let detail = refusal.description
-        switch refusal.code {
+    init(_ error: ConfigRefusal) {
+        let detail = error.description
+        switch error.code {
         case .invalid: self = .badRequest(detail)
         case .unauthenticated: self = .unauthorized(detail)
         case .denied: self = .forbidden(detail)

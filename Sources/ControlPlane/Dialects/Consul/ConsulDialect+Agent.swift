@@ -3,7 +3,6 @@ import ApusJSON
 import Hummingbird
 import Logging
 
-/// The agent's services.
 extension ConsulDialect {
     func addAgentRoutes(to routes: ConsulRoutes) {
         let datacenter = context.settings.datacenter

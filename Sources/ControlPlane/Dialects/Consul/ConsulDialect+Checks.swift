@@ -2,7 +2,6 @@ import ApusCoordination
 import ApusJSON
 import Hummingbird
 
-/// The agent's checks.
 extension ConsulDialect {
     func addCheckRoutes(to routes: ConsulRoutes) {
         routes.get("agent/checks") { call in

@@ -52,7 +52,7 @@ struct ConsulRoutes {
 }
 
 extension Response {
-    /// With the headers of a blocking query; the Go client requires all three.
+    /// Adds the headers of a blocking query; the Go client requires all three.
     func indexed(_ index: Int64) -> Response {
         var response = self
         for (name, value) in [("Index", "\(max(index, 1))"), ("KnownLeader", "true"), ("LastContact", "0")] {

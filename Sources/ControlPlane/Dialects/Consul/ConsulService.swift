@@ -47,7 +47,7 @@ struct ConsulService: Sendable {
 
     var checksJSON: [JSONValue] { checks.map { $0.consulJSON(node: node, service: self) } }
 
-    /// With the address as it was registered, which may be none.
+    /// Returns the agent's view, with the address as it was registered, which may be empty.
     func agentJSON(datacenter: String) -> JSONValue {
         var json = definition
         json["Address"] = details["Address"]

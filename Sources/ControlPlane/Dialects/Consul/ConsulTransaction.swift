@@ -27,7 +27,7 @@ struct ConsulTransaction {
     }
 
     mutating func apply(_ operation: ConsulOperation) throws(Refusal) {
-        if let refusal = refusal(of: operation) { throw refusal }
+        if let error = refusal(of: operation) { throw error }
         let key = operation.key
         var entry = entries[key] ?? ConsulEntry(key: key)
         switch operation.verb {

@@ -22,7 +22,7 @@ extension DNSZone {
         return response
     }
 
-    /// Answers for the domain itself, whose name server is the agent's node.
+    /// Responds to a query for the domain itself, whose name server is the agent's node.
     func apex(_ domain: DNSName, type: DNSRecord.Kind) -> DNSResponse {
         if type == .authority { return DNSResponse(answers: [.authority(of: domain)]) }
         guard type == .nameServer, let server = name(ConsulNode.agentName, kind: "node", under: domain) else {

@@ -18,9 +18,9 @@ final class DNSZone: DNSResponder {
         }
     }
 
-    /// The most instances in an answer, which is about what 64 KiB hold.
+    /// The maximum number of instances in a response, which is about as many as fit in 64 KiB.
     static let maximumAnswers = 1000
-    /// More than a datagram holds, so that it is marked as truncated.
+    /// More records than fit in a datagram, so that the response is marked as truncated.
     private static let datagramAnswers = 80
     /// The cache is emptied when it reaches this size.
     private static let cachedServices = 10_000

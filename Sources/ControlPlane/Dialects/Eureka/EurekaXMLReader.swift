@@ -23,7 +23,7 @@ struct EurekaXMLReader {
         return .object(members)
     }
 
-    /// Up to a closing tag or the end.
+    /// Reads up to a closing tag or the end of the document.
     private mutating func content(depth: Int) throws -> (members: [String: JSONValue], text: String) {
         var (members, text): ([String: JSONValue], String) = ([:], "")
         while !rest.isEmpty && !rest.starts(with: "</".utf8) {

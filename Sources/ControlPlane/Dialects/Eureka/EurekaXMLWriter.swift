@@ -50,7 +50,7 @@ struct EurekaXMLWriter {
         return tag.first ?? 0 < UInt8(ascii: "A") ? [underscore] + tag : tag
     }
 
-    /// In ASCII, so that no client has to guess the encoding.
+    /// Escapes the text to ASCII, so that no client has to guess the encoding.
     private mutating func escape(_ text: String) {
         for scalar in text.unicodeScalars {
             switch scalar {

@@ -7,8 +7,8 @@ import Logging
 import Metrics
 import ServiceLifecycle
 
-/// Runs the probes and stores the verdicts of a `HealthJudge`, on the cluster's oldest `DialectServer`. It is safe for
-/// two to be active, because a verdict applies only to the revision that it was based on.
+/// Runs the probes and stores the verdicts of a `HealthEvaluator`, on the cluster's oldest `DialectServer`. Two
+/// monitors may safely be active, because a verdict applies only to the revision that it was based on.
 final class HealthMonitor: Service {
     static let interval = Duration.milliseconds(250)
 

@@ -7,7 +7,7 @@ struct HealthProbe: Hashable, Codable, Sendable {
         case http(url: String, method: String, headers: [String: [String]], body: String?)
         /// Passes if the connection is accepted.
         case tcp(host: String, port: Int)
-        /// By `grpc.health.v1`; an empty service stands for the whole server.
+        /// Uses `grpc.health.v1`; an empty service stands for the whole server.
         case grpc(address: String, service: String, usesTLS: Bool)
     }
 

@@ -23,7 +23,7 @@ final class NacosConnection: Sendable {
     /// The peer's address, for the audit; the one in `audience` is only what the client claims.
     let address: String
     let instances = Locked<[NacosServiceName: [NacosInstance]]>([:])
-    /// With the catalog's index at the last push.
+    /// The subscriptions, each with the catalog's index at its last push.
     let subscriptions = Locked<[NacosNaming.Selection: Int64]>([:])
     let watchedFiles = Locked<[NacosConfigKey: WatchedFile]>([:])
 

@@ -3,7 +3,7 @@ import HTTPTypes
 
 extension NacosDialect {
     private static let heartbeatAccepted = 10_200
-    /// Makes a client register again.
+    /// The response code that makes a client register again.
     private static let heartbeatUnknown = 20_404
 
     func addNamingRoutes(to routes: NacosRoutes) {

@@ -24,7 +24,7 @@ final class NacosGRPCServer: Service {
 
     private let context: DialectContext
     private let naming: NacosNaming
-    /// By `GRPCPeer`, of which each TCP connection has one.
+    /// The connections by their `GRPCPeer`, which is unique to a TCP connection.
     private let connections = Locked<[ObjectIdentifier: NacosConnection]>([:])
     /// Closed connections, cleaned up by a separate task because a stream's own task is cancelled when it ends.
     private let departures = ApusChannels.Channel<NacosConnection>(capacity: maximumDepartures)
@@ -151,7 +151,7 @@ final class NacosGRPCServer: Service {
 
     private func removeDeparted() async {
         while let connection = try? await departures.receive() {
-            // What cannot be removed now expires.
+            // Instances that cannot be removed now expire later.
             try? await connection.releaseInstances()
         }
     }

@@ -86,7 +86,7 @@ struct NacosInstance: Hashable, Sendable {
         return [heartbeat] + (isHealthy ? [] : [HealthCheck(id: "declared", .manual, status: .critical)])
     }
 
-    /// In milliseconds since the last heartbeat.
+    /// Returns the timeouts, in milliseconds since the last heartbeat.
     private func timeouts() throws -> (unhealthy: Int, removal: Int) {
         guard connection == nil else { return (Self.reconnectMilliseconds, Self.reconnectMilliseconds) }
         let (wishes, allowed) = (try LooseFields(.strings(metadata)), 1_000...86_400_000)

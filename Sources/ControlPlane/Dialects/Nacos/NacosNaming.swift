@@ -40,7 +40,7 @@ final class NacosNaming: Sendable {
         try await catalog.heartbeat(service: service.inRegistry, id: instance.id)
     }
 
-    /// What a Nacos client has registered at the address of `instance`.
+    /// Returns the instance that a Nacos client has registered at the address of `instance`.
     func stored(_ instance: NacosInstance, in service: NacosServiceName) -> NacosInstance? {
         catalog.registration(service: service.inRegistry, id: instance.id).map(NacosInstance.init)
     }

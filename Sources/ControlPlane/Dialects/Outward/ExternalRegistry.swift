@@ -5,7 +5,7 @@ public struct ExternalRegistry: Sendable {
     let client: any RegistryClient
 
     /// - Parameters:
-    ///   - url: of the local agent, such as `http://127.0.0.1:8500`.
+    ///   - url: the URL of the local agent, such as `http://127.0.0.1:8500`.
     ///   - token: an ACL token with `service:write`.
     /// - Throws: `CoordinationError` `.invalidRequest` for an invalid URL or token.
     public static func consul(_ url: String, token: String? = nil) throws -> ExternalRegistry {
@@ -38,7 +38,7 @@ protocol RegistryClient: Sendable {
 }
 
 extension ServiceInstance {
-    /// With the zone where Spring Cloud's balancer looks for it.
+    /// The metadata, including the zone under the key that Spring Cloud's balancer reads.
     var externalMetadata: [String: String] {
         metadata.merging(zone.map { ["zone": $0] } ?? [:]) { own, _ in own }
     }

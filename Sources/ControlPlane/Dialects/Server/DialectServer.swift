@@ -69,7 +69,7 @@ public struct DialectServer: Service {
 
     /// The address of the HTTP port; waits until it listens.
     ///
-    /// - Throws: what `run` threw when it could not, or `CancellationError`.
+    /// - Throws: the error of `run` if it could not listen, or `CancellationError`.
     public var boundAddress: ServiceAddress {
         get async throws { try await host.boundAddress }
     }

@@ -12,7 +12,7 @@ extension JSONValue {
 
     static func strings(_ values: [String: String]) -> JSONValue { .object(values.mapValues(JSONValue.string)) }
 
-    /// With members sorted by name. Only a number that is not finite cannot be encoded, and gives `null`.
+    /// The encoded JSON, with members sorted by name. Encoding fails only for a non-finite number, and gives `null`.
     var bytes: [UInt8] { (try? JSONCoding.encodeQuickly(self)) ?? Array("null".utf8) }
 
     var text: String { String(decoding: bytes, as: UTF8.self) }

@@ -8,7 +8,7 @@ struct SpringEnvironment {
     /// The maximum number of applications, and of profiles, in one request.
     static let maximumNames = 32
     static let maxLabels: Int = 4
-    /// Clients send the name of Git's default branch unless told otherwise.
+    /// By default, clients send the name of Git's default branch.
     private static let defaultLabels: Set = ["main", "master"]
     private static let detectedPlatform: CloudPlatform = CloudPlatform(environment: ProcessInfo.processInfo.environment)
     private static let platformKeys: Set<String> = [
