@@ -1,22 +1,22 @@
 package import ApusPrimitives
 
-/// Passwords as etcd keeps them, so that users move with a snapshot, either way.
+/// Hashes passwords in etcd's format, so that snapshots with users can be restored on either server.
 ///
-/// Provos and Mazières, "A future-adaptable password scheme" (USENIX 1999), in the form `$2a$cost$salt+hash`. Takes tens of
-/// milliseconds at the default cost, by design: never on an event loop.
+/// Provos and Mazières, "A future-adaptable password scheme" (USENIX 1999), in the form `$2a$cost$salt+hash`. By
+/// design, it takes tens of milliseconds at the default cost, so never call it on an event loop.
 package enum Bcrypt {
-    /// The work is two to the power of the cost; etcd's default.
+    /// etcd's default cost. The work is two to the power of the cost.
     package static let defaultCost = 10
     package static let costs = 4...31
     private static let saltBytes = 16
-    /// What follows in a password is ignored.
+    /// Further bytes of a password are ignored.
     private static let maximumPasswordBytes = 72
     private static let hashBytes = 23
     private static let alphabet = Array("./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789".utf8)
 
-    /// With a salt of its own, in text form. A cost out of `costs` becomes the default.
+    /// Returns the hash in text form, with a new salt. A cost outside `costs` is replaced by the default.
     ///
-    /// - Parameter random: a source that nobody can guess, such as `SystemRandomNumberGenerator`.
+    /// - Parameter random: an unpredictable source, such as `SystemRandomNumberGenerator`.
     package static func hash(
         _ password: String, cost: Int = defaultCost, using random: inout some RandomNumberGenerator
     ) -> Bytes {
@@ -31,7 +31,7 @@ package enum Bcrypt {
                 + encode(raw(password, cost: cost, salt: salt).prefix(hashBytes)))
     }
 
-    /// Whether `password` is the one that `hash` was made of; false for what is no hash.
+    /// Returns whether `password` matches `hash`; false if the hash is malformed.
     package static func verify(_ password: String, against hash: Bytes) -> Bool {
         let text = hash.array
         // "$2a$10$", 22 characters of salt, 31 of the hash.
@@ -43,7 +43,7 @@ package enum Bcrypt {
         return areEqual(expected, Array(actual))
     }
 
-    /// In a time that does not tell where they differ.
+    /// Compares in constant time, so that the timing does not reveal where the bytes differ.
     static func areEqual(_ expected: [UInt8], _ actual: [UInt8]) -> Bool {
         guard expected.count == actual.count else { return false }
         // In Swift `|` and `^` have the same precedence.
@@ -68,7 +68,7 @@ package enum Bcrypt {
         return words.flatMap { word in withUnsafeBytes(of: word.bigEndian) { Array($0) } }
     }
 
-    /// Bcrypt's own base 64: another alphabet, and no padding.
+    /// Encodes in bcrypt's variant of Base64, which has its own alphabet and no padding.
     private static func encode(_ bytes: some Collection<UInt8>) -> [UInt8] {
         var text: [UInt8] = []
         var bits: UInt32 = 0

@@ -3,7 +3,7 @@ struct Blowfish: ~Copyable {
     private static let rounds = 16
     private static let boxes = 18
 
-    /// The subkeys, then the four boxes of substitution.
+    /// The subkeys, followed by the four S-boxes.
     private let state: UnsafeMutablePointer<UInt32>
 
     init() {
@@ -54,7 +54,7 @@ struct Blowfish: ~Copyable {
         return (first ^ boxes[512 + Int(word >> 8 & 0xFF)]) &+ boxes[768 + Int(word & 0xFF)]
     }
 
-    /// The next four bytes, going round.
+    /// Returns the next four bytes, wrapping around at the end.
     private static func word(of bytes: [UInt8], _ position: inout Int) -> UInt32 {
         var word: UInt32 = 0
         for _ in 0..<4 {

@@ -1,5 +1,5 @@
-/// The first state of Blowfish: the fraction of pi in hexadecimal, 18 and four times 256 words of 32 bits (Schneier, "Description of
-/// a new variable-length key, 64-bit block cipher", 1993).
+/// The initial state of Blowfish: the fractional part of pi in hexadecimal, as 18 subkeys and four S-boxes of 256
+/// 32-bit words (Schneier, "Description of a new variable-length key, 64-bit block cipher", 1993).
 enum BlowfishDigits {
     static let words: [UInt32] = {
         let digits = Array(pi.utf8.filter { $0 != 0x0A })
