@@ -6,7 +6,7 @@ import Testing
 
 struct AgreementSearchTests {
     @Test(arguments: Experiment.allCases)
-    func `nothing is decided twice under faults, and everybody decides after them`(experiment: Experiment) {
+    func `decisions never differ under faults, and all nodes decide after them`(experiment: Experiment) {
         for seed in Search.seeds(experiment == .multiPaxos ? 2 : 12, of: 1...1_000) {
             #expect(experiment.flaw(seed: seed) == nil, "seed \(seed)")
         }
@@ -35,7 +35,7 @@ struct AgreementSearchTests {
         #expect(seen == ["duplicate", "late", "lost", "cutOff", "receiverDown", "restart", "commit", "abort"])
     }
 
-    /// The script also fails when any bug, hunted or not, no longer fits the core.
+    /// The script also fails if any mutation, selected or not, no longer matches the source.
     @Test(.tags(.prove), .timeLimit(.minutes(15))) func `each planted bug is found`() async throws {
         let slice = ["2pc-decision-not-on-disk", "paxos-lowest-value"]
         let script = ForeignProgram.tests.appending(path: "Simulation/scripts/mutants-agreement").standardized.path

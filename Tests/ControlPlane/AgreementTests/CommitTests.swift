@@ -10,10 +10,10 @@ struct CommitTests {
         for cluster in [twoPhase, threePhase] {
             #expect(cluster.run().outcomes == ["commit", "commit", "commit", "commit"])
         }
-        let refused: [SimulatedCluster] = [
+        let vetoed: [SimulatedCluster] = [
             .twoPhaseCommit(participants: 2, refusing: ["p2"]), .threePhaseCommit(participants: 2, refusing: ["p2"]),
         ]
-        for cluster in refused { #expect(cluster.run().outcomes == ["abort", "abort", "abort"]) }
+        for cluster in vetoed { #expect(cluster.run().outcomes == ["abort", "abort", "abort"]) }
     }
 
     @Test func `a vote and a decision are written in the step that sends them`() {
@@ -27,7 +27,7 @@ struct CommitTests {
         #expect(decision.records == [.decided(.commit)] && decision.messages.map(\.message) == [.outcome(.commit)])
     }
 
-    @Test func `three-phase commit goes on where two-phase commit blocks`() {
+    @Test func `three-phase commit proceeds where two-phase commit blocks`() {
         let decided = Faults((.crash("c"), .before("commit")))
         #expect(twoPhase.run(decided).waiting == ["p1", "p2", "p3"])
         #expect(threePhase.run(decided).outcomes == ["commit", "commit", "commit", "commit"])
@@ -36,7 +36,7 @@ struct CommitTests {
         #expect(threePhase.run(undecided).outcomes == ["-", "abort", "abort", "abort"])
     }
 
-    @Test func `two-phase commit goes on when the coordinator is back, or a participant knows`() {
+    @Test func `two-phase commit proceeds when the coordinator returns or a participant knows`() {
         let back = twoPhase.run(Faults((.crash("c"), .before("commit")), (.restart("c"), .tick(500))))
         #expect(back.outcomes == ["commit", "commit", "commit", "commit"])
         #expect(twoPhase.run(Faults((.crash("c"), .after("commit")))).outcomes == back.outcomes)
@@ -73,7 +73,7 @@ struct CommitTests {
     }
 
     @Test func `with partitions the search finds the wrong decision of three-phase commit`() {
-        // The faults of the clean search, and partitions: so these are the cause.
+        // The same faults as in the passing search, plus partitions, so the partitions must be the cause.
         let runs = (1...1_000 as ClosedRange<UInt64>).lazy.map { seed in
             var faults = Faults.random(seed: seed, partitions: false)
             (faults.partitionPercent, faults.maxPartitionTicks) = (5, 400)

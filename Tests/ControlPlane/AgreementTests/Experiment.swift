@@ -11,10 +11,10 @@ enum Experiment: String, CaseIterable {
 
     func cluster(seed: UInt64) -> SimulatedCluster {
         let size = [3, 2, 3, 4, 5, 1, 3][Int(seed % 7)]
-        let refusing: [Peer] = seed.isMultiple(of: 5) ? ["p1"] : []
+        let noVoters: [Peer] = seed.isMultiple(of: 5) ? ["p1"] : []
         return switch self {
-        case .twoPhase: .twoPhaseCommit(participants: size, refusing: refusing)
-        case .threePhase: .threePhaseCommit(participants: size, refusing: refusing)
+        case .twoPhase: .twoPhaseCommit(participants: size, refusing: noVoters)
+        case .threePhase: .threePhaseCommit(participants: size, refusing: noVoters)
         case .paxos: .paxos(acceptors: size, proposers: 2 + Int(seed % 3), stagger: Int(seed % 4) * 2)
         case .multiPaxos: .multiPaxos(replicas: size, commands: 8, pace: seed.isMultiple(of: 2) ? 1 : 12)
         }
@@ -32,7 +32,7 @@ enum Experiment: String, CaseIterable {
         return cluster.run(faults, seed: seed)
     }
 
-    /// Crashes by chance end most transactions while they are being voted on. These come later, and hit the successors too.
+    /// Random crashes end most transactions during the vote. These crashes come later, and also hit the successors.
     private func crashes(of peers: [Peer], seed: UInt64) -> [(incident: Faults.Incident, moment: Faults.Moment)] {
         var random = SeededRandom(seed: seed)
         let kinds =
@@ -46,7 +46,7 @@ enum Experiment: String, CaseIterable {
         }
     }
 
-    /// Which promise the run of `seed` breaks.
+    /// Returns the invariant that the run of `seed` violates, if any.
     func flaw(seed: UInt64) -> String? {
         let run = run(seed: seed)
         if let violation = run.violation { return "safety: \(violation)" }

@@ -6,7 +6,7 @@ struct PaxosTests {
     let low = Ballot(round: 1, proposer: "p1")
     let high = Ballot(round: 1, proposer: "p2")
 
-    @Test func `an acceptor writes before it answers, and keeps its word after a restart`() {
+    @Test func `an acceptor writes before it responds, and keeps its promise after a restart`() {
         var acceptor = PaxosAcceptor()
         let proposal = Proposal(ballot: low, value: "x")
         let accepted = acceptor.receive(.accept(proposal), from: "p1")
@@ -25,7 +25,7 @@ struct PaxosTests {
         #expect(cluster.run(Faults((.crash("p1"), .before("accept")))).outcomes.prefix(2) == ["-", "v2"])
     }
 
-    @Test func `proposers that duel stand still, and backing off ends that on the same network`() {
+    @Test func `duelling proposers livelock, and a backoff ends that on the same network`() {
         var faults = Faults()
         faults.extraDelays = ["accept": 2]
         for rivalry in [Rivalry.duels, .backsOff] {

@@ -1,7 +1,7 @@
 import ApusAgreement
 
 extension SimulatedRun {
-    /// What each node has decided, in the order of the nodes: "commit", "v1 v2", or "-".
+    /// The decisions of each node, in the order of the nodes: "commit", "v1 v2", or "-".
     var outcomes: [String] {
         nodes.map { $0.decisions.isEmpty ? "-" : $0.decisions.map(\.value).joined(separator: " ") }
     }

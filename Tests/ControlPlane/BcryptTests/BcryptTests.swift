@@ -4,7 +4,7 @@ import Testing
 @testable import ApusBcrypt
 
 @Suite struct BcryptTests {
-    /// From the library of the system (libxcrypt), but for the first, from its author's tests.
+    /// The first vector is from the tests of libxcrypt's author, and the others are from the system's libxcrypt.
     @Test(arguments: vectors) func hashesAreThoseOfEverybodyElse(password: String, hash: String) {
         #expect(Bcrypt.verify(password, against: Bytes(hash)))
         #expect(!Bcrypt.verify(password + "\u{1}", against: Bytes(hash)) || password.utf8.count >= 72)
@@ -23,7 +23,7 @@ import Testing
         #expect(!Bcrypt.verify("", against: one))
     }
 
-    @Test("Hashes are equal when all of their bytes are, and not by any chance")
+    @Test("Hashes are equal only if all their bytes are")
     func comparison() {
         var random = SeededRandom(seed: 11)
         func hash() -> [UInt8] { (0..<23).map { _ in UInt8.random(in: 0...255, using: &random) } }

@@ -10,7 +10,7 @@ import Testing
 @Suite("Auth service") struct AccessControlServiceTests {
     private static let adjust: @Sendable (inout ControlPlaneSettings) -> Void = { $0.bcryptCost = 4 }
 
-    @Test("A user does what its roles allow, with a token of any member, on every member")
+    @Test("A user may do what its roles allow, on every member, with a token from any member")
     func tokens() async throws {
         try await TestCluster.with(members: 3, Self.adjust) { members in
             try await members[0].enableAuth()
@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    @Test("Without a token nothing is allowed, with a wrong one neither")
+    @Test("Requests without a token, or with a wrong one, are rejected")
     func refusals() async throws {
         try await TestCluster.with(Self.adjust) { members in
             let member = members[0]
@@ -69,13 +69,13 @@ import Testing
             #expect(try await member.failure { _ = try await member.token("u", "secret-u") } == .authenticationFailed)
             let last = try await member.token("u", "other")
             try await member.put("a/1", as: last)
-            // Who had logged in goes on when nobody is asked any more.
+            // A user who had logged in can continue after authentication is disabled.
             try await member.auth("AuthDisable", as: root)
             try await member.put("b", as: last)
         }
     }
 
-    @Test("A token that was not used for its time is invalid, whatever is asked with it, so that clients get a new one")
+    @Test("An expired token is reported as invalid for every request, so that clients get a new one")
     func expired() async throws {
         try await TestCluster.with(members: 1) { settings in
             settings.bcryptCost = 4
@@ -88,7 +88,7 @@ import Testing
                 try await member.failure { try await member.put("a", as: token) } == .invalidAuthToken
             }
             let metadata = TestMember.metadata(token)
-            let refusals = [
+            let rejections = [
                 try await member.failure {
                     let request = EtcdRangeRequest.with { $0.key = Data("a".utf8) }
                     let _: EtcdRangeResponse = try await member.call(
@@ -106,9 +106,9 @@ import Testing
                 },
                 try await member.failure { try await member.auth("UserList", as: token) },
             ]
-            // The recipes are clients of their own, also in etcd, and lose the code.
+            // As in etcd, the lock and election recipes act as internal clients, and lose the status code.
             let lost = EtcdError(.unknown, EtcdError.invalidAuthToken.message)
-            #expect(refusals == [.invalidAuthToken, .invalidAuthToken, lost, .invalidAuthToken])
+            #expect(rejections == [.invalidAuthToken, .invalidAuthToken, lost, .invalidAuthToken])
         }
     }
 

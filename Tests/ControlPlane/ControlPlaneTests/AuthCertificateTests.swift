@@ -3,7 +3,7 @@ import Testing
 @testable import ApusControlPlane
 
 @Suite struct AuthCertificateTests {
-    /// A certificate's body with this subject, and nothing in it that does not count.
+    /// Returns a minimal certificate body with this subject.
     private func certificate(subject: [UInt8], version: [UInt8] = [0xA0, 3, 2, 1, 2]) -> [UInt8] {
         let body =
             version + [0x02, 1, 1] + element(0x30, []) + element(0x30, []) + element(0x30, []) + element(0x30, subject)

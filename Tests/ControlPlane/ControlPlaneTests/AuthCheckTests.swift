@@ -15,7 +15,7 @@ import Testing
         return store
     }
 
-    /// Reads "a", writes "b", does both with "c".
+    /// Returns a state with permission to read "a", to write "b", and to do both with "c".
     private func store() throws -> AuthState {
         var store = try AuthState.enabled()
         try store.give(
@@ -32,7 +32,7 @@ import Testing
             .txn(TxnRequest(compares: [.exists("a")], success: [.put(PutRequest(key: "b", value: ""))])),
             .revoke(LeaseID(99)), .grant(LeaseID(8), ttlSeconds: 5), .compact(Revision(1)),
         ]
-        let refused: [Command] = [
+        let rejected: [Command] = [
             .put(PutRequest(key: "a", value: "v")), .put(PutRequest(key: "b", value: "v", previous: true)),
             .put(PutRequest(key: "b", value: "v", lease: lease)),
             .delete(DeleteRangeRequest(.key("a"))), .delete(DeleteRangeRequest(.key("b"), previous: true)),
@@ -49,7 +49,7 @@ import Testing
             .txn(TxnRequest(failure: [.delete(DeleteRangeRequest(.key("b"), previous: true))])),
         ]
         for command in allowed { try auth.check(auth.caller("u"), command, on: keys) }
-        for command in refused {
+        for command in rejected {
             expect(.permissionDenied) { try auth.check(auth.caller("u"), command, on: keys) }
             try auth.check(auth.caller("root"), command, on: keys)
             try AuthState().check(nil, command, on: keys)
@@ -59,7 +59,7 @@ import Testing
         }
     }
 
-    /// CVE-2026-33343: what is nested was not looked at.
+    /// CVE-2026-33343: nested transactions were not checked.
     @Test func nestedTransactionsAreCheckedHoweverDeep() throws {
         let (auth, keys) = (try store(), try keys())
         let inner: [TxnRequest] = [
@@ -115,7 +115,7 @@ import Testing
         try auth.check(auth.caller("root"), keysOf: lease, on: keys)
     }
 
-    /// Against a look at every key there is, in an alphabet of three letters.
+    /// Compares with a check of every single key, over an alphabet of three letters.
     @Test func permissionsAgreeWithANaiveModel() throws {
         let universe = Self.allKeys(of: ["a", "b", "c"], upTo: 3)
         for seed in 0..<60 as Range<UInt64> {
@@ -137,8 +137,8 @@ import Testing
                 let range = KeyRange(
                     key: universe.randomElement(using: &random)!, rangeEnd: Self.end(universe, &random))
                 guard !range.isEmpty else { continue }
-                // Longer keys and an endless range need a permission without end or a whole prefix, as those of the model
-                // would.
+                // Longer keys and an unbounded range need an unbounded permission or a whole prefix, as they would in
+                // the model.
                 let asked = universe.filter(range.contains)
                 let mayRead = Self.model(asked, range, granted.filter(\.kind.mayRead))
                 let mayWrite = Self.model(asked, range, granted.filter(\.kind.mayWrite))
@@ -154,7 +154,7 @@ import Testing
     private static func model(_ asked: [Bytes], _ range: KeyRange, _ granted: [AuthPermission]) -> Bool {
         let mayAll = asked.allSatisfy { key in granted.contains { $0.range.contains(key) } }
         guard range.end != .single else { return mayAll }
-        // Between two neighbours of the universe are keys that it does not have: the range must be covered there too.
+        // There are further keys between two neighbours in `universe`, and the range must be covered there too.
         let between = asked.map { Bytes($0.array + Array("zzzz".utf8)) }.filter(range.contains)
         let tiny = asked.map { Bytes($0.array + [0]) }.filter(range.contains)
         let last = range.end == .unbounded ? [Bytes([0xFF, 0xFF])] : []

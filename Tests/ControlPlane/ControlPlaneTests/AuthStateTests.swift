@@ -197,7 +197,7 @@ import Testing
 }
 
 extension AuthState {
-    /// On, with root.
+    /// Returns a state with authentication enabled and a root user.
     static func enabled(tokens: AuthTokens = AuthTokens()) throws -> AuthState {
         var store = AuthState(tokens: tokens)
         try store.run(.addUser(name: "root", passwordHash: "h", hasNoPassword: false))
@@ -210,7 +210,7 @@ extension AuthState {
         _ = try apply(command, Caller(user: "root", authRevision: revision))
     }
 
-    /// A user with a role of its own.
+    /// Adds a user with its own role.
     mutating func give(_ user: String, _ permissions: AuthPermission...) throws(EtcdError) {
         if users[user] == nil {
             try run(.addUser(name: user, passwordHash: "h", hasNoPassword: false))
@@ -244,7 +244,7 @@ extension AuthPermission {
     }
 }
 
-/// That `body` is refused with exactly this.
+/// Expects `body` to throw exactly this error.
 func expect(
     _ error: EtcdError, sourceLocation: SourceLocation = #_sourceLocation, _ body: () throws -> Void
 ) {

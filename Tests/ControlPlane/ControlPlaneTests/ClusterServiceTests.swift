@@ -9,7 +9,7 @@ import Testing
 @testable import ApusControlPlane
 
 @Suite("Cluster service") struct ClusterServiceTests {
-    /// Etcd wants the others to have been in touch for a while.
+    /// Retries `body`, because etcd accepts a change only once the other members have been in contact for a while.
     private func insist<Reply>(_ body: () async throws -> Reply) async throws -> Reply {
         var reply: Reply?
         try await eventually {
@@ -54,7 +54,7 @@ import Testing
         try await eventually { try await members(founder).map(\.name).sorted() == ["m0", "m1"] }
         #expect(try await members(joiner).first { $0.name == "m1" }?.id == added.member.id)
 
-        // Its data folder knows who it is: the flags mean nothing any more.
+        // Its data directory now determines its identity, so the flags are ignored.
         await joiner.stop()
         joining.isNew = true
         joining.initialCluster = []
@@ -72,7 +72,7 @@ import Testing
         await again.stop()
     }
 
-    @Test("The leader is told to go by a follower, which is answered before there could be an election")
+    @Test("Removing the leader through a follower completes before an election could")
     func leaderLeaves() async throws {
         try await TestCluster.with(members: 3) { settings in
             settings.electionTimeout = .seconds(4)
@@ -97,7 +97,7 @@ import Testing
         }
     }
 
-    @Test("A change that could leave too few is refused, unless the check was turned off", arguments: [true, false])
+    @Test("A change that risks the quorum is rejected, unless the check is off", arguments: [true, false])
     func strict(isStrict: Bool) async throws {
         try await TestCluster.with(members: 2) { settings in
             settings.strictReconfigurationCheck = isStrict
@@ -118,7 +118,7 @@ import Testing
         }
     }
 
-    @Test("Who is to join and is not expected is told why")
+    @Test("An unexpected member that tries to join gets the reason for its rejection")
     func uninvited() async throws {
         let cluster = try await TestCluster(members: 2)
         var alone = cluster.settings[0]
@@ -136,7 +136,7 @@ import Testing
         await founder.stop()
     }
 
-    @Test("A learner sends its callers elsewhere, but for what it has itself")
+    @Test("A learner rejects all calls except those that it can serve locally")
     func learner() async throws {
         let cluster = try await TestCluster(members: 2)
         var alone = cluster.settings[0]
@@ -155,18 +155,18 @@ import Testing
         joining.isNew = false
         let learner = try TestMember.start(joining)
         try await eventually { try await learner.range("a") { $0.serializable = true }.kvs.count == 1 }
-        let refusal = EtcdError(.unavailable, "etcdserver: rpc not supported for learner")
-        #expect(try await learner.failure { _ = try await learner.put("a", "2") } == refusal)
-        #expect(try await learner.failure { _ = try await learner.value("a") } == refusal)
+        let rejection = EtcdError(.unavailable, "etcdserver: rpc not supported for learner")
+        #expect(try await learner.failure { _ = try await learner.put("a", "2") } == rejection)
+        #expect(try await learner.failure { _ = try await learner.value("a") } == rejection)
         let stream = try await learner.failure {
             try await learner.watch { watch in
                 try await watch.create("a")
                 _ = try await watch.next()
             }
         }
-        #expect(stream == refusal)
-        // Who comes by JSON is told the same.
-        let text = #"{"error":"\#(refusal)","code":14,"message":"\#(refusal)"}"#
+        #expect(stream == rejection)
+        // A client of the JSON gateway gets the same error.
+        let text = #"{"error":"\#(rejection)","code":14,"message":"\#(rejection)"}"#
         for (path, body) in [("kv/put", #"{"key":"YQ=="}"#), ("kv/range", #"{"key":"YQ=="}"#), ("watch", "{}")] {
             let answer = try await learner.json(path, body)
             #expect(answer.status == 503 && answer.body.contains("rpc not supported for learner"), "\(path)")

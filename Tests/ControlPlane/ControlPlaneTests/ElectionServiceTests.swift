@@ -8,7 +8,7 @@ import Testing
 @testable import ApusControlPlane
 
 @Suite("Election service") struct ElectionServiceTests {
-    @Test("An election: who came first is elected, proclaims, resigns, and the next one follows; observers see it all")
+    @Test("The first candidate is elected, proclaims and resigns, the next one follows, and observers see it")
     func election() async throws {
         try await TestCluster.with { members in
             let member = members[0]

@@ -8,8 +8,8 @@ import Testing
 
 @testable import ApusControlPlane
 
-/// What is encoded by hand is what swift-protobuf encodes.
-@Suite("Messages by hand") struct EncodingTests {
+/// The hand-written encoders must produce the same bytes as swift-protobuf.
+@Suite("Hand-written protobuf coding") struct EncodingTests {
     private let header = WireHeader(clusterID: .max, memberID: 1, revision: 300, term: 2)
     private var message: EtcdResponseHeader {
         .with {
@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    @Test("Bytes that are no message are refused, whatever they are")
+    @Test("Arbitrary bytes that are not a message are rejected")
     func garbage() {
         var random = SeededRandom(seed: 9)
         for _ in 0..<2_000 {
@@ -92,13 +92,13 @@ import Testing
                     kind: .put, kv: randomKeyValue(&random),
                     previous: Bool.random(using: &random) ? randomKeyValue(&random) : nil)
             }
-            // One change has one content; the numbers of these are drawn by chance.
+            // The cache assumes that a revision identifies an event, but these revisions are random.
             encoder.forget()
             let (bytes, rest) = encoder.events(events[...], of: 5, header, fragmentBytes: nil)
             let response = try EtcdWatchResponse.decoded(bytes)
             #expect(rest.isEmpty && response.watchID == 5 && response.header == message)
             #expect(response.events == events.map(EtcdEvent.init))
-            // As etcd, which sends what is below the limit as one.
+            // Like etcd, a response below the limit is not split.
             let size = bytes.readableBytes
             #expect(encoder.events(events[...], of: 5, header, fragmentBytes: size + 1).rest.isEmpty)
             #expect(encoder.events(events[...], of: 5, header, fragmentBytes: size).rest.isEmpty == (events.count == 1))
@@ -118,7 +118,7 @@ import Testing
         #expect(try EtcdWatchResponse.decoded(bytes).events == events.map(EtcdEvent.init))
     }
 
-    @Test("Commands come back as they were")
+    @Test("Commands survive the round trip")
     func commands() throws {
         let commands: [ControlCommand] = [
             .kv(.put(PutRequest(key: "a", value: "b")), nil),

@@ -70,10 +70,10 @@ import Testing
         }
     }
 
-    @Test("Members that may not come or go are refused as by a real etcd", .tags(.system), .timeLimit(.minutes(2)))
+    @Test("Invalid membership changes get a real etcd's errors", .tags(.system), .timeLimit(.minutes(2)))
     func members() async throws {
         try await Answerer.both { etcd, apus in
-            var refusals: [[EtcdError?]] = []
+            var rejections: [[EtcdError?]] = []
             for server in [etcd, apus] {
                 let ports = try await freePorts(2)
                 // etcd 3.5.1 responds to a membership change before Raft marks it as applied. Until then Raft drops the next
@@ -86,7 +86,7 @@ import Testing
                             "\(EtcdService.cluster)/MemberAdd", EtcdMemberAddRequest.with { $0.peerUrls = [url] })
                     }
                 }
-                func tell<Request: Message>(_ method: String, _ request: Request) async throws -> EtcdError? {
+                func attempt<Request: Message>(_ method: String, _ request: Request) async throws -> EtcdError? {
                     try await awaitPreviousChange()
                     return try await server.failure {
                         let _: EtcdMemberRemoveResponse = try await server.call(
@@ -95,17 +95,17 @@ import Testing
                 }
                 let own: EtcdMemberListResponse = try await server.call(
                     "\(EtcdService.cluster)/MemberList", EtcdMemberListRequest())
-                refusals.append([
-                    try await tell("MemberRemove", EtcdMemberRemoveRequest.with { $0.id = 1 }),
-                    try await tell("MemberPromote", EtcdMemberPromoteRequest.with { $0.id = 1 }),
-                    try await tell("MemberPromote", EtcdMemberPromoteRequest.with { $0.id = own.members[0].id }),
+                rejections.append([
+                    try await attempt("MemberRemove", EtcdMemberRemoveRequest.with { $0.id = 1 }),
+                    try await attempt("MemberPromote", EtcdMemberPromoteRequest.with { $0.id = 1 }),
+                    try await attempt("MemberPromote", EtcdMemberPromoteRequest.with { $0.id = own.members[0].id }),
                     try await add("nonsense"), try await add(own.members[0].peerUrls[0]),
                     try await add("http://127.0.0.1:\(ports[0])"),
                     try await add("http://127.0.0.1:\(ports[1])", hasQuorum: false),
                 ])
             }
-            #expect(refusals[1] == refusals[0])
-            #expect(refusals[0].last == .notEnoughStartedMembers)
+            #expect(rejections[1] == rejections[0])
+            #expect(rejections[0].last == .notEnoughStartedMembers)
         }
     }
 }

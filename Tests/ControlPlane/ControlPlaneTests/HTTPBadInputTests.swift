@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusControlPlane
 
-/// What strangers may send to the client port: an error that names it or a closed connection, and other clients unharmed.
+/// Bad input on the client port gets a descriptive error or a closed connection, and does not affect other clients.
 @Suite("Bad input at the client port", .timeLimit(.minutes(2))) struct HTTPBadInputTests {
     private func with(_ body: (Int, TestMember) async throws -> Void) async throws {
         try await TestCluster.with { members in
@@ -41,12 +41,12 @@ import Testing
         }
     }
 
-    @Test("Random JSON is answered, never with an internal error", arguments: Search.randomSeeds(1, of: 10))
+    @Test("Random JSON never causes an internal error", arguments: Search.randomSeeds(1, of: 10))
     func randomJSON(seed: UInt64) async throws {
         try await with { port, _ in
             var random = SeededGenerator(seed)
             let paths = JSONGatewayRoute.byPath.keys.sorted().filter { path in
-                // They wait, or change who is a member.
+                // Skip the routes that block or change the membership.
                 !["watch", "observe", "member", "lock", "campaign", "transfer", "auth", "snapshot", "alarm"]
                     .contains { path.contains($0) }
             }
@@ -60,14 +60,15 @@ import Testing
                 let response = try await post(path, body, port: port)
                 let isFine =
                     [200, 400, 404, 429, 501].contains(response.status)
-                    // A stream has no better word for what is not JSON, and etcd's elections have none for what is wrong.
+                    // As in etcd, malformed JSON on a stream and an invalid election request have no more specific
+                    // status.
                     || response.status == 500 && (path == "/v3/lease/keepalive" || path.hasPrefix("/v3/election/"))
                 #expect(isFine, "seed \(seed): \(path) \(body): \(response)")
             }
         }
     }
 
-    @Test("Too large a message is refused with etcd's words, too large a body without reading it")
+    @Test("An oversized message gets etcd's error, and an oversized body is rejected unread")
     func large() async throws {
         try await with { port, _ in
             let value = String(repeating: "AAAA", count: 700_000)
@@ -90,7 +91,7 @@ import Testing
         }
     }
 
-    @Test("A nesting that no message has is refused")
+    @Test("Excessively nested JSON is rejected")
     func deep() async throws {
         try await with { port, _ in
             let deep =
@@ -114,7 +115,7 @@ import Testing
         }
     }
 
-    @Test("A page of another origin that pretends another host is turned away")
+    @Test("A cross-origin page with a forged Host header is rejected")
     func hosts() async throws {
         try await TestCluster.with { settings in
             settings.allowedHosts = ["here"]

@@ -13,7 +13,7 @@ import Testing
         var path: String
         var body = ""
         var headers = ""
-        /// Whether the text of the error is ours.
+        /// Whether the error message may differ from etcd's.
         var ownWords = false
 
         var description: String { "\(method) \(path) \(body)" }
@@ -75,7 +75,7 @@ import Testing
         try await Self.compare(Self.pages + Self.keys)
     }
 
-    /// What frames requests and answers rather than what is in them.
+    /// Compares the framing of requests and responses rather than their content.
     @Test("Versions, hosts and upgrades") func protocols() async throws {
         let old = "GET /version HTTP/1.0\r\n"
         let new = "GET /version HTTP/1.1\r\nHost: a\r\n"
@@ -99,7 +99,7 @@ import Testing
         }
     }
 
-    /// The answers to a request and to one sent right after it that ends the connection.
+    /// Returns the responses to a request, and to a second one sent right after it that closes the connection.
     private static func answers(_ request: String, port: Int) async throws -> [String] {
         let connection = try await RawConnection.connect(port: port)
         try await connection.send(request + "GET /health HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
@@ -125,7 +125,7 @@ import Testing
                 let ours = try await exchange(item, port: port, isHead)
                 #expect(ours.status == theirs.status, "\(item): \(ours.bodyText) instead of \(theirs.bodyText)")
                 for name in ["Content-Type", "Allow", "Access-Control-Allow-Origin", "Grpc-Metadata-Content-Type"] {
-                    // Go leaves the type of nothing out.
+                    // Go omits the content type of an empty body.
                     if name == "Content-Type", theirs.body.isEmpty { continue }
                     #expect(ours.header(name) == theirs.header(name), "\(item)")
                 }
@@ -171,7 +171,7 @@ import Testing
         #expect(ourJSON == theirJSON, "\(item)")
     }
 
-    /// Without what may differ: how many elections there were, the patch release, and words that are our own.
+    /// Returns the JSON without the parts that may differ: the term, the patch release, and our own error messages.
     private static func json(_ response: RawResponse, _ item: Case) throws -> NSDictionary {
         let object = try JSONSerialization.jsonObject(with: Data(response.body))
         var members = try #require(object as? [String: Any], "\(item): \(response.bodyText)")

@@ -28,7 +28,7 @@ import Testing
         try await channel.writeInbound(ByteBuffer(string: text))
     }
 
-    /// All that was sent, once `text` is in it.
+    /// Returns all output, once it contains `text`.
     private func output(until text: String) async throws -> String {
         var output = ""
         while !output.contains(text) {
@@ -47,7 +47,7 @@ import Testing
     }
 
     @Test(
-        "A connection ends after an answer when the client wants it so",
+        "A connection closes after the response if the client asks for it",
         arguments: [
             "1.1\r\nConnection: close", "1.0", "1.0\r\nConnection: close, keep-alive",
             "1.0\r\nProxy-Connection: keep-alive",
@@ -61,7 +61,7 @@ import Testing
     }
 
     @Test(
-        "A request has its answer, whatever comes after it",
+        "A request gets its response, whatever follows it",
         arguments: ["1.0\r\n", "1.1\r\nConnection: close\r\n", "1.1\r\n"],
         ["GET / HTTP/1.1\r\nHost: x\r\n\r\n", "\0\r\n\r\n"])
     func more(version: String, next: String) async throws {
@@ -72,7 +72,7 @@ import Testing
         _ = try await output(until: "GET 0")
     }
 
-    @Test("An HTTP/1.0 client is told that it may go on, and gets no chunks")
+    @Test("An HTTP/1.0 client gets a keep-alive header, and no chunks")
     func oldClient() async throws {
         try await open { request, replier in
             guard request.path == "/stream" else { return try await replier.send(.text(.ok, "whole")) }
@@ -93,7 +93,7 @@ import Testing
     }
 
     @Test(
-        "After the offer of another protocol the connection goes on",
+        "The connection stays usable after an upgrade offer",
         arguments: [
             ("GET", "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQ\r\n", ""),
             ("POST", "connection: upgrade\r\nupgrade: h2c\r\nContent-Length: 3\r\n", "abc"),
@@ -110,7 +110,7 @@ import Testing
             try await send(request)
             _ = try await output(until: answer)
         }
-        // Sent ahead, and cut anywhere.
+        // Pipelined requests, split at arbitrary positions.
         let ahead = request + request + "GET / HTTP/1.1\r\nHost: x\r\n\r\n"
         try await send(String(ahead.prefix(request.count + 9)))
         try await send(String(ahead.dropFirst(request.count + 9)))
@@ -126,11 +126,11 @@ import Testing
             ("", "missing required Host header"), ("Host: a\r\nHost: a\r\n", "too many Host headers"),
             ("Host: a b\r\n", "malformed Host header"), ("Host:\r\n", nil), ("Host: [::1]:2379\r\n", nil),
         ])
-    func host(fields: String, flaw: String?) async throws {
+    func host(fields: String, reason: String?) async throws {
         try await open()
         try await send("GET / HTTP/1.1\r\n\(fields)\r\n")
-        guard let flaw else { return _ = try await output(until: "GET 0") }
-        #expect(try await output(until: "400 Bad Request: \(flaw)").contains("\r\nDate: "))
+        guard let reason else { return _ = try await output(until: "GET 0") }
+        #expect(try await output(until: "400 Bad Request: \(reason)").contains("\r\nDate: "))
     }
 
     @Test("An absolute URL stands in for Host")
@@ -142,7 +142,7 @@ import Testing
         _ = try await output(until: "x /a.")
     }
 
-    @Test("A body may have the bound, and not one byte more, however it comes")
+    @Test("A body may reach the limit but not exceed it, however it is framed")
     func bound() async throws {
         try await open()
         try await send("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\na\r\n0123456789\r\n0\r\n\r\n")
@@ -153,14 +153,14 @@ import Testing
         try await eventually { !channel.isActive }
     }
 
-    @Test("A length that is too large is refused before the body")
+    @Test("A length that is too large is rejected before the body")
     func length() async throws {
         try await open()
         try await send("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 11\r\nExpect: 100-continue\r\n\r\n")
         #expect(try await output(until: "too large").hasPrefix("HTTP/1.1 413"))
     }
 
-    @Test("A client that asks may go on with its body")
+    @Test("A client that expects 100 Continue may send its body")
     func goesOn() async throws {
         try await open()
         try await send("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n")
@@ -169,7 +169,7 @@ import Testing
         _ = try await output(until: "POST 2")
     }
 
-    @Test("A request that does not come whole in time, and a silent connection, are closed")
+    @Test("The connection is closed after an incomplete request or silence")
     func slow() async throws {
         try await open()
         try await send("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\na")
@@ -190,7 +190,7 @@ import Testing
         try await eventually { !channel.isActive }
     }
 
-    @Test("The task that answers is cancelled when the client goes")
+    @Test("The handler's task is cancelled when the client disconnects")
     func cancels() async throws {
         let (ended, end) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
         try await open { _, replier in
@@ -205,7 +205,7 @@ import Testing
         for await _ in ended { break }
     }
 
-    @Test("What is no HTTP is answered with 400 and the end")
+    @Test("Input that is not HTTP gets a 400, and the connection closes")
     func garbage() async throws {
         try await open()
         try? await send("\u{0}\u{1}garbage\r\n\r\n")

@@ -22,7 +22,7 @@ import Testing
         #expect(try values("1 true\"x\"") == ["1", "true", "\"x\""])
     }
 
-    @Test("What follows a value is left alone until it is asked for")
+    @Test("Text after a value is not checked until the next call")
     func rest() throws {
         var scanner = JSONValueScanner(Array("{}x".utf8))
         #expect(try scanner.next() != nil)
@@ -31,9 +31,9 @@ import Testing
         }
     }
 
-    /// Each of them was asked of a real etcd 3.5.1.
+    /// Each message was recorded from a real etcd 3.5.1.
     @Test(
-        "Flaws have Go's words",
+        "Syntax errors have Go's messages",
         arguments: [
             ("{bad", "invalid character 'b' looking for beginning of object key string"),
             ("{\"key\":", "unexpected EOF"), ("{\"key\":\"", "unexpected EOF"), ("[1", "unexpected EOF"),
@@ -64,7 +64,7 @@ import Testing
     }
 
     @Test(
-        "What it takes for JSON is what Foundation takes for JSON",
+        "It accepts the same JSON as Foundation",
         arguments: [6_171_985_526_878_680_893, 9_623_900_661_921_102_105] + Search.randomSeeds(1, of: 10))
     func random(seed: UInt64) throws {
         var random = SeededGenerator(seed)

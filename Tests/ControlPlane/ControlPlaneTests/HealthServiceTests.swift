@@ -15,16 +15,16 @@ import Testing
     private typealias Status = Google_Protobuf_UInt32Value
     private static let serving = Status(1)
 
-    @Test("The server serves, under no name but the empty one, and nobody is asked who calls", .tags(.system))
+    @Test("Only the empty service name is SERVING, and no authentication is needed", .tags(.system))
     func check() async throws {
         try await Answerer.both { etcd, apus in
             for server in [etcd, apus] {
                 let status: Status = try await server.call("grpc.health.v1.Health/Check", Question(""))
                 #expect(status == Self.serving, "\(server)")
-                let refusal = try await server.failure {
+                let rejection = try await server.failure {
                     let _: Status = try await server.call("grpc.health.v1.Health/Check", Question("etcdserverpb.KV"))
                 }
-                #expect(refusal?.code == .notFound, "\(server)")
+                #expect(rejection?.code == .notFound, "\(server)")
                 let watched = try await server.client.serverStream(
                     "grpc.health.v1.Health/Watch", Question(""), reply: Status.self
                 ) { try await $0.next() }
@@ -38,7 +38,7 @@ import Testing
         }
     }
 
-    @Test("Who watches is told when the member stops, which does not wait for it")
+    @Test("A health watcher is notified when the member stops, and does not delay it")
     func stops() async throws {
         let cluster = try await TestCluster()
         let server = try ControlPlaneServer(cluster.settings[0])

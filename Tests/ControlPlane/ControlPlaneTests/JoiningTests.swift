@@ -43,7 +43,7 @@ import Testing
         for member in [first, second] { await member.stop() }
     }
 
-    @Test func `a member that stops before it has joined lets its clients go`() async throws {
+    @Test func `a member that stops before it has joined disconnects its clients`() async throws {
         let cluster = try await TestCluster(members: 2)
         let server = try ControlPlaneServer(cluster.settings[0])
         let group = ServiceGroup(services: [server], logger: Logger(label: "test"))

@@ -24,7 +24,7 @@ import Testing
         await second.stop()
     }
 
-    @Test("Three members take writes and answer reads with them, whichever is asked")
+    @Test("Any of three members accepts writes and serves reads that include them")
     func three() async throws {
         try await TestCluster.with(members: 3) { members in
             for (number, member) in members.enumerated() { _ = try await member.put("k\(number)", "v\(number)") }

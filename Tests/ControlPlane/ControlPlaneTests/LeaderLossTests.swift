@@ -6,11 +6,11 @@ import Testing
 
 @testable import ApusControlPlane
 
-/// Callers that ask for a leader (`hasleader`) go elsewhere when the member that serves them has lost it.
+/// Callers that require a leader (`hasleader`) get an error when their member loses it, so that they can fail over.
 @Suite("Without a leader", .timeLimit(.minutes(2))) struct LeaderLossTests {
     private static let wantsLeader: GRPCMetadata = ["hasleader": "true"]
 
-    @Test("Streams that want a leader end when it is lost, the others go on; calls are refused at once")
+    @Test("Streams that require a leader end when it is lost, others continue, and calls fail immediately")
     func streams() async throws {
         let cluster = try await TestCluster(members: 2)
         let members = try (0..<2).map(cluster.start)
@@ -27,9 +27,9 @@ import Testing
                 $0.lease = grant.id
             })
         #expect(campaign.leader.lease == grant.id)
-        try await members[0].watch { patient in
-            try await patient.create("a")
-            _ = try await patient.next()
+        try await members[0].watch { tolerant in
+            try await tolerant.create("a")
+            _ = try await tolerant.next()
             let client = members[0].client
             async let ends = [
                 Self.end(client, "\(EtcdService.watch)/Watch", watch, EtcdWatchResponse.self),
@@ -39,7 +39,7 @@ import Testing
             async let stopped: Void = members[1].stop()
             #expect(try await ends == [.noLeader, .noLeader, .noLeader])
             await stopped
-            let refusal = try await members[0].failure {
+            let rejection = try await members[0].failure {
                 let request = EtcdRangeRequest.with {
                     $0.key = Data("a".utf8)
                     $0.serializable = true
@@ -47,20 +47,20 @@ import Testing
                 let _: EtcdRangeResponse = try await members[0].call(
                     "\(EtcdService.kv)/Range", request, metadata: Self.wantsLeader)
             }
-            #expect(refusal == .noLeader)
+            #expect(rejection == .noLeader)
             let answer = try await members[0].json(
                 "kv/range", #"{"key":"YQ==","serializable":true}"#, headers: "Grpc-Metadata-Hasleader: true\r\n")
             #expect(answer.status == 503 && answer.body.contains("etcdserver: no leader"))
-            // The watch that asked for no leader is there, and tells what comes when there is one again.
+            // The watch that did not require a leader stays open, and delivers events once there is a leader again.
             let again = try cluster.start(1)
             _ = try await again.put("a", "2")
-            #expect(try await patient.events(1).map(\.text) == ["a=2"])
+            #expect(try await tolerant.events(1).map(\.text) == ["a=2"])
             await again.stop()
         }
         await members[0].stop()
     }
 
-    /// What a stream with one request ends with.
+    /// Returns the error that ends a stream with one request.
     private static func end<Request: Message, Reply: Message>(
         _ client: GRPCClient, _ path: String, _ request: Request, _: Reply.Type
     ) async throws -> EtcdError? {
@@ -70,7 +70,8 @@ import Testing
                 options: GRPCCallOptions(timeout: .seconds(60), metadata: wantsLeader)
             ) { call in
                 try await call.requests.send(request)
-                // A server stream has all that it needs, and the others would end with their requests.
+                // A server stream needs no further request. The other streams stay open, because half-closing would end
+                // them.
                 if path.hasSuffix("Observe") { call.finishSending() }
                 while try await call.replies.next() != nil {}
             }

@@ -7,7 +7,7 @@ import Testing
 @Suite("Lease clock") struct LeaseClockTests {
     private func at(_ seconds: Int64) -> MonotonicTime { MonotonicTime(nanoseconds: seconds * 1_000_000_000) }
 
-    @Test("A lease that was begun anew ends later, and is told once")
+    @Test("A renewed lease expires later, and is reported once")
     func renewal() {
         var clock = LeaseClock()
         clock.start(LeaseID(1), ttlSeconds: 10, at: at(0))
@@ -22,7 +22,7 @@ import Testing
         #expect(clock.expired(at: at(100), limit: 10) == [LeaseID(1)])
     }
 
-    @Test("It agrees with a list that is looked through, whatever happens")
+    @Test("It agrees with a naive list under random operations")
     func model() {
         for seed in UInt64(1)...50 {
             var random = SeededRandom(seed: seed)
@@ -32,7 +32,7 @@ import Testing
                 let id = LeaseID(Int64.random(in: 1...20, using: &random))
                 if Bool.random(using: &random) {
                     let ttl = Int64.random(in: 1...60, using: &random)
-                    // The keeper renews with the granted time, which does not shrink.
+                    // `LeaseManager` renews with the granted TTL, so a deadline never moves earlier.
                     guard second + ttl >= ends[id] ?? 0 else { continue }
                     clock.start(id, ttlSeconds: ttl, at: at(second))
                     ends[id] = second + ttl
@@ -51,7 +51,7 @@ import Testing
         }
     }
 
-    @Test("Leases that come and go leave no more behind than a bound")
+    @Test("Ended leases leave a bounded number of heap entries")
     func bound() {
         var clock = LeaseClock()
         for number in 1...10_000 {

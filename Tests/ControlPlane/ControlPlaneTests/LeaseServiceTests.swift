@@ -12,7 +12,7 @@ import Testing
 @testable import ApusControlPlane
 
 @Suite("Lease service") struct LeaseServiceTests {
-    @Test("A lease takes its keys along when it is revoked, and its answers are etcd's")
+    @Test("Revoking a lease deletes its keys, and the responses match etcd's")
     func life() async throws {
         try await TestCluster.with { members in
             let member = members[0]
@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    @Test("A lease that nobody keeps alive ends; one that is kept alive does not")
+    @Test("A lease expires unless it is kept alive")
     func expiry() async throws {
         try await TestCluster.with { members in
             let member = members[0]
@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    @Test("What a leader decided to end, and proposes when another leads, ends nothing")
+    @Test("An expiry that a former leader proposes is ignored")
     func staleEnd() throws {
         var machine = ControlMachine(cluster: ClusterBook([.init(id: 9, name: "m", peerURLs: ["http://127.0.0.1:1"])]))
         try machine.store.grant(LeaseID(5), ttlSeconds: 10, at: .zero)
@@ -65,7 +65,7 @@ import Testing
         #expect(machine.store.lease(LeaseID(5)) == nil)
     }
 
-    @Test("Many keep-alives on one stream are all answered")
+    @Test("Many keep-alives on one stream all get a response")
     func many() async throws {
         try await TestCluster.with { members in
             let member = members[0]
@@ -86,7 +86,7 @@ import Testing
         }
     }
 
-    @Test("Followers ask the leader, and a new leader begins every lease anew")
+    @Test("Followers ask the leader, and a new leader restarts every lease")
     func cluster() async throws {
         try await TestCluster.with(members: 3) { members in
             let id = try await members[0].grant(ttl: 30).id
@@ -100,7 +100,7 @@ import Testing
             let leader = try await members[0].server.member.node.standing.leader
             for member in members where try await member.server.member.node.id == leader { await member.stop() }
             for member in members where try await member.server.member.node.id != leader {
-                // A write waits for the new leader; a question that went to the old one fails.
+                // A write waits for the new leader, whereas a request that was sent to the old one fails.
                 _ = try await member.put("a", "1")
                 try await eventually { try await member.timeToLive(id).ttl >= 25 }
             }
@@ -127,7 +127,7 @@ extension TestMember {
             })
     }
 
-    /// - Parameter body: gets what keeps a lease alive and answers with its seconds.
+    /// - Parameter body: gets a function that renews a lease and returns its TTL in seconds.
     func keepAlive(_ body: ((Int64) async throws -> Int64) async throws -> Void) async throws {
         try await client.bidirectional(
             "\(EtcdService.lease)/LeaseKeepAlive", request: EtcdLeaseKeepAliveRequest.self,

@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    @Test("Whoever stops waiting for a lock leaves the queue; the owner's key stays")
+    @Test("A caller that stops waiting for a lock leaves the queue; the owner's key stays")
     func cancelled() async throws {
         try await TestCluster.with { members in
             let member = members[0]

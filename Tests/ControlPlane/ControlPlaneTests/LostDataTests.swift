@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusControlPlane
 
-/// A member whose disk is not mounted finds an empty folder, and its flags still say that the cluster is to begin.
+/// A member whose disk is not mounted finds an empty directory, while its flags still ask for a new cluster.
 @Suite("A founder without its data", .timeLimit(.minutes(2))) struct LostDataTests {
     private func refusal(_ settings: ControlPlaneSettings) async throws -> String {
         let member = try TestMember.start(settings)
@@ -22,7 +22,7 @@ import Testing
         }
     }
 
-    @Test("It does not begin an empty store where its cluster goes on")
+    @Test("It does not start with an empty store while its cluster is running")
     func lostDisk() async throws {
         let cluster = try await TestCluster(members: 3)
         let members = try (0..<3).map(cluster.start)
@@ -35,8 +35,8 @@ import Testing
         // Older than what the cluster has.
         try FileManager.default.createDirectory(
             atPath: "\(folder).etcd/member/snap", withIntermediateDirectories: true)
-        let refusal = try await refusal(cluster.settings[2])
-        #expect(refusal.contains(" has already been bootstrapped, and \(folder) has no data: is a disk not mounted?"))
+        let message = try await refusal(cluster.settings[2])
+        #expect(message.contains(" has already been bootstrapped, and \(folder) has no data: is a disk not mounted?"))
 
         try FileManager.default.moveItem(atPath: "\(folder).unmounted", toPath: folder)
         let again = try cluster.start(2)
@@ -44,7 +44,7 @@ import Testing
         for member in [members[0], members[1], again] { await member.stop() }
     }
 
-    @Test("It does not begin an empty store when it was removed from its cluster")
+    @Test("It does not start with an empty store after its removal from the cluster")
     func removed() async throws {
         let cluster = try await TestCluster(members: 3) { $0.strictReconfigurationCheck = false }
         let members = try (0..<3).map(cluster.start)
@@ -53,14 +53,14 @@ import Testing
         let _: EtcdMemberRemoveResponse = try await members[0].call(
             "\(EtcdService.cluster)/MemberRemove", EtcdMemberRemoveRequest.with { $0.id = id })
         await members[2].stop()
-        // Either may answer first, so both must have applied the removal.
+        // Either member may respond first, so both must have applied the removal.
         for member in members[0...1] { _ = try await member.put("a", "b") }
         try FileManager.default.removeItem(atPath: cluster.settings[2].dataFolder)
         #expect(try await refusal(cluster.settings[2]).hasPrefix("member \(id.hex) was removed from its cluster"))
         for member in members[0...1] { await member.stop() }
     }
 
-    @Test("It does not begin another cluster with members of one")
+    @Test("It does not found a new cluster with members of an existing one")
     func otherCluster() async throws {
         let cluster = try await TestCluster(members: 2)
         var alone = cluster.settings[0]
@@ -72,7 +72,7 @@ import Testing
         await founder.stop()
     }
 
-    @Test("Who waits for the others answers nobody from a store that it has not read yet")
+    @Test("A member that waits for the others serves nothing from a store that it has not replayed")
     func beforeJoining() async throws {
         let cluster = try await TestCluster(members: 2)
         let members = try (0..<2).map(cluster.start)
@@ -87,7 +87,7 @@ import Testing
         for member in [first, second] { await member.stop() }
     }
 
-    @Test("A member that was started again tells those who ask what it knew before, not how its cluster began")
+    @Test("A restarted member responds to inquiries with its latest members, not with the founders")
     func introduction() async throws {
         let cluster = try await TestCluster()
         let member = try cluster.start()
@@ -102,8 +102,8 @@ import Testing
             answer = try? await TCPTransport.inquire(at: address)
             return answer != nil
         }
-        let told = try ClusterIntroduction(decoding: #require(answer)).members.members
-        #expect(told.map(\.clientURLs) == [cluster.settings[0].advertiseClientURLs])
+        let reported = try ClusterIntroduction(decoding: #require(answer)).members.members
+        #expect(reported.map(\.clientURLs) == [cluster.settings[0].advertiseClientURLs])
         await again.stop()
     }
 }

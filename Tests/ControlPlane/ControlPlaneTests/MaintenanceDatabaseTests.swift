@@ -81,7 +81,7 @@ import Testing
         for _ in 0..<400 {
             var damaged = whole
             for _ in 0..<Int.random(in: 1...4, using: &random) {
-                // The heads of pages, most of the time.
+                // Mostly corrupt page headers.
                 let page = Int.random(in: 0..<damaged.count / 4_096, using: &random)
                 let offset = Int.random(in: 0..<(Bool.random(using: &random) ? 64 : 4_096), using: &random)
                 damaged[page * 4_096 + offset] = .random(in: .min ... .max, using: &random)

@@ -20,7 +20,7 @@ import Testing
         return try TokenSigner(tokens, now: { Date(timeIntervalSince1970: seconds) })
     }
 
-    @Test("Each method's tokens say who was authenticated, until they end, and nobody can change them")
+    @Test("Each method's tokens identify the user until they expire, and cannot be altered")
     func methods() throws {
         let folder = try TemporaryDirectory()
         for method in SignedTokens.Method.allCases {
@@ -46,7 +46,7 @@ import Testing
         expect(.invalidAuthToken) { _ = try pss.caller(of: token) }
     }
 
-    @Test("With a public key alone tokens are read and none are given")
+    @Test("With only a public key, tokens are verified but not issued")
     func publicKeys() throws {
         let folder = try TemporaryDirectory()
         // As `openssl ecparam -genkey` writes them.
@@ -65,11 +65,11 @@ import Testing
             #expect(try reader.caller(of: token) == caller)
             expect(.verifyOnly) { _ = try reader.token(for: caller) }
         }
-        let flaws: [(SignedTokens.Method, String?, String?)] = [
+        let invalidKeys: [(SignedTokens.Method, String?, String?)] = [
             (.es256, nil, nil), (.hs256, nil, TokenKeys.p256Public), (.es256, TokenKeys.rsa, nil),
             (.es256, TokenKeys.p256, TestCertificates.server), (.rs256, nil, "nothing"),
         ]
-        for (method, privateKey, publicKey) in flaws {
+        for (method, privateKey, publicKey) in invalidKeys {
             let error = #expect(throws: ControlPlaneError.self) {
                 _ = try Self.signer(method, folder, privateKey: privateKey, publicKey: publicKey)
             }
@@ -78,7 +78,7 @@ import Testing
     }
 
     @Test(
-        "A token of a real etcd with the same key is good here, and one of ours there",
+        "Tokens are interchangeable with a real etcd that has the same key",
         .tags(.system), arguments: [SignedTokens.Method.rs256, .ps384, .es512, .hs256])
     func beside(method: SignedTokens.Method) async throws {
         let folder = try TemporaryDirectory()

@@ -8,7 +8,7 @@ import Testing
 @testable import ApusControlPlane
 
 /// Requests with choices that no version knows, as a newer client or a broken one sends them.
-@Suite("Unknown choices beside a real etcd", .tags(.system), .timeLimit(.minutes(2))) struct UnknownChoiceTests {
+@Suite("Unknown enum values beside a real etcd", .tags(.system), .timeLimit(.minutes(2))) struct UnknownChoiceTests {
     @Test("Comparisons, orders, alarms, downgrades and filters")
     func choices() async throws {
         try await Answerer.both { etcd, apus in
@@ -36,10 +36,10 @@ import Testing
             for server in [etcd, apus] {
                 let alarms: EtcdAlarmResponse = try await server.call("\(EtcdService.maintenance)/Alarm", alarm)
                 #expect(alarms.alarms.isEmpty)
-                let refusal = try await server.failure {
+                let rejection = try await server.failure {
                     let _: EtcdDowngradeResponse = try await server.call("\(EtcdService.maintenance)/Downgrade", back)
                 }
-                #expect(refusal == EtcdError(.unknown, "etcdserver: unknown method"), "\(server)")
+                #expect(rejection == EtcdError(.unknown, "etcdserver: unknown method"), "\(server)")
                 try await server.watch { watch in
                     try await watch.create("a") {
                         $0.startRevision = 2
@@ -62,15 +62,15 @@ import Testing
                     "\(EtcdService.auth)/RoleGet", EtcdAuthRoleGetRequest.with { $0.role = "r" })
                 #expect(found.perm == [grant.perm], "\(server)")
             }
-            // Etcd 3.5 ends of that; 3.6 has these words.
+            // etcd 3.5 crashes on this request, so the expected message is that of 3.6.
             let target = EtcdRangeRequest.with {
                 $0.key = Data("a".utf8)
                 $0.sortTarget = .UNRECOGNIZED(9)
             }
-            let refusal = try await apus.failure {
+            let rejection = try await apus.failure {
                 let _: EtcdRangeResponse = try await apus.call("\(EtcdService.kv)/Range", target)
             }
-            #expect(refusal == .invalidSortOption)
+            #expect(rejection == .invalidSortOption)
         }
     }
 

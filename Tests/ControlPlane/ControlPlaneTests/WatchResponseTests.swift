@@ -8,9 +8,9 @@ import Testing
 
 @testable import ApusControlPlane
 
-/// In which responses events come: clients see what is in one as one, and join fragments.
+/// How events are grouped into responses. Clients treat a response as one unit, and join its fragments.
 @Suite("Watch responses beside a real etcd", .tags(.system), .timeLimit(.minutes(3))) struct WatchResponseTests {
-    /// Of one response: how many events, how many revisions, and whether more of it follows.
+    /// The numbers of events and revisions in one response, and whether another fragment follows.
     struct Shape: Equatable, Sendable {
         var events: Int
         var revisions: Int
@@ -19,7 +19,7 @@ import Testing
 
     private static let mebibyte = String(repeating: "v", count: 1 << 20)
 
-    /// A disk that is busy may take longer than the server waits; it is written nevertheless.
+    /// On a busy disk the put may time out, but it is still written.
     private static func putMebibyte(_ key: String, _ server: Answerer) async throws {
         do {
             _ = try await server.put(key, mebibyte)
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    @Test("A long history comes by 1,000 revisions, of which none is split")
+    @Test("A long history arrives in batches of 1,000 whole revisions")
     func long() async throws {
         try await Answerer.both { etcd, apus in
             let both = [etcd, apus]
@@ -97,7 +97,7 @@ import Testing
         }
     }
 
-    @Test("What one transaction changes comes in one response while it happens, or in fragments")
+    @Test("The live events of one transaction arrive in one response, or in fragments")
     func live() async throws {
         try await Answerer.both { etcd, apus in
             let value = Data(repeating: 7, count: 11 << 10)

@@ -37,9 +37,9 @@ import Testing
                 try await watch.create("c")
                 #expect(try await watch.next().watchID == 2)
                 try await watch.create("d") { $0.watchID = 1 }
-                let refused = try await watch.next()
-                #expect(refused.created && refused.canceled && refused.watchID == -1)
-                #expect(refused.cancelReason == "mvcc: duplicate watch ID provided on the WatchStream")
+                let rejected = try await watch.next()
+                #expect(rejected.created && rejected.canceled && rejected.watchID == -1)
+                #expect(rejected.cancelReason == "mvcc: duplicate watch ID provided on the WatchStream")
                 try await watch.cancel(1)
                 let cancelled = try await watch.next()
                 #expect(cancelled.canceled && !cancelled.created && cancelled.watchID == 1)
@@ -109,13 +109,15 @@ import Testing
                 try await watch.askProgress()
                 let asked = try await watch.next()
                 #expect(asked.watchID == -1 && asked.header.revision >= put.header.revision)
-                // Each question has its answer.
+                // Each progress request gets its own response.
                 for _ in 0..<3 { try await watch.askProgress() }
                 for _ in 0..<3 { #expect(try await watch.next().watchID == -1) }
                 try await watch.create("c") { $0.progressNotify = true }
                 #expect(try await watch.next().created)
-                let told = try await watch.next()
-                #expect(told.watchID == 1 && told.events.isEmpty && told.header.revision >= put.header.revision)
+                let notification = try await watch.next()
+                #expect(
+                    notification.watchID == 1 && notification.events.isEmpty
+                        && notification.header.revision >= put.header.revision)
             }
         }
     }
@@ -140,7 +142,7 @@ import Testing
                 _ = try await watch.next()
                 let _: EtcdTxnResponse = try await member.call("\(EtcdService.kv)/Txn", request)
                 #expect(try await watch.next().events.count == 20)
-                // With the values before, the same is over 2 MiB.
+                // With the previous values, the same response exceeds 2 MiB.
                 let _: EtcdTxnResponse = try await member.call("\(EtcdService.kv)/Txn", request)
                 let first = try await watch.next()
                 let second = try await watch.next()
@@ -152,7 +154,7 @@ import Testing
         }
     }
 
-    @Test("A watcher that does not read holds nobody up, costs a bounded amount, and gets everything when it reads")
+    @Test("A watcher that does not read delays no others, uses bounded memory, and later gets all events")
     func slow() async throws {
         try await TestCluster.with { members in
             let member = members[0]

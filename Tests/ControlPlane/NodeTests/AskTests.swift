@@ -6,10 +6,10 @@ import Testing
 
 /// Requests to the leader that are not replicated.
 @Suite struct AskTests {
-    /// What each node's application was asked.
+    /// Records the requests that each node's application received.
     private final class Asked: Sendable {
         let requests = Locked<[(node: NodeID, text: String)]>([])
-        /// Answers that nobody gave yet.
+        /// The reply handlers that have not been called yet.
         let held = Locked<[Watcher<Ledger>.Reply]>([])
 
         func observer(
@@ -36,11 +36,11 @@ import Testing
         String(decoding: try await node.askLeader(Array(text.utf8)), as: UTF8.self)
     }
 
-    @Test func `every node's requests are answered by the leader`() async throws {
+    @Test func `the leader serves the requests of every node`() async throws {
         let asked = Asked()
         let cluster = asked.cluster { .success(Array("re \($0)".utf8)) }
         try cluster.startAll()
-        // Before there is a leader: it waits for one.
+        // A request made before there is a leader waits for one.
         let early = Task { try await ask(cluster[1], "early") }
         let leader = try await cluster.leader()
         #expect(try await cluster.whileTicking { try await early.value } == "re early")
@@ -55,27 +55,27 @@ import Testing
         await cluster.stopAll()
     }
 
-    @Test func `what the application refuses arrives as it is`() async throws {
-        let refusal = NodeError(
+    @Test func `the application's error reaches the caller unchanged`() async throws {
+        let rejection = NodeError(
             .init(rawValue: "lease not found"), "there is no lease 7", retry: .after(.milliseconds(1_500)),
             leader: Member(NodeID(9), at: "n9"))
         let asked = Asked()
-        try await withCluster(asked.cluster { _ in .failure(refusal) }) { cluster in
+        try await withCluster(asked.cluster { _ in .failure(rejection) }) { cluster in
             _ = try await cluster.leader()
             for node in cluster.nodes {
                 let error = await #expect(throws: NodeError.self) {
                     try await cluster.whileTicking { try await ask(node, "keep 7") }
                 }
-                #expect(error?.code == refusal.code)
-                #expect(error?.message == refusal.message)
-                #expect(error?.retry == refusal.retry)
-                #expect(error?.leader == refusal.leader)
+                #expect(error?.code == rejection.code)
+                #expect(error?.message == rejection.message)
+                #expect(error?.retry == rejection.retry)
+                #expect(error?.leader == rejection.leader)
                 #expect(error?.mayHaveHappened == false)
             }
         }
     }
 
-    @Test func `what was sent is not repeated by another leader, and says that it may have happened`() async throws {
+    @Test func `a sent request is not resent to a new leader, and reports an unknown outcome`() async throws {
         let asked = Asked()
         try await withCluster(asked.cluster { _ in nil }) { cluster in
             let leader = try await cluster.leader()
@@ -88,7 +88,7 @@ import Testing
             }
             #expect(error?.mayHaveHappened == true)
             #expect(error?.code == .notLeader)
-            // The answer comes too late.
+            // The response arrives too late.
             cluster.network.heal()
             for reply in asked.held.withLock({ $0 }) { reply(.success([1])) }
             try await cluster.until { try await follower.status.waiting == 0 }
@@ -96,13 +96,13 @@ import Testing
         }
     }
 
-    @Test func `what was not sent yet goes to the next leader`() async throws {
+    @Test func `an unsent request goes to the next leader`() async throws {
         let asked = Asked()
         try await withCluster(asked.cluster { .success(Array($0.utf8)) }) { cluster in
             let leader = try await cluster.leader()
             let follower = try #require(try await cluster.followers().first)
             await cluster.stop(leader.id.rawValue)
-            // It does not know yet that nobody leads.
+            // The follower does not know yet that there is no leader.
             #expect(try await cluster.whileTicking { try await ask(follower, "twice asked") } == "twice asked")
             #expect(asked.count == 1)
         }
@@ -131,7 +131,7 @@ import Testing
             try await eventually { try await follower.status.waiting == 8 }
             let ninth = await #expect(throws: NodeError.self) { try await ask(follower, "one too many") }
             #expect(ninth?.code == .overloaded)
-            // A caller that goes away makes room.
+            // Cancelling a caller frees its capacity.
             waiting[0].cancel()
             await #expect(throws: CancellationError.self) { try await waiting[0].value }
             try await eventually { try await follower.status.waiting == 7 }
@@ -142,7 +142,7 @@ import Testing
                 #expect(error?.code == .timeout)
                 #expect(error?.mayHaveHappened == true)
             }
-            // The leader has as many as it works on.
+            // The leader has reached its limit of requests in progress.
             try await cluster.until { asked.count == 9 }
             let full = await #expect(throws: NodeError.self) {
                 try await cluster.whileTicking { try await ask(follower, "no") }
@@ -151,7 +151,7 @@ import Testing
         }
     }
 
-    @Test func `a leader whose disk does not answer still answers, and confirms that it leads`() async throws {
+    @Test func `a leader with a stalled disk still responds, and confirms its leadership`() async throws {
         let disks = Locked<[NodeID: FaultyStorage]>([:])
         let asked = Asked()
         var settings = NodeSettings.test
@@ -176,15 +176,15 @@ import Testing
                 for node in [leader, follower] {
                     #expect(try await cluster.whileTicking { try await ask(node, "\(round)") } == "\(round)")
                 }
-                // What a keep-alive needs besides: that it leads still.
+                // A keep-alive also needs to confirm that the node is still the leader.
                 leader.confirmLeadership { if case .success = $0 { confirmed.withLock { $0 += 1 } } }
                 try await cluster.until { confirmed.withLock { $0 } == round + 1 }
             }
             #expect(leader.standing.role == .leader)
-            let refused = Locked<NodeError?>(nil)
-            follower.confirmLeadership { result in refused.withLock { $0 = result.failure } }
-            try await cluster.until { refused.withLock { $0?.code } == .notLeader }
-            #expect(refused.withLock { $0?.leader?.id } == leader.id)
+            let rejected = Locked<NodeError?>(nil)
+            follower.confirmLeadership { result in rejected.withLock { $0 = result.failure } }
+            try await cluster.until { rejected.withLock { $0?.code } == .notLeader }
+            #expect(rejected.withLock { $0?.leader?.id } == leader.id)
             #expect(try await cluster.whileTicking { try await written.value } == 2)
             disk.resume()
             #expect(try await cluster.converge(2) == ["before", "meanwhile"])
@@ -214,7 +214,7 @@ import Testing
         }
     }
 
-    @Test func `over sockets too, and a cut connection is told or survived`() async throws {
+    @Test func `requests work over sockets, and a lost connection is reported or survived`() async throws {
         let ports = try await freePorts(3)
         let asked = Asked()
         let cluster = Cluster(
@@ -232,7 +232,7 @@ import Testing
                     #expect(try await cluster.whileTicking { try await ask(node, "\(round)") } == "\(round)")
                 }
             }
-            // On a busy machine leadership may move just now, to the one that asks.
+            // On a busy machine, leadership may move to the requesting node at this moment.
             let (follower, held, holder) = try await hold(cluster, asked)
             await cluster.stop(holder.rawValue)
             let error = await #expect(throws: NodeError.self) {
@@ -243,7 +243,7 @@ import Testing
         }
     }
 
-    /// A request that another node than the one that asks works on, for ever.
+    /// Starts a request that another node receives and never responds to.
     private func hold(
         _ cluster: Cluster, _ asked: Asked
     ) async throws -> (asker: Cluster.Node, request: Task<String, any Error>, holder: NodeID) {

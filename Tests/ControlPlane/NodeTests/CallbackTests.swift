@@ -4,9 +4,9 @@ import ApusRaft
 import TestSupport
 import Testing
 
-/// The forms without a task, and what an observer is told.
+/// The callback forms of the API, and the notifications that an observer gets.
 @Suite struct CallbackTests {
-    @Test func `many proposals and reads without a task are answered once each`() async throws {
+    @Test func `many proposals and reads with callbacks complete once each`() async throws {
         try await withCluster(Cluster()) { cluster in
             _ = try await cluster.leader()
             let answers = Locked<[Int]>([])
@@ -16,7 +16,7 @@ import Testing
                 node.propose(Array("\(number)".utf8)) { result in
                     let answer = (try? result.get()) ?? -1
                     answers.withLock { $0.append(answer) }
-                    // What was answered is seen by every read that begins now.
+                    // A read that begins now sees every acknowledged proposal.
                     node.read(.quorum) { result in
                         let count = (try? result.get())?.lines.count ?? -1
                         seen.withLock { $0.append(count - answer) }
@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    @Test func `who is refused at once is told at once`() async throws {
+    @Test func `an immediate rejection is reported synchronously`() async throws {
         var settings = NodeSettings.test
         settings.maximumWaiting = 3
         settings.maximumCommandBytes = 10
@@ -56,13 +56,13 @@ import Testing
         #expect(codes.withLock { $0.last } == .stopped)
     }
 
-    @Test func `reads and observers leave the machine's storage its own`() async throws {
+    @Test func `reads and observers cause no copy-on-write of the machine`() async throws {
         let watcher = Watcher<OwnStorage>()
         let node = ReplicatedNode(
             NodeID(1), machine: OwnStorage(), beginning: .founding([Member(NodeID(1))]), storage: MemoryStorage(),
             transport: InProcessNetwork().transport(), settings: .quickTicks, observer: watcher, logger: .silent)
         let run = Task { try await node.run() }
-        // The first write leaves the machine that the node was made with as it was.
+        // The first write copies the storage, because the node keeps its initial machine unchanged.
         _ = try await node.propose([0])
         let before = try await node.read { $0.copies }
         for _ in 0..<100 {
@@ -87,7 +87,7 @@ import Testing
         _ = await run.result
     }
 
-    @Test func `an observer hears of standing, of what is applied in order, and of snapshots`() async throws {
+    @Test func `an observer is notified of roles, applied entries in order, and snapshots`() async throws {
         var settings = NodeSettings.test
         settings.snapshotAfterBytes = 2_000
         settings.raft.trailingEntries = 5
@@ -104,7 +104,7 @@ import Testing
             let away = try #require(try await cluster.followers().first)
             await cluster.stop(away.id.rawValue)
             for number in 0..<200 { _ = try await cluster.whileTicking { try await leader.write("\(number)") } }
-            // Snapshots are written in the background; until one is, the log would do.
+            // Snapshots are written in the background. Until one is complete, a follower could catch up from the log.
             try await cluster.until { try await leader.status.raft.firstIndex > LogIndex(5) }
             try cluster.start(away.id.rawValue)
             _ = try await cluster.converge(200)
@@ -119,7 +119,7 @@ import Testing
                 #expect(standings.last == node.standing)
                 #expect(standings.contains { $0.role == .leader } == (node.id == leader.id))
             }
-            // From its own snapshot, at the start.
+            // At startup, a node restores its own snapshot.
             await cluster.stop(leader.id.rawValue)
             try cluster.start(leader.id.rawValue)
             let watcher = watchers.withLock { $0[leader.id]! }
@@ -131,7 +131,7 @@ import Testing
 
 /// A machine that notices when a write has to copy its storage.
 private struct OwnStorage: StateMachine {
-    // Safe: written only when nobody else has it.
+    // Safe: it is written only while uniquely referenced.
     private final class Storage: @unchecked Sendable {
         var writes = 0
         var copies = 0

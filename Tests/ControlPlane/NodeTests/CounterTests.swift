@@ -4,10 +4,10 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// What docs/guides/control-plane/replicated-state-machine.md does, with real processes that are really killed.
+/// Follows docs/guides/control-plane/replicated-state-machine.md, with real processes that are killed.
 @Suite(.tags(.heavy)) struct CounterTests {
     @Test(.timeLimit(.minutes(3)))
-    func `three processes count on when their leader is killed`() async throws {
+    func `three processes keep counting when their leader is killed`() async throws {
         let folder = try TemporaryDirectory()
         let ports = try await freePorts(6)
         let nodes = (1...3).map { "\($0)=127.0.0.1:\(ports[$0 - 1])" }.joined(separator: ",")
@@ -22,7 +22,7 @@ import Testing
         let killed = processes[leader - 1]
         let others = processes.filter { $0.id != leader }
         try await killed.kill()
-        // An answer may be lost with the leader: what was not answered may have been counted.
+        // A response may be lost with the leader, so a request without a response may still have been counted.
         var least = 5
         var most = 5
         for _ in 0..<10 {
@@ -35,7 +35,7 @@ import Testing
 
         try killed.start()
         #expect(try await killed.insist("GET", "/value", for: "value") == value)
-        // All at once.
+        // Kill all processes together.
         for process in processes { try await process.kill() }
         for process in processes { try process.start() }
         #expect(try await processes[2].insist("GET", "/value", for: "value") == value)

@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    @Test func `a folder belongs to one node at a time`() async throws {
+    @Test func `a directory belongs to one node at a time`() async throws {
         try await withCluster(cluster()) { cluster in
             _ = try await cluster.leader()
             let error = #expect(throws: NodeError.self) { try DiskStorage.open(folder: folder.file("1")) }

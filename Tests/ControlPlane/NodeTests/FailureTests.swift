@@ -15,14 +15,14 @@ import Testing
         return (cluster, disks)
     }
 
-    @Test func `without a majority, callers are told`() async throws {
+    @Test func `without a majority, callers get an error`() async throws {
         var settings = NodeSettings.test
         settings.timeoutTicks = 60
         try await withCluster(Cluster(settings: settings)) { cluster in
             let leader = try await cluster.leader()
             _ = try await cluster.whileTicking { try await leader.write("fine") }
             for follower in try await cluster.followers() { await cluster.stop(follower.id.rawValue) }
-            // It was in the leader's log before that knew that it had lost its followers.
+            // This proposal enters the leader's log before the leader notices that it has lost its followers.
             let stuck = Task { try await leader.write("stuck") }
             try await eventually { try await leader.status.waiting == 1 }
             let error = await #expect(throws: NodeError.self) {
@@ -32,7 +32,7 @@ import Testing
             #expect(error?.mayHaveHappened == true)
             try await cluster.until { leader.standing.leader == nil }
             let proposal = await #expect(throws: NodeError.self) {
-                try await cluster.whileTicking { try await leader.write("refused") }
+                try await cluster.whileTicking { try await leader.write("rejected") }
             }
             #expect(proposal?.code == .noLeader)
             #expect(proposal?.mayHaveHappened == false)
@@ -44,7 +44,7 @@ import Testing
         }
     }
 
-    @Test func `what waits is bounded`() async throws {
+    @Test func `waiting requests are bounded`() async throws {
         var settings = NodeSettings.test
         settings.maximumWaiting = 10
         settings.maximumWaitingBytes = 10_000
@@ -61,7 +61,7 @@ import Testing
         let eleventh = await #expect(throws: NodeError.self) { try await node.write("one too many") }
         #expect(eleventh?.code == .overloaded)
         #expect(eleventh?.retry != .never)
-        // Who goes away makes room.
+        // Cancelling callers frees their capacity.
         for task in waiting.prefix(5) { task.cancel() }
         for task in waiting.prefix(5) { await #expect(throws: CancellationError.self) { try await task.value } }
         try await eventually { try await node.status.waiting == 5 }
@@ -79,7 +79,7 @@ import Testing
         #expect(late?.code == .stopped)
     }
 
-    @Test func `who waited when its task was cancelled is let go, before and after it arrives`() async throws {
+    @Test func `cancellation releases a caller, before and after its request arrives`() async throws {
         try await withCluster(Cluster(1)) { cluster in
             let node = try await cluster.leader()
             for _ in 0..<200 {
@@ -94,7 +94,7 @@ import Testing
         }
     }
 
-    @Test func `a node whose disk failed ends, and the others go on`() async throws {
+    @Test func `a node whose disk failed stops, and the others continue`() async throws {
         let (cluster, disks) = onFaultyDisks()
         try await withCluster(cluster) { cluster in
             let leader = try await cluster.leader()
@@ -103,8 +103,8 @@ import Testing
             let failed = await cluster.outcome(leader.id.rawValue)
             let error = #expect(throws: NodeError.self) { try failed.get() }
             #expect(error?.code == .failed)
-            let refused = await #expect(throws: NodeError.self) { try await leader.write("no more") }
-            #expect(refused?.code == .failed)
+            let rejected = await #expect(throws: NodeError.self) { try await leader.write("no more") }
+            #expect(rejected?.code == .failed)
             await cluster.stop(leader.id.rawValue)
             let next = try await cluster.leader()
             _ = try await cluster.whileTicking { try await next.write("went on") }
@@ -113,7 +113,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `who hears of a leader before its disk has the term, proposes once it has`(wasSent: Bool) async throws {
+    func `a node that learns of a leader proposes once the term is on disk`(wasSent: Bool) async throws {
         let (cluster, disks) = onFaultyDisks()
         try await withCluster(cluster) { cluster in
             let leader = try await cluster.leader()
@@ -122,7 +122,7 @@ import Testing
             var line: Task<Int, any Error>?
             if wasSent {
                 _ = try await cluster.whileTicking { try await slow.write("first") }
-                // What is on its way to the old leader gets lost.
+                // Messages to the old leader are lost.
                 cluster.network.cut(from: slow.id, to: leader.id)
                 line = Task { try await slow.write("line") }
                 try await eventually { try await slow.status.waiting == 1 }
@@ -133,14 +133,14 @@ import Testing
             try await cluster.until { slow.standing.leader == next.id }
             if !wasSent { line = Task { try await slow.write("line") } }
             try await eventually { try await slow.status.waiting == 1 }
-            // No time goes by from here on.
+            // There are no more ticks from here on.
             disk.resume()
             try await eventually { try await slow.status.waiting == 0 }
             #expect(try await line?.value == (wasSent ? 2 : 1))
         }
     }
 
-    @Test func `a full disk refuses proposals, serves reads, and recovers`() async throws {
+    @Test func `a full disk rejects proposals, serves reads, and recovers`() async throws {
         let disk = FaultyStorage()
         try await withCluster(Cluster(1, storage: { _ in disk })) { cluster in
             let node = try await cluster.leader()
@@ -148,7 +148,7 @@ import Testing
             disk.report(.writable(false))
             try await cluster.until {
                 let error = await #expect(throws: NodeError.self) {
-                    try await cluster.whileTicking { try await node.write("refused") }
+                    try await cluster.whileTicking { try await node.write("rejected") }
                 }
                 return error?.code == .noSpace
             }

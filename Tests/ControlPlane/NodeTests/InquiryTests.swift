@@ -5,7 +5,7 @@ import NIOPosix
 import TestSupport
 import Testing
 
-/// Who is to join asks a node what cluster it is in.
+/// A joining node asks a member to describe its cluster.
 @Suite struct InquiryTests {
     private func node(_ about: TCPTransport.Introduction?) async throws -> TCPTransport {
         let transport = try TCPTransport(
@@ -14,14 +14,14 @@ import Testing
         return transport
     }
 
-    @Test func `a node says what its application says`() async throws {
+    @Test func `a node responds with its application's introduction`() async throws {
         let answer = [UInt8](repeating: 7, count: 100_000)
         let node = try await node { $0(answer) }
         #expect(try await TCPTransport.inquire(at: node.boundAddress, settings: .quick) == answer)
         await node.stop()
     }
 
-    @Test func `a node that answers no inquiries refuses them`() async throws {
+    @Test func `a node without an introduction rejects inquiries`() async throws {
         let node = try await node(nil)
         let error = await #expect(throws: NodeError.self) {
             try await TCPTransport.inquire(at: node.boundAddress, settings: .quick)
@@ -31,7 +31,7 @@ import Testing
         await node.stop()
     }
 
-    @Test func `a node that does not answer in time is given up`() async throws {
+    @Test func `an inquiry times out if the node does not respond`() async throws {
         var settings = TCPTransportSettings.quick
         settings.connectTimeout = .milliseconds(100)
         settings.handshakeTimeout = .milliseconds(100)
@@ -43,7 +43,7 @@ import Testing
         await node.stop()
     }
 
-    @Test func `where nobody listens the connection's error is told`() async throws {
+    @Test func `an inquiry at a closed port throws the connection error`() async throws {
         let port = try await freePorts(1)[0]
         await #expect(throws: (any Error).self) {
             try await TCPTransport.inquire(at: "127.0.0.1:\(port)", settings: .quick)

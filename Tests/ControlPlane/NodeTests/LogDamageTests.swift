@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusNode
 
-/// What a crash or a bad disk does to the files, and what opening makes of it.
+/// How opening a log handles files that a crash or a faulty disk has damaged.
 @Suite struct RaftLogDamageTests {
     var bench: LogBench
     var make = WriteMaker()
@@ -26,7 +26,7 @@ import Testing
         return (try bench.bytes(firstSegment), try bench.records())
     }
 
-    /// Opens the log, checks that it has a prefix of what was written, and that it goes on.
+    /// Opens the log, and checks that it has a prefix of the written entries and accepts further writes.
     ///
     /// - Returns: how many entries it had.
     private func entriesFound(bytes: Int = 30) async throws -> Int {
@@ -51,7 +51,7 @@ import Testing
         #expect(try await entriesFound(bytes: 600) == 3)
     }
 
-    @Test mutating func `a last write of which any sector is missing is cut off`() async throws {
+    @Test mutating func `a last write with any sector missing is removed`() async throws {
         let (segment, offsets) = try await makeLog(writes: 2, bytes: 3_000)
         for sector in stride(from: offsets[1] / 512 * 512, to: offsets[2], by: 512) {
             var torn = segment
@@ -61,7 +61,7 @@ import Testing
         }
     }
 
-    @Test mutating func `any changed bit of what was written is found, with the file and the place`() async throws {
+    @Test mutating func `any flipped bit is detected, with its file and offset`() async throws {
         let (segment, offsets) = try await makeLog(writes: 3)
         for offset in 0..<offsets[3] {
             var damaged = segment
@@ -72,7 +72,7 @@ import Testing
             #expect(error?.code == .corrupt)
             let message = error?.message ?? ""
             #expect(message.contains("/\(firstSegment) is damaged at byte \(start):"), "byte \(offset): \(message)")
-            #expect(try bench.bytes(firstSegment) == damaged, "a refused folder is not touched")
+            #expect(try bench.bytes(firstSegment) == damaged, "a rejected directory is not modified")
         }
     }
 
@@ -138,7 +138,7 @@ import Testing
         #expect(#expect(throws: RaftLogError.self) { try bench.open() }?.code == .corrupt)
     }
 
-    @Test mutating func `one segment in the place of another is damage`() async throws {
+    @Test mutating func `a segment under another one's name is damage`() async throws {
         _ = try await makeLog(writes: 40, bytes: 700)
         try bench.replace(SegmentFolder.segment(2), with: try bench.bytes(SegmentFolder.segment(3)))
         let error = #expect(throws: RaftLogError.self) { try bench.open() }
@@ -174,7 +174,7 @@ import Testing
                 let snapshot = try #require(found.snapshot)
                 let read = Result { try log.content(of: snapshot) }
                 await log.close()
-                // Filling behind a frame carries nothing.
+                // The padding after a frame carries no data.
                 #expect(try read.get() == content)
                 #expect(bytes[offset] == 0xFF, "byte \(offset)")
             } catch let error as RaftLogError {
@@ -220,7 +220,7 @@ import Testing
                 let (log, found) = try bench.open()
                 await log.close()
                 #expect(found.entries == (0..<found.entries.count).map { .test(1, UInt64($0 + 1), bytes: bytes) })
-                // What is gone was at the end, and every record of it was hit.
+                // Only entries at the end may be missing, and only if each of their records was damaged.
                 if found.entries.count < writes {
                     #expect(name == names.last)
                     let lost = offsets.suffix(writes - found.entries.count + 1)
@@ -232,7 +232,7 @@ import Testing
                 #expect(error.code == .corrupt)
                 #expect(error.message.contains(name) || error.message.contains("missing"), "\(error.message)")
             }
-            // Opening may have cleared the end.
+            // Opening may have zeroed the end of the file.
             try bench.replace(name, with: whole)
         }
     }

@@ -7,7 +7,7 @@ import Testing
 
 /// The log as a node's storage.
 @Suite struct LogDiskStorageTests {
-    @Test func `what a node wrote is what it starts with, and snapshots make the log shorter`() async throws {
+    @Test func `a node recovers what it wrote, and snapshots shorten the log`() async throws {
         let directory = try TemporaryDirectory()
         var make = WriteMaker()
         let storage = try DiskStorage.open(folder: directory.file("node"), options: .small)

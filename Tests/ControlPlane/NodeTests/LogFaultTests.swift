@@ -8,7 +8,7 @@ import Testing
 
 @testable import ApusNode
 
-/// What a disk does besides losing power: fail, hang, be full.
+/// Disk faults other than power loss: errors, stalls and a full disk.
 @Suite struct LogFaultTests {
     var bench: LogBench
     var make = WriteMaker()
@@ -40,7 +40,7 @@ import Testing
         #expect(log.failure?.code == .failed)
         #expect(syncs.withLock { $0 } == before, "nothing is tried again")
         await log.close()
-        // A new start takes what it finds, with or without the write that failed.
+        // A restart recovers what is on disk, with or without the failed write.
         #expect(try await bench.recovered().entries.count >= 1)
     }
 
@@ -70,7 +70,7 @@ import Testing
         await log.close()
     }
 
-    @Test mutating func `a write that fails otherwise than for room is final`() async throws {
+    @Test mutating func `a write error other than a full disk is final`() async throws {
         let fails = Locked(false)
         var disk = Disk.posix
         disk.write = { file, bytes, offset in
@@ -85,7 +85,7 @@ import Testing
         await log.close()
     }
 
-    @Test mutating func `a sync that fails for want of room is final as well`() async throws {
+    @Test mutating func `a sync that fails on a full disk is final as well`() async throws {
         let fails = Locked(false)
         var disk = Disk.posix
         disk.sync = { file in fails.withLock { $0 } ? -Int(ENOSPC) : Disk.posix.sync(file) }
@@ -96,7 +96,7 @@ import Testing
         await log.close()
     }
 
-    @Test mutating func `a full disk is told before it stops anything, votes still find room, and it recovers`()
+    @Test mutating func `a full disk is reported early, still stores votes, and recovers`()
         async throws
     {
         let isFull = Locked(false)
@@ -117,7 +117,7 @@ import Testing
         #expect(log.failure == nil)
         isFull.withLock { $0 = false }
         try await eventually { log.hasRoom }
-        // The observer is told after the change.
+        // The observer is notified after the change.
         try await eventually { changes.withLock { $0.count } >= 2 }
         #expect(changes.withLock { $0 } == [false, true])
         for _ in 0..<40 {
@@ -163,7 +163,7 @@ import Testing
             index += 1
             try await log.write(make([.test(1, index, bytes: 500)]))
         }
-        // More than the last segment has room for, less than that and one more: how many records they make is not known.
+        // More than fits in the last segment, but less than fits with one more. The number of records is not known.
         let waiting = Locked(20)
         for _ in 0..<20 {
             index += 1
@@ -177,7 +177,7 @@ import Testing
         #expect(found.entries.map(\.index.rawValue) == Array(41...index))
     }
 
-    @Test mutating func `a snapshot on a full disk has what was set aside for it`() async throws {
+    @Test mutating func `a snapshot on a full disk uses the reserved space`() async throws {
         bench.options.snapshotReserveBytes = 16 << 10
         let isFull = Locked(false)
         let (log, _) = try bench.open(disk: .fullWhen(isFull, reserve: bench.path + "/reserve"))
@@ -186,7 +186,7 @@ import Testing
         isFull.withLock { $0 = true }
         try log.snapshot(.test(1, 3), content: [UInt8](repeating: 7, count: 5_000))
         try await eventually { !log.hasRoom }
-        // Somebody looks for room again and again, and for a moment the file is there.
+        // The log keeps retrying to allocate the reserve, so the file exists briefly each time.
         try await eventually { [bench] in try !bench.names().contains("reserve") }
         isFull.withLock { $0 = false }
         try await eventually { log.hasRoom }
@@ -211,7 +211,7 @@ import Testing
         #expect(kept + failed.withLock { $0 } == 60)
     }
 
-    @Test mutating func `a disk that hangs answers nothing and holds nobody`() async throws {
+    @Test mutating func `a stalled disk completes no write and blocks no caller`() async throws {
         let hanging = HangingDisk()
         let (log, _) = try bench.open(disk: hanging.disk)
         hanging.hang()
@@ -228,7 +228,7 @@ import Testing
         await log.close()
     }
 
-    @Test mutating func `a write that is taken in pieces is whole`() async throws {
+    @Test mutating func `a record survives short writes`() async throws {
         var disk = Disk.posix
         disk.write = { file, bytes, offset in
             Disk.posix.write(file, UnsafeRawBufferPointer(rebasing: bytes[..<min(bytes.count, 100)]), offset)
@@ -242,7 +242,8 @@ import Testing
 }
 
 extension Disk {
-    /// Files grow by no block while it is full; writes do again when the file `reserve` is not there any more.
+    /// Returns a disk on which files cannot grow while `isFull` is set. Writes succeed again once the file `reserve` is
+    /// deleted.
     fileprivate static func fullWhen(_ isFull: Locked<Bool>, reserve: String? = nil) -> Disk {
         @Sendable func grows(_ file: Int32, to end: Int) -> Bool {
             var status = stat()

@@ -8,7 +8,7 @@ import Testing
 /// Any sequence of writes, snapshots, compactions and restarts leaves what a naive log would have.
 @Suite struct LogModelTests {
     @Test(arguments: Search.seeds(8, of: 1...40))
-    func `a log is what a naive one is`(_ seed: UInt64) async throws {
+    func `the log matches a naive model`(_ seed: UInt64) async throws {
         var bench = try LogBench()
         var random = SeededRandom(seed: seed)
         bench.options.maximumSpareSegments = Int.random(in: 1...3, using: &random)
@@ -41,7 +41,7 @@ import Testing
         if Bool.random(using: &random) {
             try await log.write(workload.next())
         } else {
-            // Not waited for: it shares a record with what follows.
+            // This write is not awaited, so it can share a record with the next ones.
             try log.append(workload.next()) { result in
                 #expect(throws: Never.self) { try result.get() }
             }

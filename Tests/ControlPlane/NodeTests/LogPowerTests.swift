@@ -6,16 +6,16 @@ import Testing
 
 @testable import ApusNode
 
-/// The power goes at a random operation of the disk, again and again. Of what was not synced, each sector and each name may
-/// have arrived or not; some writes take only a part of what they are given.
+/// Power fails repeatedly, at a random disk operation. Each unsynced sector and file name may or may not survive, and
+/// some writes accept only part of their data.
 @Suite struct LogPowerTests {
     @Test(arguments: Search.seeds(6, of: 1...60))
-    func `nothing acknowledged is missing, nothing else is called committed`(_ seed: UInt64) async throws {
+    func `no acknowledged write is lost, and nothing else counts as committed`(_ seed: UInt64) async throws {
         let root = try TemporaryDirectory()
         var random = SeededRandom(seed: seed)
         var options = RaftLogOptions.small
         options.snapshotReserveBytes = Bool.random(using: &random) ? 0 : 4_096
-        /// What the log may be: as of the last acknowledged write, and of each one after it.
+        /// The valid states of the log: as of the last acknowledged write, and as of each later write.
         var candidates = [LogModel()]
         for round in 0..<5 {
             let disk = try SimulatedDisk(
@@ -29,7 +29,7 @@ import Testing
         await log.close()
     }
 
-    /// - Returns: what the log may be after the power went.
+    /// - Returns: the valid states of the log after the power failure.
     private func run(
         on disk: SimulatedDisk, _ options: RaftLogOptions, _ before: [LogModel], random: inout SeededRandom
     ) async throws -> [LogModel] {
@@ -38,7 +38,7 @@ import Testing
         do throws(RaftLogError) {
             (log, found) = try DiskLog.open(folder: disk.folder, options: options, disk: disk.disk)
         } catch {
-            // That it finds the folder damaged would be a failure.
+            // Opening may fail with the disk, but must never report corruption.
             #expect(error.code == .failed && disk.isDead, "\(error)")
             return before
         }
@@ -49,7 +49,7 @@ import Testing
         do {
             while !disk.isDead {
                 if Int.random(in: 0..<8, using: &random) == 0, let snapshot = workload.ownSnapshot() {
-                    // All that was submitted before is in order with it only when it is on disk.
+                    // The snapshot is ordered after the earlier writes only once they are on disk.
                     try await settle(log, &submitted, acknowledged)
                     candidates = [workload.model]
                     submitted = 0
@@ -75,7 +75,7 @@ import Testing
         return Array(candidates.dropFirst(acknowledged.withLock { $0 }))
     }
 
-    /// Waits until everything is answered.
+    /// Waits until every write has completed.
     private func settle(_ log: DiskLog, _ submitted: inout Int, _ acknowledged: Locked<Int>) async throws {
         try await eventually { [submitted] in
             if let failure = log.failure { throw failure }
@@ -83,7 +83,7 @@ import Testing
         }
     }
 
-    /// - Returns: which of the candidates the log is, with what it knows to be committed.
+    /// - Returns: the candidate that matches the log, with the log's commit index.
     private func check(_ log: DiskLog, _ found: PersistentState, _ candidates: [LogModel]) throws -> LogModel {
         guard var model = candidates.first(where: { $0.isLike(found) }) else {
             throw Unexpected(

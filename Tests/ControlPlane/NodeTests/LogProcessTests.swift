@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    /// In the process that is killed: appends entries of a term, and says so in a file after each acknowledgement.
+    /// Runs in the process that is killed: appends entries of a term, and records each acknowledgement in a file.
     private static func append(to path: String, _ acknowledged: String, killedAfter microseconds: Int, term: UInt64)
         throws
     {
@@ -77,7 +77,7 @@ import Testing
             separator: "\n", omittingEmptySubsequences: true)
         let first = found.snapshot?.index.rawValue ?? 0
         var last: UInt64 = 0
-        // A line that was cut off was not told to anybody.
+        // A truncated line does not count as an acknowledgement.
         for line in lines {
             let numbers = line.split(separator: " ").compactMap { UInt64($0) }
             guard numbers.count == 2 else { continue }

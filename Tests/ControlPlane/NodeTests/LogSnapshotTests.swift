@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusNode
 
-/// Snapshots: of this node's own, from another node, and what they let go of.
+/// Local snapshots, received snapshots, and the files that they make obsolete.
 @Suite struct LogSnapshotTests {
     var bench: LogBench
     var make = WriteMaker()
@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1, 1_000, 65_535, 65_536, 65_537, 200_000])
-    func `a snapshot of any size is read back from any place`(_ size: Int) async throws {
+    func `a snapshot of any size can be read from any offset`(_ size: Int) async throws {
         let (log, _) = try bench.open()
         let content = (0..<size).map { UInt8(truncatingIfNeeded: $0 / 3) }
         try log.snapshot(.test(4, 9), content: content)
@@ -33,7 +33,7 @@ import Testing
         await log.close()
     }
 
-    @Test mutating func `the first configuration is a snapshot of nothing`() async throws {
+    @Test mutating func `the first configuration is an empty snapshot`() async throws {
         let (log, _) = try bench.open()
         try log.snapshot(.test(0, 0), content: [])
         try await log.write(make([.test(1, 1)], state: HardState(term: Term(1))))
@@ -43,7 +43,7 @@ import Testing
         #expect(found.entries == [.test(1, 1)])
     }
 
-    @Test mutating func `compaction gives up files that a snapshot covers, and only those`() async throws {
+    @Test mutating func `compaction drops exactly the files that a snapshot covers`() async throws {
         let (log, _) = try bench.open()
         for index in 1...60 as ClosedRange<UInt64> { try await log.write(make([.test(1, index, bytes: 700)])) }
         let before = try bench.names().filter { $0.hasPrefix("wal-") }
@@ -62,7 +62,7 @@ import Testing
         #expect(found.entries.map(\.index.rawValue) == Array(41...62))
     }
 
-    @Test mutating func `files are used again, and nothing of their earlier life is read`() async throws {
+    @Test mutating func `files are recycled, and their old records are never read`() async throws {
         var (log, _) = try bench.open()
         var index: UInt64 = 0
         for round in 1...8 as ClosedRange<UInt64> {
@@ -82,7 +82,7 @@ import Testing
         await log.close()
     }
 
-    @Test mutating func `an older snapshot never takes the place of a newer one`() async throws {
+    @Test mutating func `an older snapshot never replaces a newer one`() async throws {
         let (log, _) = try bench.open()
         let slow = try log.writeSnapshot(.test(1, 5))
         try log.snapshot(.test(1, 8), content: [8])
@@ -94,7 +94,7 @@ import Testing
         await log.close()
     }
 
-    @Test mutating func `snapshots that are used stay readable, the rest goes`() async throws {
+    @Test mutating func `snapshots in use stay readable, and the others are removed`() async throws {
         let (log, _) = try bench.open()
         for index in 1...4 as ClosedRange<UInt64> { try log.snapshot(.test(1, index), content: [UInt8(index)]) }
         let reader = try log.readSnapshot(.test(1, 1))
@@ -107,7 +107,7 @@ import Testing
         await log.close()
     }
 
-    @Test mutating func `a writer that is let go leaves nothing`() async throws {
+    @Test mutating func `a released writer leaves no file`() async throws {
         let (log, _) = try bench.open()
         do {
             let writer = try log.writeSnapshot(.test(1, 5))
@@ -118,7 +118,7 @@ import Testing
         await log.close()
     }
 
-    @Test mutating func `a snapshot from another node takes the place of the log`() async throws {
+    @Test mutating func `a snapshot from another node replaces the log`() async throws {
         let (log, _) = try bench.open()
         try await log.write(make((1...9).map { .test(1, $0) }, state: HardState(term: Term(2))))
         let content = [UInt8](repeating: 5, count: 150_000)
@@ -170,7 +170,7 @@ import Testing
         #expect(try await bench.recovered().partialSnapshot == nil)
     }
 
-    @Test mutating func `pieces of another snapshot replace what arrived, pieces out of place end the log`()
+    @Test mutating func `another snapshot replaces a partial one, and a gap in chunks fails the log`()
         async throws
     {
         let (log, _) = try bench.open()

@@ -46,7 +46,7 @@ extension DiskLog.Recovered {
 }
 
 extension RaftLogOptions {
-    /// So small that a test sees many files.
+    /// Sizes so small that a test creates many files.
     static var small: RaftLogOptions {
         var options = RaftLogOptions()
         options.segmentBytes = 8 << 10
@@ -72,7 +72,7 @@ extension SnapshotMetadata {
         SnapshotMetadata(index: LogIndex(index), term: Term(term), configuration: .three)
     }
 
-    /// What the tests put into a snapshot of this entry.
+    /// The content that the tests put into this snapshot.
     var testContent: [UInt8] {
         var random = SeededRandom(seed: index.rawValue &* 1_000 &+ term.rawValue)
         return (0..<Int.random(in: 0...3_000, using: &random)).map { _ in UInt8.random(in: 0...255, using: &random) }
@@ -92,7 +92,7 @@ struct WriteMaker {
 }
 
 extension SnapshotChunk {
-    /// The pieces of a snapshot that node 2 sends, from an offset on.
+    /// Returns the chunks of a snapshot that node 2 sends, from an offset on.
     static func pieces(
         of snapshot: SnapshotMetadata, _ content: [UInt8], from start: Int = 0, bytes: Int
     ) -> [SnapshotChunk] {
@@ -104,7 +104,7 @@ extension SnapshotChunk {
     }
 }
 
-/// A folder for logs, and what one is opened with.
+/// A directory for a log, and the options to open it with.
 struct LogBench {
     let directory: TemporaryDirectory
     let path: String
@@ -119,7 +119,7 @@ struct LogBench {
         try DiskLog.open(folder: path, options: options, disk: disk)
     }
 
-    /// What opening finds, after which the log is closed again.
+    /// Opens and closes the log, and returns the recovered state.
     func recovered() async throws -> DiskLog.Recovered {
         let (log, recovered) = try open()
         await log.close()
@@ -138,7 +138,7 @@ struct LogBench {
         try Data(bytes).write(to: URL(filePath: path + "/" + name))
     }
 
-    /// Where the records of a segment begin, and where the last one ends.
+    /// Returns the offsets at which the records of a segment begin, and at which the last one ends.
     func records(of number: UInt64 = 1) throws -> [Int] {
         let file = try DiskFile(path + "/" + SegmentFolder.segment(number), .read)
         var reader = try SegmentReader(file, number: number)

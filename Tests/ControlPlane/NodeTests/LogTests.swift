@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusNode
 
-/// What a log that nothing happens to does.
+/// The behaviour of a log without faults.
 @Suite struct LogTests {
     var bench: LogBench
     var make = WriteMaker()
@@ -16,7 +16,7 @@ import Testing
         bench = try LogBench()
     }
 
-    @Test mutating func `a new folder is empty, and knows it`() async throws {
+    @Test mutating func `a new directory is empty, and counts as a first start`() async throws {
         let found = try await bench.recovered()
         #expect(found.isFirstStart)
         #expect(found.tornBytes == 0)
@@ -44,7 +44,7 @@ import Testing
         #expect(!found.isFirstStart)
     }
 
-    @Test mutating func `an append at an earlier index truncates what was behind`() async throws {
+    @Test mutating func `an append at an earlier index truncates the later entries`() async throws {
         let (log, _) = try bench.open()
         try await log.write(make((1...5).map { .test(1, $0) }))
         try await log.write(make([.test(2, 3)]))
@@ -56,7 +56,7 @@ import Testing
         #expect(try await bench.recovered().entries == [.test(3, 1)])
     }
 
-    @Test mutating func `answers come in the order of the writes, and writes that wait share a sync`() async throws {
+    @Test mutating func `writes complete in order, and waiting writes share a sync`() async throws {
         bench.options.segmentBytes = 64 << 10
         let hanging = HangingDisk()
         let (log, _) = try bench.open(disk: hanging.disk)
@@ -76,7 +76,7 @@ import Testing
         #expect(try await bench.recovered().entries.count == 50)
     }
 
-    @Test mutating func `what is committed alone costs no sync, and goes with the next record`() async throws {
+    @Test mutating func `the commit index alone needs no sync, and joins the next record`() async throws {
         let syncs = Locked(0)
         var disk = Disk.posix
         disk.sync = { file in
@@ -95,7 +95,7 @@ import Testing
         #expect(try await bench.recovered().hardState == HardState(term: Term(1), commitIndex: LogIndex(1)))
     }
 
-    @Test mutating func `more than may wait is refused, whatever is too large alone is taken`() async throws {
+    @Test mutating func `writes beyond the byte limit are rejected, unless the queue is empty`() async throws {
         let hanging = HangingDisk()
         bench.options.maximumWaitingBytes = 2_000
         bench.options.maximumWaitingWrites = 5
@@ -115,7 +115,7 @@ import Testing
         #expect(try await bench.recovered().entries == [.test(1, 1), .test(1, 2, bytes: 20_000), .test(1, 3)])
     }
 
-    @Test mutating func `no more writes may wait than the bound`() async throws {
+    @Test mutating func `the number of waiting writes is bounded`() async throws {
         let hanging = HangingDisk()
         bench.options.maximumWaitingWrites = 5
         let (log, _) = try bench.open(disk: hanging.disk)
@@ -130,7 +130,7 @@ import Testing
         #expect(try await bench.recovered().entries.count == 6)
     }
 
-    @Test mutating func `a log goes on over many segments`() async throws {
+    @Test mutating func `a log continues across many segments`() async throws {
         var expected: [Entry] = []
         for round in 0..<4 {
             let (log, found) = try bench.open()
@@ -146,7 +146,7 @@ import Testing
         #expect(try await bench.recovered().entries == expected)
     }
 
-    @Test mutating func `a second log is told who has the folder`() async throws {
+    @Test mutating func `a second log's error names the process that has the directory`() async throws {
         let (log, _) = try bench.open()
         let error = #expect(throws: RaftLogError.self) { try bench.open() }
         #expect(error?.code == .locked)
@@ -154,7 +154,7 @@ import Testing
         #expect(try await bench.recovered().isFirstStart)
     }
 
-    @Test mutating func `a closed log takes nothing`() async throws {
+    @Test mutating func `a closed log rejects writes`() async throws {
         let (log, _) = try bench.open()
         await log.close()
         await log.close()
@@ -162,7 +162,7 @@ import Testing
         #expect(error?.code == .closed)
     }
 
-    @Test func `a log that is let go closes itself`() async throws {
+    @Test func `a released log closes itself`() async throws {
         do { _ = try bench.open() }
         try await eventually { (try? bench.open()) != nil }
     }

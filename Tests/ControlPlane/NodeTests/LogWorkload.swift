@@ -3,11 +3,11 @@ import ApusRaft
 
 @testable import ApusNode
 
-/// The log as it ought to be, naively.
+/// A naive reference model of the log.
 struct LogModel: Equatable {
     var hardState = HardState()
     var snapshot: SnapshotMetadata?
-    /// All that the log has, also before the snapshot.
+    /// All entries of the log, including those before the snapshot.
     var entries: [Entry] = []
     /// The entry before the first one.
     var base = LogIndex.zero
@@ -32,7 +32,7 @@ struct LogModel: Equatable {
         entries.first { $0.index == index }?.term ?? baseTerm
     }
 
-    /// Whether `found` is this log. What is committed may have been forgotten, but never made up.
+    /// Returns whether `found` matches this log. Its commit index may be lower, but never higher.
     func isLike(_ found: PersistentState) -> Bool {
         found.hardState.term == hardState.term && found.hardState.votedFor == hardState.votedFor
             && found.hardState.commitIndex <= hardState.commitIndex && found.snapshot == snapshot
@@ -40,8 +40,8 @@ struct LogModel: Equatable {
     }
 }
 
-/// What a core may ask of its log, at random: appends, truncations of what is not committed, votes, commits, snapshots that
-/// arrive.
+/// Generates the writes that a core may issue, at random: appends, truncations of uncommitted entries, votes, commits
+/// and received snapshots.
 struct LogWorkload {
     private var random: SeededRandom
     private var make = WriteMaker()
@@ -59,7 +59,7 @@ struct LogWorkload {
         return write
     }
 
-    /// A snapshot of what is committed; nil: there is nothing new.
+    /// Returns a snapshot of the committed entries, or nil if there are no new ones.
     mutating func ownSnapshot() -> SnapshotMetadata? {
         let index = model.hardState.commitIndex
         guard index > model.snapshot?.index ?? .zero, index <= model.lastIndex, arriving.isEmpty else { return nil }
@@ -78,7 +78,7 @@ struct LogWorkload {
             entries = newEntries(from: model.lastIndex.next, in: max(state.term, Term(1)))
             state.term = max(state.term, Term(1))
         case 6:
-            // Another leader's entries take the place of what is not committed.
+            // Another leader's entries replace the uncommitted ones.
             state.term = state.term.next
             let first = max(state.commitIndex, model.base).rawValue + 1
             let last = max(first, model.lastIndex.rawValue + 1)
@@ -110,7 +110,7 @@ struct LogWorkload {
         }
         let chunk = arriving.removeFirst()
         guard chunk.isLast else { return make(chunk: chunk) }
-        // A core knows that what a snapshot has is committed.
+        // The core knows that the entries in a snapshot are committed.
         var state = model.hardState
         state.commitIndex = chunk.snapshot.index
         return make(state: state, chunk: chunk)

@@ -6,7 +6,7 @@ import Testing
 @testable import ApusNode
 
 @Suite struct MemberBookTests {
-    @Test func `a book comes back as it was written, and what is no book is none`() throws {
+    @Test func `a member table survives the round trip, and other data decodes as nil`() throws {
         var book = MemberBook([Member(NodeID(1), at: "a:1"), Member(NodeID(2))])
         #expect(MemberBook(decoding: book.encoded()) == book)
         book.remove([NodeID(9), NodeID(3)])
@@ -17,14 +17,14 @@ import Testing
         #expect(MemberBook(decoding: Bytes("something else")) == nil)
     }
 
-    @Test func `the removed are remembered up to a bound, the last ones`() {
+    @Test func `only the most recently removed members are remembered`() {
         var book = MemberBook()
         let all = (1...UInt64(MemberBook.maximumRemoved) + 5).map { NodeID($0) }
         for id in all { book.remove([id]) }
         #expect(book.removed == Array(all.dropFirst(5)))
     }
 
-    @Test func `changes of members and calls come back as they were written`() throws {
+    @Test func `membership changes and calls survive the round trip`() throws {
         let member = Member(NodeID(7), at: "host:1")
         let changes: [MemberChange] = [
             .addVoter(member), .addLearner(member), .promote(NodeID(8)), .update(member), .remove(NodeID(9)),
@@ -39,7 +39,7 @@ import Testing
             let noise = (0..<Int.random(in: 0...60, using: &random)).map { _ in
                 UInt8.random(in: 0...255, using: &random)
             }
-            // Either is an error or something; neither traps.
+            // Decoding may fail or succeed, but must not trap.
             _ = try? PeerCall(decoding: noise)
             _ = try? MemberChange.decode(noise)
         }
@@ -52,13 +52,13 @@ import Testing
         }
     }
 
-    @Test func `strangers make a node log so many lines a second`() {
+    @Test func `log lines that remote clients cause are rate-limited`() {
         var limit = LogLimit()
         let start = NIODeadline.uptimeNanoseconds(5_000_000_000)
         let admitted = (0..<100).count { _ in limit.admit(at: start) != nil }
         #expect(admitted == LogLimit.linesPerSecond)
         #expect(limit.admit(at: start + .milliseconds(999)) == nil)
-        // The next one says how many were not written.
+        // The next admitted line reports how many were suppressed.
         #expect(limit.admit(at: start + .seconds(1)) == 100 - LogLimit.linesPerSecond + 1)
         #expect(limit.admit(at: start + .seconds(1)) == 0)
     }

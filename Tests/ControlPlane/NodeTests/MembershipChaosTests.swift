@@ -6,7 +6,7 @@ import Testing
 
 /// Members are added, promoted, moved, killed and removed while all of them are written to.
 @Suite struct MembershipChaosTests {
-    /// What the writers know.
+    /// The outcomes that the writers have observed.
     private struct Journal {
         var acknowledged: Set<String> = []
         var uncertain: Set<String> = []
@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(3)), arguments: 1...UInt64(Search.count(1, of: 2)))
-    func `members change under load and kills, and nothing is lost or doubled`(_ seed: UInt64) async throws {
+    func `members change under load and kills, and nothing is lost or duplicated`(_ seed: UInt64) async throws {
         let cluster = Cluster()
         let journal = Locked(Journal())
         let removed = Locked<Set<NodeID>>([])
@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    /// Asks one node after the other until it is done, or has been done by an attempt that had no answer.
+    /// Tries one node after another until the change succeeds, or turns out to have been made by an earlier attempt.
     private func insist(
         on changes: [MemberChange], _ cluster: Cluster, _ removed: Locked<Set<NodeID>>,
         until isDone: (Status) -> Bool

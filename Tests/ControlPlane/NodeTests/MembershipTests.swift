@@ -17,7 +17,7 @@ import Testing
             #expect(try await leader.status.raft.configuration.voters == (1...4).map { NodeID($0) })
             let answer = try await cluster.whileTicking { try await cluster[4].write("from the fourth") }
             #expect(answer == 2)
-            // It learned where everybody is.
+            // The new node has learned every member's address.
             try await cluster.until { try await cluster[4].status.members.map(\.address) == ["n1", "n2", "n3", "n4"] }
             try await cluster.whileTicking { try await leader.change([.remove(NodeID(4))]) }
             await cluster.stop(4)
@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    @Test func `several members change at once`() async throws {
+    @Test func `several members change together`() async throws {
         try await withCluster(Cluster()) { cluster in
             let leader = try await cluster.leader()
             let others = cluster.nodes.filter { $0.id != leader.id }
@@ -44,7 +44,7 @@ import Testing
         }
     }
 
-    @Test func `any node changes members, and is told why not`() async throws {
+    @Test func `any node can change members, and gets the reason for a rejection`() async throws {
         try await withCluster(Cluster()) { cluster in
             let leader = try await cluster.leader()
             let follower = try #require(try await cluster.followers().first)
@@ -52,7 +52,7 @@ import Testing
             let fourth = Member(NodeID(4), at: "n4")
             try await cluster.whileTicking { try await follower.change([.addLearner(fourth)]) }
             #expect(try await leader.status.raft.configuration.learners == [NodeID(4)])
-            // It is not there yet, and has nothing.
+            // The learner is not running yet, so it has no entries.
             let early = await #expect(throws: NodeError.self) {
                 try await cluster.whileTicking { try await follower.change([.promote(NodeID(4))]) }
             }
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `a member that moves is found where it is, also after a restart`() async throws {
+    @Test func `a member is reached at its new address, also after a restart`() async throws {
         try await withCluster(Cluster()) { cluster in
             let leader = try await cluster.leader()
             let follower = try #require(try await cluster.followers().first)
@@ -83,20 +83,20 @@ import Testing
                 try await cluster.until { try await node.status.members.contains(moved) }
                 #expect(try await node.status.raft.configuration.voters.count == 3)
             }
-            // Not from a snapshot: there is none.
+            // There is no snapshot, so the address must come from the log.
             await cluster.stop(leader.id.rawValue)
             try cluster.start(leader.id.rawValue)
             #expect(try await cluster[leader.id.rawValue].status.members.contains(moved))
         }
     }
 
-    @Test func `a removed node ends, and its number is not used again`() async throws {
+    @Test func `a removed node stops, and its ID is not reused`() async throws {
         try await withCluster(Cluster()) { cluster in
             let leader = try await cluster.leader()
             let gone = try #require(try await cluster.followers().first).id
             try await cluster.whileTicking { try await leader.change([.remove(gone)]) }
             try await expectRemoved(gone, in: cluster)
-            // It has its data still, and comes again.
+            // The removed node still has its data, and restarts.
             try cluster.start(gone.rawValue)
             try await expectRemoved(gone, in: cluster)
             await cluster.stop(gone.rawValue)
@@ -108,7 +108,7 @@ import Testing
             }
             for node in cluster.nodes {
                 try await cluster.until { try await node.status.removed == [gone] }
-                // Also when all that is left is the snapshot.
+                // The ID stays rejected when only the snapshot records the removal.
                 try await node.takeSnapshot()
             }
             for id in cluster.nodes.map(\.id.rawValue) {
@@ -120,7 +120,7 @@ import Testing
         }
     }
 
-    @Test func `who was away when it was removed is told when it comes back`() async throws {
+    @Test func `a node that was down during its removal learns of it when it returns`() async throws {
         try await withCluster(Cluster()) { cluster in
             let leader = try await cluster.leader()
             let gone = try #require(try await cluster.followers().first).id
@@ -133,10 +133,10 @@ import Testing
         }
     }
 
-    @Test func `a leader that removes itself says that it did, and ends`() async throws {
+    @Test func `a leader that removes itself reports success, and stops`() async throws {
         try await withCluster(Cluster()) { cluster in
             let leader = try await cluster.leader()
-            // A new leader refuses changes until it has committed in its term; a read waits for that.
+            // A new leader rejects changes until it has committed in its term; a read waits for that.
             _ = try await cluster.whileTicking { try await leader.lines() }
             try await cluster.whileTicking { try await leader.change([.remove(leader.id)]) }
             try await expectRemoved(leader.id, in: cluster)
@@ -151,8 +151,8 @@ import Testing
         let outcome = try await cluster.whileTicking { await cluster.outcome(id.rawValue) }
         let error = #expect(throws: NodeError.self) { try outcome.get() }
         #expect(error?.code == .removed)
-        let refused = await #expect(throws: NodeError.self) { try await cluster[id.rawValue].readLocally { $0.lines } }
-        #expect(refused?.code == .removed)
+        let rejected = await #expect(throws: NodeError.self) { try await cluster[id.rawValue].readLocally { $0.lines } }
+        #expect(rejected?.code == .removed)
     }
 
     @Test func `a founder is among the founders`() async throws {

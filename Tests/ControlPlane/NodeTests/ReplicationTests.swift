@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 @Suite struct ReplicationTests {
-    @Test func `what any node takes, all apply in one order`() async throws {
+    @Test func `all nodes apply the proposals of any node in the same order`() async throws {
         try await withCluster(Cluster()) { cluster in
             _ = try await cluster.leader()
             let answers = try await cluster.whileTicking {
@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test(arguments: [ReadMode.quorum, .lease])
-    func `a read on any node sees what was answered before`(_ mode: ReadMode) async throws {
+    func `a read on any node sees every acknowledged write`(_ mode: ReadMode) async throws {
         try await withCluster(Cluster()) { cluster in
             _ = try await cluster.leader()
             for round in 1...20 {
@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    @Test func `a leader that is cut off answers nothing, and nothing is lost or doubled`() async throws {
+    @Test func `a partitioned leader serves nothing, and nothing is lost or duplicated`() async throws {
         try await withCluster(Cluster()) { cluster in
             let old = try await cluster.leader()
             _ = try await cluster.whileTicking { try await old.write("before") }
@@ -48,7 +48,7 @@ import Testing
             let others = cluster.nodes.filter { $0.id != old.id }
             try await cluster.until { others.contains { $0.standing.role == .leader } }
             _ = try await cluster.whileTicking { try await others[0].write("meanwhile") }
-            // It does not read what others have moved on from.
+            // The old leader must not serve a stale read.
             let read = Task { try await old.lines() }
             try await cluster.until { old.standing.leader == nil }
             cluster.network.heal()
@@ -83,7 +83,7 @@ import Testing
             let lines = try await cluster.converge(180)
             #expect(lines.count == 180, "seed \(seed)")
             #expect(Set(lines).count == 180, "seed \(seed)")
-            // One after the other, since each writer waits.
+            // Each writer's lines are in order, because it waits for each proposal.
             for node in 1...3 {
                 for writer in 0..<4 {
                     let own = lines.filter { $0.hasPrefix("\(node)/\(writer)/") }
@@ -93,7 +93,7 @@ import Testing
         }
     }
 
-    @Test func `a node goes on where it was, and so does a whole cluster`() async throws {
+    @Test func `a node resumes after a restart, and so does a whole cluster`() async throws {
         try await withCluster(Cluster()) { cluster in
             let leader = try await cluster.leader()
             _ = try await cluster.whileTicking { try await leader.write("one") }
@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    @Test func `leadership moves to whom it is given`() async throws {
+    @Test func `leadership moves to the target of a transfer`() async throws {
         try await withCluster(Cluster()) { cluster in
             let leader = try await cluster.leader()
             let follower = try #require(try await cluster.followers().last)

@@ -9,7 +9,7 @@ import Testing
         Envelope.Header(session: session, sequence: sequence, firstWaiting: first)
     }
 
-    @Test func `a number counts once, in whatever order it comes`() {
+    @Test func `a sequence number is applied once, in whatever order it arrives`() {
         var sessions = Sessions()
         sessions.open(7, knowing: .zero, at: LogIndex(1))
         for sequence in [1, 3, 2, 6, 5] as [UInt64] {
@@ -23,7 +23,7 @@ import Testing
         #expect(sessions.table[7]?.beyond == [])
     }
 
-    @Test func `what its proposer gave up never counts`() {
+    @Test func `a proposal that its proposer abandoned is never applied`() {
         var sessions = Sessions()
         sessions.open(7, knowing: .zero, at: LogIndex(1))
         #expect(sessions.admit(header(5, first: 4), at: LogIndex(2)) == .fresh)
@@ -61,7 +61,7 @@ import Testing
         #expect(sessions.contains(1))
         #expect(!sessions.contains(2))
         #expect(sessions.admit(header(1, session: 2), at: LogIndex(limit + 3)) == .unknownSession)
-        // A late copy of its own opening.
+        // A delayed duplicate of the request that opened the evicted session.
         sessions.open(2, knowing: LogIndex(1), at: LogIndex(limit + 4))
         #expect(!sessions.contains(2))
         sessions.open(limit + 9, knowing: LogIndex(limit), at: LogIndex(limit + 5))
@@ -83,7 +83,7 @@ import Testing
         #expect(try input.isAtEnd())
     }
 
-    @Test func `an envelope opens as it was sealed, and nonsense opens as nothing`() {
+    @Test func `an envelope survives the round trip, and malformed input is unknown`() {
         var bytes = Envelope.make(Array("command".utf8))
         Envelope.seal(&bytes, header(9, first: 4, session: .max))
         guard case .command(let opened, let command) = Envelope.open(Bytes(bytes)) else {

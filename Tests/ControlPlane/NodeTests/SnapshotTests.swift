@@ -20,7 +20,7 @@ import Testing
         }
     }
 
-    @Test func `the log is cut, and who was away gets a snapshot`() async throws {
+    @Test func `the log is compacted, and a node that was down gets a snapshot`() async throws {
         try await withCluster(Cluster(settings: Self.small)) { cluster in
             let leader = try await cluster.leader()
             let away = try #require(try await cluster.followers().first)
@@ -52,12 +52,12 @@ import Testing
         }
     }
 
-    @Test func `a follower that is told of its own commands by a snapshot says so`() async throws {
+    @Test func `a follower that gets its own commands in a snapshot reports lost results`() async throws {
         try await withCluster(Cluster(settings: Self.small)) { cluster in
             let leader = try await cluster.leader()
             let follower = try #require(try await cluster.followers().first)
             _ = try await cluster.whileTicking { try await follower.write("before") }
-            // The proposal arrives, and nothing comes back until the log is cut.
+            // The proposal arrives, but the follower receives nothing until the log is compacted.
             cluster.network.cut(from: leader.id, to: follower.id)
             let proposal = Task { try await follower.write("unheard of") }
             // No ticks until then: the follower would forget its leader.
@@ -75,11 +75,11 @@ import Testing
         }
     }
 
-    @Test func `who asked its leader to go sees in a snapshot that it went`() async throws {
+    @Test func `a request to remove the leader completes through a snapshot`() async throws {
         try await withCluster(Cluster(5, settings: Self.small)) { cluster in
             let leader = try await cluster.leader()
             let follower = try #require(try await cluster.followers().first)
-            // The request arrives, and the follower hears nothing until the logs are cut.
+            // The request arrives, but the follower receives nothing until the logs are compacted.
             for node in cluster.nodes { cluster.network.cut(from: node.id, to: follower.id) }
             let removal = Task { try await follower.change([.remove(leader.id)]) }
             // No ticks until then: the follower would forget its leader.
@@ -104,7 +104,7 @@ import Testing
         }
     }
 
-    @Test func `what was written in any pieces is read in any pieces`() throws {
+    @Test func `data written in any chunks can be read in any chunks`() throws {
         for seed in 0..<30 as Range<UInt64> {
             var random = SeededRandom(seed: seed)
             var content: [UInt8] = []

@@ -6,17 +6,17 @@ import Testing
 
 /// Three nodes over real sockets.
 @Suite struct TCPClusterTests {
-    @Test func `connections are cut again and again, and every proposal takes effect once`() async throws {
+    @Test func `connections drop repeatedly, and every proposal takes effect once`() async throws {
         let ports = try await freePorts(3)
-        let cutters = Locked<[Cutter]>([])
-        // Each node is reached through something that cuts.
-        var doors: [Int] = []
+        let proxies = Locked<[Cutter]>([])
+        // Each node is reached through a proxy that can drop its connections.
+        var proxyPorts: [Int] = []
         for port in ports {
-            let cutter = try await Cutter.start(to: port)
-            cutters.withLock { $0.append(cutter) }
-            doors.append(cutter.port)
+            let proxy = try await Cutter.start(to: port)
+            proxies.withLock { $0.append(proxy) }
+            proxyPorts.append(proxy.port)
         }
-        let (listening, reached) = (ports, doors)
+        let (listening, reached) = (ports, proxyPorts)
         let cluster = Cluster(
             transport: { id in
                 let place = Int(id.rawValue - 1)
@@ -38,7 +38,7 @@ import Testing
                                     count += 1
                                     return count
                                 }
-                                if count % 20 == 0 { cutters.withLock { $0[count / 20 % 3] }.cut() }
+                                if count % 20 == 0 { proxies.withLock { $0[count / 20 % 3] }.cut() }
                             }
                         }
                     }
@@ -48,8 +48,8 @@ import Testing
             let lines = try await cluster.converge(120)
             #expect(lines.count == 120)
             #expect(Set(lines).count == 120)
-            #expect(cutters.withLock { $0.reduce(0) { $0 + $1.cuts } } > 0)
+            #expect(proxies.withLock { $0.reduce(0) { $0 + $1.cuts } } > 0)
         }
-        for cutter in cutters.withLock({ $0 }) { await cutter.stop() }
+        for proxy in proxies.withLock({ $0 }) { await proxy.stop() }
     }
 }

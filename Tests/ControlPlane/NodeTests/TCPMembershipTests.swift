@@ -4,15 +4,15 @@ import ApusRaft
 import TestSupport
 import Testing
 
-/// Members that change, over real sockets: who is not known has no connection.
+/// Membership changes over real sockets, where a node has no connection to a member that it does not know.
 @Suite struct TCPMembershipTests {
-    @Test func `who was away while all others were replaced is brought up to date by members it has never heard of`()
+    @Test func `a node that was down while all others were replaced catches up from the new members`()
         async throws
     {
         let ports = try await freePorts(5)
         let address: @Sendable (NodeID) -> String = { "127.0.0.1:\(ports[Int($0.rawValue - 1)])" }
         var settings = NodeSettings.test
-        // An entry or two in a message: the one that tells of the new members is far away.
+        // With an entry or two in each message, the entry that lists the new members arrives late.
         settings.raft.maximumMessageBytes = 16
         let cluster = Cluster(
             settings: settings,
@@ -34,7 +34,7 @@ import Testing
             }
             _ = try await cluster.converge(40)
             for id in [1, 2] as [UInt64] {
-                // A new leader refuses changes until it has committed in its term; a read waits for that.
+                // A new leader rejects changes until it has committed in its term; a read waits for that.
                 _ = try await cluster.whileTicking { try await cluster[5].lines() }
                 try await cluster.whileTicking { try await cluster[5].change([.remove(NodeID(id))]) }
                 await cluster.stop(id)

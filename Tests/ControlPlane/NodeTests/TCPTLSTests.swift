@@ -12,8 +12,8 @@ import Testing
     private static let good = (TestCertificates.node, TestCertificates.nodeKey)
 
     /// - Parameters:
-    ///   - own: what it shows; nil: nothing.
-    ///   - asks: peers that connect for theirs.
+    ///   - own: the certificate to present, or nil for none.
+    ///   - asks: whether connecting peers must present a certificate.
     private func tls(
         _ own: Certificate?, trusts authority: String = TestCertificates.nodeAuthority, asks: Bool = true
     ) throws -> TCPTransportTLS {
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    /// What the log of node 1 says when it listens with `server`, and node 2's when it connects with `client`.
+    /// Returns the logs of node 1, which listens with `server`, and of node 2, which connects with `client`.
     private func refusal(
         server: TCPTransportTLS?, client: TCPTransportTLS?
     ) async throws -> (server: Lines, client: Lines, lastError: String) {
@@ -68,7 +68,7 @@ import Testing
         _ = try await two.start()
         try await two.update(address)
         try await eventually { await two.link?.lastError != nil }
-        // It tries again and again, with pauses, and never gets in.
+        // The client keeps retrying with a backoff, and never connects.
         let tried = ContinuousClock.now
         try await eventually { ContinuousClock.now - tried > .milliseconds(300) }
         let link = try #require(await two.link)
@@ -79,7 +79,7 @@ import Testing
         return (lines.0, lines.1, link.lastError ?? "")
     }
 
-    @Test func `a certificate of another authority is refused by both sides`() async throws {
+    @Test func `a certificate of another authority is rejected by both sides`() async throws {
         let stranger = (TestCertificates.stranger, TestCertificates.strangerKey)
         let server = try await refusal(server: try tls(stranger), client: try tls(Self.good))
         #expect(server.lastError.contains("of an unknown authority, or not valid now"), "\(server.lastError)")
@@ -90,7 +90,7 @@ import Testing
         #expect(client.client.count("no TLS connection with a peer") == 1)
     }
 
-    @Test func `an expired certificate is refused by both sides`() async throws {
+    @Test func `an expired certificate is rejected by both sides`() async throws {
         let expired = (TestCertificates.expired, TestCertificates.expiredKey)
         let server = try await refusal(server: try tls(expired), client: try tls(Self.good))
         #expect(server.lastError.contains("not valid now"), "\(server.lastError)")
@@ -98,13 +98,13 @@ import Testing
         #expect(client.lastError.contains("does not accept this node's certificate"), "\(client.lastError)")
     }
 
-    @Test func `a certificate for another name is refused`() async throws {
+    @Test func `a certificate for another name is rejected`() async throws {
         let elsewhere = (TestCertificates.elsewhere, TestCertificates.elsewhereKey)
         let server = try await refusal(server: try tls(elsewhere), client: try tls(Self.good))
         #expect(server.lastError.contains("is for another name"), "\(server.lastError)")
     }
 
-    @Test func `no certificate, and no TLS, are refused`() async throws {
+    @Test func `peers without a certificate or without TLS are rejected`() async throws {
         let nobody = try await refusal(server: try tls(Self.good), client: try tls(nil))
         #expect(nobody.lastError.contains("does not accept this node's certificate"), "\(nobody.lastError)")
         let clear = try await refusal(server: try tls(Self.good), client: nil)
@@ -114,7 +114,7 @@ import Testing
         #expect(server.server.count("closing a connection") > 0)
     }
 
-    @Test func `who asks for no certificates takes peers without`() async throws {
+    @Test func `a node that requires no certificates accepts peers without one`() async throws {
         let tls = try tls(nil, asks: false)
         let (one, two) = (
             try TCPTests.Peer(1, settings: settings(try self.tls(Self.good, asks: false))),

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 @Suite struct TCPTests {
-    /// A transport on a free port, started; what it receives is kept.
+    /// A running transport on a free port, which records the events that it receives.
     final class Peer: Sendable {
         let id: NodeID
         let transport: TCPTransport
@@ -100,7 +100,7 @@ import Testing
         await two.transport.stop()
     }
 
-    @Test func `who is not meant is refused, and told why`() async throws {
+    @Test func `the wrong peer is rejected with the reason`() async throws {
         let (server, stranger, namesake) = (try Peer(1), try Peer(2, cluster: "other"), try Peer(1))
         let address = try await server.start()
         _ = try await stranger.start()
@@ -117,7 +117,7 @@ import Testing
         for peer in [server, stranger, namesake] { await peer.transport.stop() }
     }
 
-    @Test func `who was removed is told so, when it comes and when it is there`() async throws {
+    @Test func `a removed peer learns of its removal, whether connecting or connected`() async throws {
         let (one, two) = (try Peer(1), try Peer(2))
         let address = try await one.start()
         _ = try await two.start()
@@ -136,7 +136,7 @@ import Testing
     }
 
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
-    func `nonsense ends its connection and harms nobody`(_ seed: UInt64) async throws {
+    func `garbage closes only its own connection`(_ seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
         var hasty = TCPTransportSettings.quick
         hasty.handshakeTimeout = .milliseconds(300)
@@ -153,7 +153,7 @@ import Testing
         // Half of them begin as a frame does.
         if seed % 2 == 0 { bytes = [UInt8(bytes.count & 0xFF), UInt8(bytes.count >> 8), 0, 0] + bytes }
         try? await connection.send(bytes)
-        // What is too short to be judged ends with the time for the greeting.
+        // Input that is too short to reject is closed by the handshake timeout.
         try await connection.waitUntilClosed()
         try await two.send(.heartbeatAnswer(round: seed), to: 1)
         try await eventually { one.rounds == [seed] }
@@ -161,7 +161,7 @@ import Testing
         await two.transport.stop()
     }
 
-    @Test func `damage after the greeting ends the connection, and nothing of it is received`() async throws {
+    @Test func `a corrupt frame after the handshake closes the connection and is not delivered`() async throws {
         let one = try Peer(1)
         let address = try await one.start()
         let port = try #require(Int(address.address.split(separator: ":")[1]))
@@ -176,7 +176,7 @@ import Testing
             try await connection.send(bytes)
             try await connection.waitUntilClosed()
         }
-        // Of somebody else's name, and too large.
+        // A message with another node's ID as its sender, and a frame that is too large.
         for content in [
             frame(Message(from: NodeID(3), to: NodeID(1), term: Term(1), body: .timeoutNow).encoded()),
             [0xFF, 0xFF, 0xFF, 0x7F, 0, 0, 0, 0],
@@ -190,13 +190,13 @@ import Testing
         await one.transport.stop()
     }
 
-    @Test func `a queue is bounded, and a peer that takes nothing is let go`() async throws {
+    @Test func `a queue is bounded, and a peer that reads nothing is disconnected`() async throws {
         var settings = TCPTransportSettings.quick
         settings.maximumQueueBytes = 2 << 20
         settings.sendTimeout = .milliseconds(300)
         let one = try Peer(1, settings: settings)
         _ = try await one.start()
-        // A peer that greets and then reads no more.
+        // A peer that completes the handshake and then stops reading.
         let silent = try await SilentPeer.listen()
         try await one.update(Member(NodeID(2), at: "127.0.0.1:\(silent.port)"))
         try await eventually { await one.link?.isConnected == true }
@@ -267,7 +267,7 @@ extension TCPTransportSettings {
         var settings = TCPTransportSettings()
         settings.minimumBackoff = .milliseconds(2)
         settings.maximumBackoff = .milliseconds(10)
-        // What is lost with a connection that a busy machine was late for, no test sends again.
+        // The tests do not resend messages, so a connection must not time out on a busy machine.
         settings.connectTimeout = .seconds(30)
         settings.handshakeTimeout = .seconds(30)
         return settings
@@ -286,7 +286,7 @@ func frame(_ content: [UInt8]) -> [UInt8] {
 enum Hello {
     static var sample: [UInt8] { from(2) }
 
-    /// To node 1 of the cluster "test".
+    /// Returns a handshake for node 1 of the cluster "test".
     static func from(_ id: UInt64) -> [UInt8] {
         var writer = ByteWriter()
         writer.write(raw: Array("ApusRaft".utf8))

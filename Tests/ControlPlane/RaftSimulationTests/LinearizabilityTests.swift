@@ -3,7 +3,7 @@ import RaftSimulation
 import Testing
 
 @Suite struct LinearizabilityTests {
-    /// What one `mix(value)` after another leaves.
+    /// Returns the state after a `mix` of each value in order.
     private static func mixed(_ values: UInt64..., from start: UInt64 = 0) -> UInt64 {
         values.reduce(start) { Register.apply(.mix($1), to: $0).state }
     }
@@ -33,21 +33,21 @@ import Testing
     @Test(arguments: [
         // One after the other.
         [write(1, 0, 1), read(1, 2, 3), write(2, 4, 5), read(2, 6, 7)],
-        // A read beside a write sees it or not.
+        // A read that is concurrent with a write may or may not see it.
         [write(1, 0, 10), read(0, 1, 2), read(1, 3, 4)],
         [write(1, 0, 10), read(1, 1, 2)],
-        // Two writes at once, in either order.
+        // Two concurrent writes may take effect in either order.
         [write(1, 0, 10), write(2, 0, 10), read(1, 11, 12)],
         [write(1, 0, 10), write(2, 0, 10), read(2, 11, 12)],
-        // A write without an answer happened, happened late, or never.
+        // A write without a response may take effect, early or late, or never.
         [write(1, 0, nil), read(1, 1, 2)],
         [write(1, 0, nil), read(0, 1, 2), read(1, 3, 4)],
         [write(1, 0, nil), read(0, 5, 6)],
-        // A read without an answer says nothing.
+        // A read without a response constrains nothing.
         [Operation(client: 1, input: .read, invoked: 0), read(0, 1, 2)],
         [mix(1, mixed(2, 1), 0, 10), mix(2, mixed(2), 0, 10)],
         [mix(7, nil, 0, .max), mix(1, mixed(7, 1), 5, 6)],
-        // The end of one and the beginning of the other at one moment: they overlap.
+        // Operations overlap if one begins at the moment when the other ends.
         [write(1, 0, 5), read(0, 5, 6)],
     ])
     func linearizable(_ history: [Operation]) {
@@ -57,9 +57,9 @@ import Testing
     @Test(arguments: [
         // A stale read.
         [write(1, 0, 1), read(0, 2, 3)],
-        // A value that nobody wrote.
+        // A value that was never written.
         [read(5, 0, 1)],
-        // Seen, and then not any more.
+        // A write is visible, and then disappears again.
         [write(1, 0, 10), read(1, 1, 2), read(0, 3, 4)],
         [write(1, 0, nil), read(1, 1, 2), read(0, 3, 4)],
         // Two readers see two writes in two orders.
@@ -85,7 +85,7 @@ import Testing
     }
 
     @Test func givesUpHonestly() {
-        // Twenty writes at once that nobody read, and a read of something else: only all orders prove that it is wrong.
+        // Twenty concurrent writes, and a read of another value: the checker must try all orders to reject it.
         let history = (1...20).map { Self.write(UInt64($0), 0, 100) } + [Self.read(99, 101, 102)]
         #expect(LinearizabilityChecker(stepLimit: 10_000).check(history) == .unknown(key: 0))
         let stale = [Self.write(1, 0, 1, key: 1), Self.read(0, 2, 3, key: 1)]

@@ -3,9 +3,10 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// The proof that the simulator finds bugs: `Tests/ControlPlane/RaftSimulationTests/Mutations` has them, `Tests/Simulation/scripts/mutants` plants and hunts them.
+/// Proves that the simulator finds bugs. `Tests/Simulation/scripts/mutants` injects those in
+/// `Tests/ControlPlane/RaftSimulationTests/Mutations`, and searches for each.
 @Suite(.timeLimit(.minutes(10))) struct MutationTests {
-    /// A planted bug that no longer fits the core is no proof of anything.
+    /// A mutation that no longer matches the source proves nothing.
     @Test func everySnippetIsInTheCoreOnce() async throws {
         let result = try await Program.run(Program.script("mutants"), ["--check"], within: .seconds(60))
         #expect(result.status == 0, "\(result.output)")

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftSimulation
 
-/// The simulated world itself: it must be as cruel as it says, and no crueller.
+/// Tests of the simulator's own parts, which must inject exactly the faults that they claim to.
 @Suite struct PartsTests {
     private static func entry(_ index: UInt64, term: UInt64 = 1) -> Entry {
         Entry(term: Term(term), index: LogIndex(index), payload: .empty)

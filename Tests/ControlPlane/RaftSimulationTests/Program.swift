@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// Runs a program of this repository and says what it printed.
+/// Runs a program of this repository, and returns its output.
 enum Program {
     static func run(
         _ program: URL, _ arguments: [String], within limit: Duration

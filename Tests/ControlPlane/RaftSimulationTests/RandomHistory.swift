@@ -1,7 +1,8 @@
 import ApusPrimitives
 import RaftSimulation
 
-/// Makes histories that are linearizable by construction, each operation at a moment that is drawn first; and damages them.
+/// Generates histories that are linearizable by construction, by drawing each operation's linearization point first. It
+/// can also corrupt them.
 struct RandomHistory {
     private var random: SeededRandom
     private let keys: Int
@@ -46,7 +47,7 @@ struct RandomHistory {
         return history
     }
 
-    /// Swaps two answers, or moves an operation in time: the result may be linearizable or not.
+    /// Swaps two outputs, or moves an operation in time. The result may or may not be linearizable.
     mutating func damage(_ history: inout [Operation]) {
         guard let first = history.indices.randomElement(using: &random) else { return }
         let second = history.indices.randomElement(using: &random) ?? first
@@ -61,7 +62,7 @@ struct RandomHistory {
         }
     }
 
-    /// Leaves out an answered `mix` that the answer of the next one builds on.
+    /// Omits a completed `mix` on which the output of the next one depends.
     mutating func forgetOneUpdate(_ history: inout [Operation]) {
         let candidates = history.indices.dropLast().filter { index in
             guard case .mix = history[index].input, let output = history[index].output else { return false }
@@ -81,7 +82,7 @@ enum BruteForce {
     private static func search(_ left: [Operation], state: UInt64) -> Bool {
         if left.allSatisfy({ $0.output == nil }) { return true }
         for (index, operation) in left.enumerated() {
-            // It may be next only if nobody else returned before it was called.
+            // An operation may come next only if no remaining one returned before it was invoked.
             if left.contains(where: { $0.output != nil && $0.returned < operation.invoked }) { continue }
             let after = Register.apply(operation.input, to: state)
             guard operation.output == nil || operation.output == after.output else { continue }

@@ -35,7 +35,7 @@ import Testing
         #expect(total.unknownHistories < 3)
     }
 
-    /// Without faults the same cluster does its work with one election.
+    /// Without faults, the same cluster needs only one election.
     @Test func nothingGoesWrongByItself() {
         var plan = FaultPlan()
         plan.safetyTime = 1_000_000
@@ -52,11 +52,11 @@ import Testing
         for seed in 1...UInt64(Search.count(2, of: 5)) {
             let plan = FaultPlan(seed: seed)
             let silent = Simulation.run(seed: seed, plan: plan)
-            let told = Simulation.run(seed: seed, plan: plan, transcript: true)
+            let traced = Simulation.run(seed: seed, plan: plan, transcript: true)
             #expect(silent.transcript.isEmpty)
-            #expect(told.transcript.count > 100)
-            #expect(silent.fingerprint == told.fingerprint)
-            #expect(silent.statistics == told.statistics)
+            #expect(traced.transcript.count > 100)
+            #expect(silent.fingerprint == traced.fingerprint)
+            #expect(silent.statistics == traced.statistics)
         }
     }
 
@@ -67,7 +67,7 @@ import Testing
         #expect(plans.count == 50)
     }
 
-    /// Swift seeds its hashes in each process: whoever iterates a dictionary shows here.
+    /// Swift seeds its hashes differently in each process, so this detects any dependence on dictionary order.
     @Test func twoProcessesDoTheSame() async throws {
         let program = try BuiltProgram.url("simulate")
         let seeds = UInt64(Search.count(2, of: 4))
@@ -80,7 +80,7 @@ import Testing
         #expect(first.output == "\(here)\n")
     }
 
-    /// A cluster that has no time to agree: what is reported, and that a part of the faults is not needed for it.
+    /// Gives a cluster too little time to converge, and checks the report, and that shrinking removes some faults.
     @Test func aFailureIsReportedAndShrunk() throws {
         let seed: UInt64 = 3
         var plan = FaultPlan(seed: seed)

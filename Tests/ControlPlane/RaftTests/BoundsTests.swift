@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusRaft
 import Testing
 
-/// Every bound of the options, at the bound.
+/// Tests each limit in `RaftOptions` at its boundary.
 @Suite struct BoundsTests {
     private func leader(_ change: (inout RaftOptions) -> Void) -> TestNode {
         var options = RaftOptions.plain
@@ -35,7 +35,7 @@ import Testing
         for _ in 0..<5 { try propose(&node) }
         #expect(appends(&node).count == 3)
         node.accept(2, from: 2)
-        // What waited goes in one.
+        // The entries that waited are sent in one append.
         #expect(appends(&node).map(\.count) == [2])
         #expect(node.raft.status.peers[1].inflightMessages == 3)
     }

@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusRaft
 import Testing
 
-/// Whole clusters on a network that works: what the features do when nothing goes wrong, and a little when it does.
+/// Tests of whole clusters on a working network, mostly without faults.
 @Suite struct ClusterTests {
     @Test(arguments: 1...7) func aClusterElectsAndReplicates(size: Int) throws {
         var cluster = TestCluster(size)
@@ -135,7 +135,7 @@ import Testing
         for node in cluster.nodes { #expect(node.commands == (0..<5).map { "c\($0)" }) }
     }
 
-    /// What one node is told to do while it hears from a leader would break that one's lease.
+    /// A node that campaigned on request while it has a live leader would break that leader's lease.
     @Test func nobodyCampaignsWhileItHearsFromALeader() {
         var cluster = TestCluster(3)
         cluster.elect(1)

@@ -13,7 +13,7 @@ struct CodingSamples {
         Int.random(in: range, using: &random)
     }
 
-    /// Of any magnitude below 2^`bits`.
+    /// Returns a number of any magnitude below 2^`bits`.
     mutating func wide(_ bits: Int = 62) -> UInt64 {
         random.next() >> UInt64(number(64 - bits...63))
     }
@@ -91,7 +91,7 @@ struct CodingSamples {
         }
     }
 
-    /// Flips, cuts off, inserts or repeats some bytes.
+    /// Flips, truncates, inserts or repeats some bytes.
     mutating func damage(_ bytes: inout [UInt8]) {
         for _ in 0..<number(1...3) where !bytes.isEmpty {
             let index = number(0...bytes.count - 1)

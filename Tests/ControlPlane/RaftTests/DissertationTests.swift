@@ -83,7 +83,7 @@ import Testing
         #expect(node.refusedReads == [ReadID(2), ReadID(3)], "an answer that is lost")
     }
 
-    /// An answer from before a restart fits no question after it.
+    /// A response to a request from before a restart must not match a request after it.
     @Test func ticketsAreNotRepeatedAfterARestart() throws {
         var tickets: [ReadID] = []
         for seed in 0..<2 as Range<UInt64> {
@@ -121,7 +121,7 @@ import Testing
         #expect(try !node.readsAtOnce(1))
     }
 
-    /// The target is voted for in spite of the lease, and perhaps late.
+    /// The target gets votes despite the lease, possibly much later.
     @Test func afterATransferBeganThereIsNoLeaseInThisTerm() throws {
         var node = TestNode.leader(options: .votingAtOnce)
         node.accept(1, from: 2)
@@ -221,7 +221,7 @@ import Testing
         #expect(node.answers(to: 2, term: 5, request) == [.preVote(granted: false)])
     }
 
-    /// Who comes back after a partition neither disturbs the leader nor stays outside.
+    /// A node that returns from a partition rejoins without disrupting the leader.
     @Test func whoWasCutOffDoesNotDisturb() {
         var cluster = TestCluster(3)
         cluster.elect(1)
@@ -244,7 +244,7 @@ import Testing
         #expect((node.role == .leader) == hearsOne)
     }
 
-    /// What a leader still had to send is nobody's business when it leads no more.
+    /// A leader that steps down drops the work that it still had to send.
     @Test func whoStepsDownHasNothingLeftToSend() throws {
         var raft = TestNode.leader().raft
         _ = try raft.propose([Bytes("x")])
@@ -307,7 +307,7 @@ import Testing
 private struct Missing: Error {}
 
 extension TestNode {
-    /// Answers the heartbeats that wait in the outbox.
+    /// Responds to the heartbeats that wait in the outbox.
     mutating func answerHeartbeats(from followers: UInt64...) {
         for message in takeOutbox() where followers.contains(message.to.rawValue) {
             if case .heartbeat(_, let round) = message.body {
@@ -316,7 +316,7 @@ extension TestNode {
         }
     }
 
-    /// Whether a lease read is answered without anybody else.
+    /// Returns whether a lease read is served without contacting another node.
     mutating func readsAtOnce(_ id: UInt64) throws -> Bool {
         try run { try $0.read(ReadID(id), mode: .lease) }
         return reads.contains { $0.id == ReadID(id) }

@@ -56,7 +56,7 @@ import Testing
         #expect(node.term == 1)
     }
 
-    /// The same for a vote that it gives.
+    /// Granting a vote also resets the election timer.
     @Test func whoVotesWaitsForAnotherTimeout() {
         var node = TestNode.member()
         for term in 1...20 as ClosedRange<UInt64> {
@@ -98,7 +98,7 @@ import Testing
         node.run { $0.campaign() }
         for voter in 2..<(2 + others) {
             #expect(node.role == .candidate)
-            // Once more says no more.
+            // A duplicate vote does not count twice.
             node.hear(from: voter, .vote(granted: true))
             if voter < 1 + others { node.hear(from: voter, .vote(granted: true)) }
         }
@@ -121,7 +121,7 @@ import Testing
         var node = TestNode.member()
         #expect(node.answers(to: 2, term: 1, .voteRequest(0, 0)) == [.vote(granted: true)])
         #expect(node.answers(to: 3, term: 1, .voteRequest(9, 0)) == [.vote(granted: false)])
-        // The answer may have been lost.
+        // A repeated request is granted again, because the response may have been lost.
         #expect(node.answers(to: 2, term: 1, .voteRequest(0, 0)) == [.vote(granted: true)])
         node.restart()
         #expect(node.answers(to: 3, term: 1, .voteRequest(9, 0)) == [.vote(granted: false)])
@@ -238,7 +238,7 @@ import Testing
         node.isDiskSlow = true
         node.run { $0.campaign() }
         #expect(node.takeOutbox() == [])
-        // Votes of an earlier life of this candidate: enough without its own.
+        // Votes that this candidate requested before a restart. They would form a majority without its own.
         for voter in 2...4 as ClosedRange<UInt64> { node.hear(from: voter, .vote(granted: true)) }
         #expect(node.role == .candidate)
         node.persist()

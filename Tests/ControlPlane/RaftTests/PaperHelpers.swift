@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusRaft
 
 extension RaftOptions {
-    /// The paper's Raft: without what the dissertation adds.
+    /// The paper's Raft, without the dissertation's extensions.
     static var plain: RaftOptions {
         var options = RaftOptions()
         options.preVote = false
@@ -58,13 +58,13 @@ extension TestNode {
     var role: Standing.Role { raft.standing.role }
     var logTerms: [UInt64] { raft.entries(from: raft.firstIndex).map(\.term.rawValue) }
 
-    /// A message of the node's own term, or of another.
+    /// Delivers a message in the node's own term, or in `term`.
     mutating func hear(from sender: UInt64, term: UInt64? = nil, _ body: Message.Body) {
         let message = Message(from: NodeID(sender), to: id, term: Term(term ?? self.term), body: body)
         run { $0.step(message) }
     }
 
-    /// What a message makes this node send.
+    /// Delivers a message, and returns the messages that the node sends in response.
     mutating func answers(to sender: UInt64, term: UInt64? = nil, _ body: Message.Body) -> [Message.Body] {
         takeOutbox()
         hear(from: sender, term: term, body)
@@ -75,7 +75,7 @@ extension TestNode {
         for _ in 0..<count { run { $0.tick() } }
     }
 
-    /// The followers say that they have everything up to `index`.
+    /// Makes the followers acknowledge the log through `index`.
     mutating func accept(_ index: UInt64, from followers: UInt64...) {
         for follower in followers { hear(from: follower, .appendAccepted(lastIndex: LogIndex(index))) }
     }

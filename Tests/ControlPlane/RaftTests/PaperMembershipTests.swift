@@ -10,7 +10,7 @@ import Testing
         ConfigurationChange(steps, leaving: leaving)
     }
 
-    /// Node 1 leads 1, 2, 3, and all of that is committed.
+    /// Returns node 1 as the leader of 1, 2, 3, with its whole log committed.
     private func settledLeader() -> TestNode {
         var node = TestNode.leader()
         node.accept(1, from: 2, 3)
@@ -18,7 +18,7 @@ import Testing
         return node
     }
 
-    /// On its way from 1, 2, 3 to 3, 4, 5; the joint configuration is entry 2.
+    /// Returns a leader that is changing from 1, 2, 3 to 3, 4, 5; the joint configuration is entry 2.
     private func jointLeader() throws -> TestNode {
         var node = settledLeader()
         try node.run {
@@ -184,7 +184,7 @@ import Testing
         #expect(node.role == .leader)
     }
 
-    /// What it promised before it went down it may not remember.
+    /// A restarted node cannot know whether it had promised a leader not to vote.
     @Test func afterARestartAPossiblePromiseIsKept() {
         var node = TestNode.member(term: 1, options: RaftOptions())
         #expect(node.answers(to: 3, term: 2, .voteRequest(9, 1)) == [])
@@ -258,7 +258,7 @@ import Testing
         #expect(node.term == 2)
     }
 
-    /// No log and no snapshot is without a configuration, also of who joins with nothing.
+    /// Every log and snapshot has a configuration, even on a node that joins with an empty log.
     @Test func theFirstEntryIsTheConfiguration() {
         let node = TestNode.leader()
         #expect(
@@ -274,7 +274,7 @@ func refusal(_ body: () throws -> Void) -> Refusal.Code? {
 }
 
 extension RaftOptions {
-    /// All that the dissertation adds, but for the pre-vote.
+    /// All of the dissertation's extensions except pre-vote.
     static var votingAtOnce: RaftOptions {
         var options = RaftOptions()
         options.preVote = false

@@ -57,10 +57,10 @@ import Testing
     @Test func followersLearnWhatIsCommittedAndApplyInOrder() {
         var leader = TestNode.leader()
         leader.accept(1, from: 2, 3)
-        let told = leader.takeOutbox().compactMap {
+        let sent = leader.takeOutbox().compactMap {
             if case .append(_, _, _, let commit) = $0.body { commit.rawValue } else { nil }
         }
-        #expect(told.contains(1))
+        #expect(sent.contains(1))
         var follower = TestNode.member()
         follower.hear(from: 2, term: 1, .append(entries(1, 1, 1), after: 0, 0))
         #expect(follower.commands == [])
@@ -118,7 +118,7 @@ import Testing
         #expect(node.raft.commitIndex == LogIndex(commit))
     }
 
-    /// What is committed is never deleted, whoever asks.
+    /// Committed entries are never deleted, whichever node asks for it.
     @Test func committedEntriesAreNotDeleted() {
         var node = TestNode.member(log: [1, 1, 2], commit: 2)
         node.hear(from: 2, term: 3, .append(entries(3, 3), after: 0, 0))
@@ -137,7 +137,7 @@ import Testing
         var cluster = TestCluster(nodes: [
             .member(1, log: terms, term: 7), .member(2, log: follower, term: 7), .member(3, term: 7),
         ])
-        // The third votes; of figure 7's followers d would not.
+        // Node 3 votes for it. Follower (d) of figure 7 would not.
         cluster.elect(1)
         cluster.tick(3)
         #expect(cluster.leader == 1)
@@ -182,7 +182,7 @@ import Testing
         }
         cluster.settle()
         #expect(cluster[2].logTerms == leader + [6])
-        // One that is refused, one that fits, one that tells what is committed.
+        // One append is rejected, one matches, and one carries the commit index.
         #expect(probes <= 3, "\(probes)")
     }
 
@@ -227,7 +227,7 @@ import Testing
         #expect(node.answers(to: 2, .append(entries(1, 1), after: 0, 0, commit: 2)) == [])
         #expect(node.raft.commitIndex == LogIndex(2))
         #expect(node.commands == [], "and applied not before")
-        // The disk may take its time: everything else goes on.
+        // The node keeps responding while the write is pending.
         let round = node.answers(to: 2, .heartbeat(commitIndex: .zero, round: 4))
         #expect(round == [.heartbeatAnswer(round: 4)])
         node.persist()
@@ -235,7 +235,7 @@ import Testing
         #expect(node.commands == ["1@1", "2@1"])
     }
 
-    /// An old write says nothing of what took the place of its entries.
+    /// The acknowledgement of an old write does not cover the entries that replaced its own.
     @Test func theAcknowledgementOfATruncatedWriteProvesNothing() {
         var node = TestNode.member(term: 1)
         node.isDiskSlow = true
@@ -273,13 +273,13 @@ import Testing
         node.accept(2, from: 2)
         node.takeOutbox()
         node.tick(1)
-        let told = node.takeOutbox().compactMap {
+        let sent = node.takeOutbox().compactMap {
             if case .heartbeat(let commit, _) = $0.body { commit.rawValue } else { nil }
         }
-        #expect(told == [2, 1])
+        #expect(sent == [2, 1])
     }
 
-    /// What was applied is committed, also when the disk's last word on it is older.
+    /// Applied entries are committed, even if the commit index on disk is lower.
     @Test func whatWasAppliedIsNotAppliedAgain() {
         var state = PersistentState.bootstrap(Configuration(1, 2, 3))
         state.entries = entries(1, 1, 1)

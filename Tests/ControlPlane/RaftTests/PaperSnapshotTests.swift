@@ -90,7 +90,7 @@ import Testing
             if case .snapshot(let chunk) = $0.body { chunk.offset } else { nil }
         }
         #expect(chunks == [0])
-        // What was said twice is no reason to go on twice.
+        // A duplicate progress report must not trigger another chunk.
         node.hear(from: 3, progress(10, index: 6))
         #expect(node.answers(to: 3, progress(10, index: 6)) == [])
     }
@@ -109,7 +109,7 @@ import Testing
 
     // MARK: The log in memory, which the paper leaves to the implementation
 
-    /// What is applied leaves it, but for what a member may still ask for.
+    /// Applied entries are dropped from memory, except those that a member may still need.
     @Test func appliedEntriesLeaveTheMemoryWithoutASnapshot() throws {
         var options = RaftOptions.plain
         options.trailingBytes = 1_000
@@ -243,7 +243,7 @@ import Testing
         #expect(node.snapshotFile == [7, 8])
     }
 
-    /// The log on disk is another until the last piece is there: a commit index of the new one must not be beside it.
+    /// The old log stays on disk until the last chunk is written, so the new commit index must not be stored earlier.
     @Test func theCommitIndexOnDiskIsNeverAheadOfTheLogOnDisk() {
         var node = TestNode.member(log: [1, 1, 1, 1, 1, 1, 1], term: 2, commit: 1)
         node.isDiskSlow = true
@@ -251,7 +251,7 @@ import Testing
         node.hear(from: 2, chunk(0, [1], isLast: true))
         #expect(node.raft.commitIndex == LogIndex(5))
         #expect(node.pendingWrites.allSatisfy { $0.hardState?.commitIndex ?? .zero <= LogIndex(1) })
-        // Without the write, the old log and what it knew are there again.
+        // Without that write, a restart finds the old log and its commit index.
         node.restart()
         #expect(node.raft.commitIndex == LogIndex(1))
         #expect(node.logTerms == [1, 1, 1, 1, 1, 1, 1])

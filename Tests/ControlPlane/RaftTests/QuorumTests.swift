@@ -4,7 +4,7 @@ import Testing
 
 @testable import ApusRaft
 
-/// Majorities against definitions that nobody would call fast.
+/// Compares the majority arithmetic with naive definitions.
 @Suite struct QuorumTests {
     /// The largest value that more than half have reached, by trying them all.
     private func naiveAgreed(_ values: [UInt64]) -> UInt64 {
@@ -81,7 +81,7 @@ import Testing
         }
     }
 
-    /// Any two majorities of neighbouring configurations share a voter: what makes changing members safe.
+    /// Any two majorities of consecutive configurations share a voter, which makes membership changes safe.
     @Test func neighbouringConfigurationsHaveNoMajoritiesApart() throws {
         var random = SeededRandom(seed: 4)
         for _ in 0..<Search.count(1_000, of: 5_000) {

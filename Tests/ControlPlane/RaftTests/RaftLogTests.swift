@@ -3,7 +3,7 @@ import Testing
 
 @testable import ApusRaft
 
-/// The log against an array, and the writes under way against a list of what each of them proves.
+/// Compares the log with an array, and the write queue with a list of what each write makes durable.
 @Suite struct RaftLogTests {
     /// All entries ever appended and not truncated; the log has those after `compacted`.
     private struct NaiveLog {
@@ -117,7 +117,7 @@ import Testing
             && log.bytes(after: place(from - 1), through: place(end)) == naive.bytes(after: from - 1, through: end)
     }
 
-    /// What the disk really has, write by write, against what the queue says that it has.
+    /// Compares the disk's real content after each write with what the queue reports as durable.
     @Test(arguments: 0..<20 as Range<UInt64>) func durableIsWhatIsOnTheDisk(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var queue = WriteQueue(durableIndex: .zero)
@@ -147,7 +147,7 @@ import Testing
             }
             let durable = Int(queue.durableIndex.rawValue)
             let isTrue = durable <= min(log.count, disk.count) && log.prefix(durable) == disk.prefix(durable)
-            // When nothing is under way nor to be written, all of it is there.
+            // When no write is pending or due, the whole log is durable.
             let isWhole = !under.isEmpty || Int(queue.issuedIndex.rawValue) < log.count || durable == log.count
             guard isTrue, isWhole else {
                 Issue.record("seed \(seed), step \(step)")

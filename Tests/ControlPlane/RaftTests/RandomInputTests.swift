@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusRaft
 import Testing
 
-/// One node that is told anything at any time, true or not: it never crashes, and never goes back on its word.
+/// Gives one node arbitrary input, valid or not. It must never crash or contradict its own messages.
 @Suite struct RandomInputTests {
     @Test(arguments: 0..<40 as Range<UInt64>) func anyInputAtAnyTimeKeepsTheLocalRules(seed: UInt64) {
         var run = RandomRun(seed: seed)
@@ -16,7 +16,7 @@ import Testing
     }
 }
 
-/// A node with a disk that writes when it likes, and what was seen of it.
+/// A node whose writes complete at random times, and the observations made of it.
 private struct RandomRun {
     var random: SeededRandom
     var samples: CodingSamples
@@ -48,7 +48,7 @@ private struct RandomRun {
 
     private mutating func some(_ range: ClosedRange<Int>) -> Int { Int.random(in: range, using: &random) }
 
-    /// A number near those that mean something.
+    /// Returns a random index near the node's significant ones.
     private mutating func index() -> LogIndex {
         if some(0...19) == 0 { return LogIndex(random.next() >> UInt64(some(0...63))) }
         let anchors = [raft.commitIndex, raft.lastIndex, raft.firstIndex, raft.appliedIndex, .zero]
@@ -169,7 +169,7 @@ private struct RandomRun {
         return Message(from: node(), to: some(0...19) == 0 ? node() : NodeID(1), term: term(), body: body)
     }
 
-    // MARK: What it says
+    // MARK: Output checks
 
     private mutating func take() {
         let ready = raft.takeReady()
@@ -196,7 +196,7 @@ private struct RandomRun {
         if write.hardState == nil, write.entries.isEmpty, write.chunk == nil { broken = "writes nothing" }
     }
 
-    /// Nothing is promised that the disk does not have.
+    /// Checks that the message promises only what is on disk.
     private mutating func check(_ message: Message) {
         switch message.body {
         case .preVoteRequest, .preVote: break

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusRaft
 
-/// What happens in a cluster, in words that a person can review.
+/// Describes the events in a cluster as text that a person can review.
 enum Story {
     static func lines(_ ready: Ready, of node: NodeID) -> [String] {
         var lines: [String] = []

@@ -1,11 +1,11 @@
 import ApusPrimitives
 import ApusRaft
 
-/// Some nodes and a network that delivers in order, unless told otherwise.
+/// Some nodes and a network that by default delivers in order.
 struct TestCluster {
     private(set) var nodes: [TestNode]
     private(set) var queue: [Message] = []
-    /// Messages for which it says true are lost.
+    /// Messages for which this returns true are lost.
     var isLost: (Message) -> Bool = { _ in false }
 
     init(_ voters: Int, learners: [UInt64] = [], options: RaftOptions = RaftOptions(), seed: UInt64 = 1) {
@@ -27,7 +27,7 @@ struct TestCluster {
         nodes.append(node)
     }
 
-    /// An input for one node; what it sends waits.
+    /// Gives one node an input, and queues the messages that it sends.
     mutating func run(_ id: UInt64, _ input: (inout Raft) throws -> Void) rethrows {
         defer { collect() }
         try self[id].run(input)
@@ -39,7 +39,7 @@ struct TestCluster {
         collect()
     }
 
-    /// Delivers everything, and what comes of it. A bound, so that a test that talks in a circle ends.
+    /// Delivers all messages and those that they cause. `limit` ends an endless exchange.
     mutating func settle(limit: Int = 100_000) {
         collect()
         var count = 0
@@ -67,7 +67,7 @@ struct TestCluster {
         queue.append(message)
     }
 
-    /// Takes what is on its way: to be lost, or delivered in another order.
+    /// Removes the messages in flight, so that a test can drop or reorder them.
     @discardableResult
     mutating func takeQueue() -> [Message] {
         collect()

@@ -8,9 +8,9 @@ struct TestNode {
     private(set) var disk: PersistentState
     private(set) var snapshotFile: [UInt8] = []
     private var partialFile: [UInt8] = []
-    /// Another seed at every start, as the core asks for.
+    /// Gives each start another seed, as the core requires.
     private var starts: UInt64 = 0
-    /// Handed out and not on disk.
+    /// The writes that were issued and are not on disk yet.
     private(set) var pendingWrites: [Write] = []
     /// Everything that the state machine was given, restores excepted.
     private(set) var committed: [Entry] = []
@@ -19,7 +19,7 @@ struct TestNode {
     private(set) var refusedReads: [ReadID] = []
     private(set) var outbox: [Message] = []
     var options: RaftOptions
-    /// Everything that the core asked for, for who tells the story.
+    /// Every `Ready` of the core, recorded for transcripts.
     private(set) var readies: [Ready] = []
     /// Writes reach the disk by `persist()` only.
     var isDiskSlow = false
@@ -35,13 +35,13 @@ struct TestNode {
             random: SeededRandom(seed: seed &+ id.rawValue))
     }
 
-    /// An input, and then everything that the core asks for.
+    /// Gives the node an input, and then processes all its output.
     mutating func run(_ input: (inout Raft) throws -> Void = { _ in }) rethrows {
         defer { drain() }
         try input(&raft)
     }
 
-    /// The oldest `count` writes that wait reach the disk; nil: all.
+    /// Persists the oldest `count` pending writes, or all of them if it is nil.
     mutating func persist(_ count: Int? = nil) {
         let written = pendingWrites.prefix(count ?? pendingWrites.count)
         for write in written { store(write) }
@@ -51,7 +51,7 @@ struct TestNode {
         drain()
     }
 
-    /// As after a crash: what was not written is lost, and what was sent and not delivered may arrive.
+    /// Restarts as after a crash: pending writes are lost, and messages already sent may still arrive.
     mutating func restart(applied: LogIndex? = nil) {
         pendingWrites = []
         committed = []

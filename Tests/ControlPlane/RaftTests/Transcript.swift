@@ -12,7 +12,7 @@ struct Transcript {
         let text: String
     }
 
-    /// Replaces what each command is said to answer by what it does answer.
+    /// Replaces the recorded output of each command with its actual output.
     static func rerun(_ text: String) throws -> String {
         var transcript = Transcript()
         var result: [String] = []
@@ -50,8 +50,8 @@ struct Transcript {
             if try !build(command, words), try !ask(command, words), try !drive(command, words) {
                 throw Mistake(text: "no such command: \(line)")
             }
-        } catch let refusal as Refusal {
-            tell(["refused: \(refusal)"])
+        } catch let error as Refusal {
+            tell(["refused: \(error)"])
         }
         tellReadies()
     }
@@ -134,7 +134,7 @@ struct Transcript {
         try cluster.run(id) { _ = try $0.propose(change) }
     }
 
-    /// Time and the network.
+    /// Runs the commands for time and the network.
     private mutating func drive(_ command: String, _ words: [String]) throws -> Bool {
         switch command {
         case "tick":
@@ -146,7 +146,7 @@ struct Transcript {
                 }
             }
         case "deliver", "lose":
-            // deliver, or deliver 1->2: what is on its way now, not what comes of it.
+            // deliver, or deliver 1->2: delivers the messages now in flight, but not those that they cause.
             deliver(only: words.first, isLost: command == "lose")
         case "settle":
             var rounds = 0
@@ -183,7 +183,7 @@ struct Transcript {
         return !waiting.isEmpty
     }
 
-    // MARK: Telling
+    // MARK: Output
 
     private mutating func tellReadies() {
         for id in cluster.nodes.map(\.id.rawValue) {
@@ -195,7 +195,7 @@ struct Transcript {
         if !isSilent { told += lines }
     }
 
-    // MARK: Words
+    // MARK: Parsing
 
     private func number(_ word: String) throws -> UInt64 {
         guard let number = UInt64(word) else { throw Mistake(text: "\(word) is not a number") }

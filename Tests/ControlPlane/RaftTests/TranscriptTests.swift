@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
-/// Stories of whole clusters, told and reviewed as text. `APUS_REWRITE_TRANSCRIPTS=1 swift test --filter TranscriptTests`
-/// writes down what happens now; the difference is for a person to read.
+/// Scenarios of whole clusters, recorded and reviewed as text. `APUS_REWRITE_TRANSCRIPTS=1 swift test --filter
+/// TranscriptTests` records the current behaviour; review the diff by hand.
 @Suite struct TranscriptTests {
     private static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Transcripts")
 
@@ -24,9 +24,9 @@ import Testing
             return
         }
         let lines = zip(actual.split(separator: "\n"), expected.split(separator: "\n"))
-        if let place = Array(lines).firstIndex(where: { $0 != $1 }) {
-            let (now, told) = Array(lines)[place]
-            Issue.record("\(name): \"\(now)\" where it is told \"\(told)\"")
+        if let position = Array(lines).firstIndex(where: { $0 != $1 }) {
+            let (now, recorded) = Array(lines)[position]
+            Issue.record("\(name): \"\(now)\" where the transcript has \"\(recorded)\"")
         }
         #expect(actual.count == expected.count)
     }

@@ -4,7 +4,7 @@ import TestSupport
 
 @testable import ApusControlPlane
 
-/// Whoever answers etcd's API: a real etcd 3.5.1 or a member, asked the same.
+/// A server of etcd's API: a real etcd 3.5.1 or a member. Tests send both the same requests.
 struct Answerer: EtcdCaller, CustomStringConvertible {
     let description: String
     let client: GRPCClient

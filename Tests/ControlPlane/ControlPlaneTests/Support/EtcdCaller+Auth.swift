@@ -4,7 +4,7 @@ import Foundation
 import SwiftProtobuf
 
 extension EtcdCaller {
-    /// Root, and "u", who may do everything below "a/". Passwords are "secret-" and the name.
+    /// Enables authentication with root, and "u", who may do everything below "a/". Passwords are "secret-" + name.
     func enableAuth() async throws {
         for name in ["root", "u"] {
             let user = EtcdAuthUserAddRequest.with {
@@ -53,7 +53,7 @@ extension EtcdCaller {
 
     static func metadata(_ token: String?) -> GRPCMetadata { token.map { ["token": $0] } ?? [:] }
 
-    /// What etcd's error `body` ends with; nil when it goes well.
+    /// Returns the etcd error that `body` throws, or nil if it succeeds.
     func failure(_ body: () async throws -> Void) async throws -> EtcdError? {
         do {
             try await body()

@@ -1,7 +1,7 @@
 import ApusGRPC
 import SwiftProtobuf
 
-/// Who has a client of something that answers etcd's API.
+/// A type that has a client for a server of etcd's API.
 protocol EtcdCaller: Sendable {
     var client: GRPCClient { get }
 }

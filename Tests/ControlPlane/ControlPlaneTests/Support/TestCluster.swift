@@ -7,8 +7,8 @@ import Testing
 
 @testable import ApusControlPlane
 
-/// Members in this process, each with a folder, a port for clients and one for peers; a member can be stopped and started
-/// again.
+/// Members in this process, each with a directory, a client port and a peer port. A member can be stopped and
+/// restarted.
 final class TestCluster: Sendable {
     let folder: TemporaryDirectory
     let settings: [ControlPlaneSettings]
@@ -82,14 +82,14 @@ final class TestMember: EtcdCaller {
         return TestMember(server: server, client: client, task: Task { try await server.run() })
     }
 
-    /// As etcd's clients have it: a watch that reads the past gets all in one response.
+    /// The settings of etcd's clients, because a watch that replays history gets all of it in one response.
     static let clientSettings: GRPCClientSettings = {
         var settings = GRPCClientSettings()
         settings.maxReceiveBytes = Int(Int32.max)
         return settings
     }()
 
-    /// As a lost process would: nothing is handed over.
+    /// Stops the member as if its process had crashed, without a leadership transfer.
     func stop() async {
         await client.stop()
         task.cancel()

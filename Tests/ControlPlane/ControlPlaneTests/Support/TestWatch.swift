@@ -31,7 +31,7 @@ struct TestWatch: Sendable {
         try await call.replies.next() ?? EtcdWatchResponse()
     }
 
-    /// So many events, with the responses that they came in.
+    /// Returns the events of the next responses, until there are at least `count`.
     func events(_ count: Int) async throws -> [EtcdEvent] {
         var events: [EtcdEvent] = []
         while events.count < count { events += try await next().events }

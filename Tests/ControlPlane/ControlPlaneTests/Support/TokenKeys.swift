@@ -95,7 +95,7 @@ enum TokenKeys {
 
     static let secret = "nobody knows\n"
 
-    /// One for each method.
+    /// Returns the private key for `method`.
     static func privateKey(_ method: SignedTokens.Method) -> String {
         switch method {
         case .rs256, .rs384, .rs512, .ps256, .ps384, .ps512: rsa
@@ -107,7 +107,7 @@ enum TokenKeys {
         }
     }
 
-    /// A file with `text`.
+    /// Writes `text` to a file, and returns its path.
     static func write(_ text: String, to folder: TemporaryDirectory) throws -> String {
         let path = folder.file(UUID().uuidString)
         try Data(text.utf8).write(to: URL(filePath: path))

@@ -5,7 +5,7 @@ import Logging
 import TestSupport
 import Testing
 
-/// Nodes in one process, whose clocks go only while somebody waits for something.
+/// Nodes in one process, whose clocks advance only while the test waits for something.
 final class Cluster: Sendable {
     typealias Node = ReplicatedNode<Ledger>
 
@@ -23,7 +23,7 @@ final class Cluster: Sendable {
     private let running = Locked<[NodeID: Running]>([:])
 
     /// - Parameters:
-    ///   - storage: what a node starts on; of the same content at every start. By default memory that outlives it.
+    ///   - storage: creates a node's storage, with the same content at every start. By default it is in memory.
     ///   - transport: by default the network within the process.
     init(
         _ count: UInt64 = 3, settings: NodeSettings = .test,
@@ -73,7 +73,7 @@ final class Cluster: Sendable {
         return node
     }
 
-    /// As a crash: nothing is handed over, and what was under way is lost.
+    /// Stops a node as if it had crashed: there is no leadership transfer, and work in progress is lost.
     func stop(_ id: UInt64) async {
         let stopped = running.withLock { $0.removeValue(forKey: NodeID(id)) }
         stopped?.run.cancel()
@@ -84,12 +84,12 @@ final class Cluster: Sendable {
         for node in nodes { await stop(node.id.rawValue) }
     }
 
-    /// What `run` ended with.
+    /// Returns the result of the node's `run`.
     func outcome(_ id: UInt64) async -> Result<Void, any Error> {
         await running.withLock { $0[NodeID(id)]!.run }.result
     }
 
-    /// Lets time go by until `condition` holds.
+    /// Ticks until `condition` holds.
     func until(_ condition: @Sendable () async throws -> Bool) async throws {
         try await eventually {
             await self.tick()
@@ -97,7 +97,7 @@ final class Cluster: Sendable {
         }
     }
 
-    /// One tick of every clock, and what follows from it: a busy machine does not make clocks run ahead of messages.
+    /// Ticks every node and waits for the effects, so that clocks do not outrun messages on a busy machine.
     func tick() async {
         for node in nodes { node.tick() }
         for _ in 0..<2 {
@@ -105,7 +105,7 @@ final class Cluster: Sendable {
         }
     }
 
-    /// Lets time go by while `body` waits.
+    /// Ticks until `body` returns.
     func whileTicking<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
         let result = Locked<Result<Value, any Error>?>(nil)
         let task = Task {
@@ -125,9 +125,9 @@ final class Cluster: Sendable {
         return try result.withLock { $0! }.get()
     }
 
-    /// The one that leads, and that all running nodes take for their leader.
+    /// Waits for a leader that all running nodes agree on, and returns it.
     func leader() async throws -> Node {
-        // The agreement may be over at a second look.
+        // Keep the result, because the nodes may no longer agree at a second check.
         let found = Locked<Node?>(nil)
         try await until {
             let leader = self.agreedLeader
@@ -148,7 +148,7 @@ final class Cluster: Sendable {
         return nodes.filter { $0.id != leader.id }
     }
 
-    /// All running nodes have applied the same, and it has `count` lines.
+    /// Waits until all running nodes have applied the same `count` lines, and returns them.
     func converge(_ count: Int) async throws -> [String] {
         try await until {
             for node in self.nodes {
@@ -164,7 +164,7 @@ final class Cluster: Sendable {
 }
 
 extension NodeSettings {
-    /// Driven by hand.
+    /// Settings with manual ticks.
     static var test: NodeSettings {
         var settings = NodeSettings()
         settings.ticks = .byHand
@@ -174,7 +174,7 @@ extension NodeSettings {
 }
 
 extension NodeSettings {
-    /// Driven by the clock, for a node that only has to be there.
+    /// Settings with real-time ticks, for a node that only has to be running.
     static var quickTicks: NodeSettings {
         var settings = NodeSettings()
         settings.ticks = .every(.milliseconds(2))

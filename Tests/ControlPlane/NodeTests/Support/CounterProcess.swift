@@ -51,7 +51,7 @@ final class CounterProcess: Sendable {
 
     var log: String { (try? String(contentsOfFile: folder.file("log-\(id)"), encoding: .utf8)) ?? "" }
 
-    /// The number that the JSON of the answer has under `name`; nil for any answer but 200, or none.
+    /// Returns the number under `name` in the JSON response; nil if there is no response or its status is not 200.
     func ask(_ method: String, _ path: String, for name: String) async -> Int? {
         let request = "\(method) \(path) HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
         guard let response = try? await RawConnection.exchange(request, port: port), response.status == 200,
@@ -60,7 +60,7 @@ final class CounterProcess: Sendable {
         return object[name] as? Int
     }
 
-    /// Tries until there is an answer.
+    /// Retries until there is a response.
     func insist(_ method: String, _ path: String, for name: String) async throws -> Int {
         var answer: Int?
         do {

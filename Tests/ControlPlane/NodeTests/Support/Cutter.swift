@@ -2,14 +2,14 @@ import ApusPrimitives
 import NIOCore
 import NIOPosix
 
-/// Forwards connections to a port, and cuts all of them when it is told to.
+/// A TCP proxy that forwards connections to a port, and can drop all of them on request.
 final class Cutter: Sendable {
     private let server: any Channel
     private let open: Locked<[any Channel]>
     private let cutCount = Locked(0)
 
     var port: Int { server.localAddress!.port! }
-    /// Connections that were cut.
+    /// The number of dropped connections.
     var cuts: Int { cutCount.withLock { $0 } }
 
     private init(server: any Channel, open: Locked<[any Channel]>) {

@@ -2,7 +2,7 @@ import ApusNode
 import ApusPrimitives
 import ApusRaft
 
-/// A storage in memory that fails when it is told to.
+/// An in-memory storage that fails on request.
 final class FaultyStorage: NodeStorage {
     private struct Listener {
         var tell: (@Sendable (NodeStorageEvent) -> Void)?
@@ -19,7 +19,7 @@ final class FaultyStorage: NodeStorage {
         memory.start(events)
     }
 
-    /// As a sync that failed: nothing that was asked for later is done.
+    /// Simulates a failed sync, after which no write completes.
     func fail() {
         report(.failed(NodeError(.failed, "the disk does not take what it is given")))
     }
@@ -28,7 +28,7 @@ final class FaultyStorage: NodeStorage {
         listener.withLock { $0.tell }?(event)
     }
 
-    /// From now on, what is written waits until `resume`: as on a disk that does not answer.
+    /// Simulates a stalled disk: writes wait until `resume`.
     func hang() { held.withLock { $0 = $0 ?? [] } }
 
     func resume() {

@@ -2,7 +2,7 @@ import ApusPrimitives
 import NIOCore
 import NIOPosix
 
-/// Takes a greeting, answers it, and reads nothing more.
+/// A peer that completes the handshake and then stops reading.
 struct SilentPeer {
     let channel: any Channel
     var port: Int { channel.localAddress!.port! }

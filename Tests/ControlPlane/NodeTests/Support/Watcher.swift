@@ -2,7 +2,7 @@ import ApusNode
 import ApusPrimitives
 import ApusRaft
 
-/// An observer that remembers what it was told, and answers requests as it is told to.
+/// An observer that records its notifications, and responds to requests with a given closure.
 final class Watcher<Machine: StateMachine>: NodeObserver {
     enum Event: Sendable {
         case applied(LogIndex, count: Int)
@@ -34,8 +34,8 @@ final class Watcher<Machine: StateMachine>: NodeObserver {
     private let respond: @Sendable ([UInt8], @escaping Reply) -> Void
 
     /// - Parameters:
-    ///   - count: what is remembered of the machine.
-    ///   - respond: answers what other nodes ask; by default the request itself.
+    ///   - count: extracts the value to record from the machine.
+    ///   - respond: responds to the requests of other nodes; by default it echoes the request.
     init(
         count: @escaping @Sendable (Machine) -> Int = { _ in 0 },
         respond: @escaping @Sendable ([UInt8], @escaping Reply) -> Void = { $1(.success($0)) }
