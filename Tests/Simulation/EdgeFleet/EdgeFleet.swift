@@ -60,7 +60,7 @@ struct EdgeFleet: AsyncParsableCommand {
     }
 }
 
-/// A promise of the fleet that did not hold.
+/// An invariant of the fleet that was violated.
 struct Broken: Error, CustomStringConvertible {
     let description: String
 

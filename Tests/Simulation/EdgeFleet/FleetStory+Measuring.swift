@@ -6,7 +6,7 @@ import Foundation
 import TestSupport
 
 extension FleetStory {
-    /// For what never comes.
+    /// The time after which a wait counts as failed.
     private var patience: Duration { .seconds(120) + options.interval * 30 }
     private var pause: Duration { min(options.interval / 10, .milliseconds(500)) }
 
@@ -27,7 +27,7 @@ extension FleetStory {
         span >= .seconds(1) ? String(format: "%.1f s", span.seconds) : String(format: "%.3g ms", span.seconds * 1_000)
     }
 
-    /// Notes how long it took until `holds` was true of each node.
+    /// Records how long it takes until `holds` is true of each node.
     mutating func time(_ what: String, among names: Set<String>? = nil, _ holds: (SimulatedNode) -> Bool) async throws {
         note(what, spread(try await times(what, among: nodes.filter { names?.contains($0.name) ?? true }, holds)))
     }
@@ -49,7 +49,7 @@ extension FleetStory {
     func wait(_ what: String, _ holds: (FleetStatus) -> Bool) async throws -> FleetStatus {
         let start = ContinuousClock.now
         while true {
-            // A busy center may turn an operator away like anybody else.
+            // A busy center may reject an operator's request like any other.
             let status = try? await fleet.status()
             if let status, holds(status) { return status }
             guard .now - start < patience else { throw Broken("waited in vain for \(what): \(status?.finding ?? "")") }
@@ -57,7 +57,7 @@ extension FleetStory {
         }
     }
 
-    /// Waits for the end of a trial.
+    /// Waits for the end of a canary.
     ///
     /// - Returns: the nodes that were seen to run the version.
     @discardableResult
@@ -84,11 +84,11 @@ extension FleetStory {
             folder: folder.file("timed"), settings: settings, logger: SimulatedNode.quiet)
         async let _ = node.run()
         try await eventually { node.status.model != nil }
-        var patient = UplinkSettings()
-        patient.timeout = .seconds(60)
+        var deviceSettings = UplinkSettings()
+        deviceSettings.timeout = .seconds(60)
         let device = try await EdgeDevice(
             nodes: ["127.0.0.1:\(node.port)"], credential: cloud.keys.center.issue(.device, named: "car"),
-            folder: folder.file("car"), settings: patient, logger: SimulatedNode.quiet)
+            folder: folder.file("car"), settings: deviceSettings, logger: SimulatedNode.quiet)
         async let _ = device.run()
         try await eventually { device.status.model != nil }
         var road = SyntheticRoad(seed: options.seed)

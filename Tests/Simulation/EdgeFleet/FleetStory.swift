@@ -5,7 +5,7 @@ import EdgeSimulation
 import Foundation
 import TestSupport
 
-/// What happens to the fleet, in order, and what must hold at each step.
+/// The scenario that the fleet goes through, and the conditions that must hold at each step.
 struct FleetStory {
     let options: EdgeFleet
     let cloud: SimulatedCloud
@@ -80,7 +80,7 @@ struct FleetStory {
 
         let fooled = try await verdict("forged model", on: cloud.forge(worse, plan: plan), is: "rejected it")
         guard fooled.isEmpty else { throw Broken("\(fooled.count) nodes ran the forged model") }
-        try await wait("the refusals") { $0.census.refusals["model 4 has no valid signature"] != nil }
+        try await wait("the rejections") { $0.census.refusals["model 4 has no valid signature"] != nil }
     }
 
     private mutating func failCenters() async throws {
@@ -104,7 +104,7 @@ struct FleetStory {
         }
     }
 
-    /// Nothing happens but syncs, reports and outages.
+    /// Runs a quiet period with only syncs, reports and outages.
     private mutating func rest() async throws {
         let groups = [("both centers", cloud.centers), ("the control plane", cloud.members)]
         let span = max(.seconds(options.seconds) - (.now - began), options.interval * 2)

@@ -47,7 +47,7 @@ final class SimulatedCloud {
         for center in centers { try await center.wait(for: "listens at") }
     }
 
-    /// A thief with the center's secret, but not the key that signs, runs a center of his own and publishes through it.
+    /// Publishes a model through a rogue center, which has the real center's secret but not its signing key.
     func forge(_ model: EdgeModel, plan: TrialPlan) async throws -> Int {
         let thief = EdgeCredential.newFleet()
         try keys.center.stolen(by: thief.center).write(to: folder.file("thief.key"))
@@ -78,7 +78,7 @@ extension BackgroundProgram {
             / Double(sysconf(Int32(_SC_CLK_TCK)))
     }
 
-    /// The most that was resident.
+    /// The peak resident memory.
     var peakMebibytes: Int {
         let line = proc("status").split(separator: "\n").first { $0.hasPrefix("VmHWM") } ?? ""
         return (Int(line.filter(\.isNumber)) ?? 0) / 1024

@@ -2,7 +2,7 @@ package import ApusDevice
 import ApusPrimitives
 import NIOCore
 
-/// A slow, lossy way between a client and its real socket, which can be cut.
+/// A slow, lossy link between a client and its real socket, which can be partitioned.
 ///
 /// TCP hides a loss as a delay: a lost segment, and all behind it, arrive a retransmission timeout later.
 package final class BadLink: Sendable {
@@ -10,7 +10,7 @@ package final class BadLink: Sendable {
         case up
         /// Connections break at their next byte.
         case down
-        /// What is sent arrives, and no answer does.
+        /// Requests arrive, but responses do not.
         case deaf
     }
 
@@ -43,7 +43,7 @@ package final class BadLink: Sendable {
         set { state.withLock { $0.condition = newValue } }
     }
 
-    /// Bytes with TLS, without TCP and IP.
+    /// The bytes transferred, including TLS but excluding TCP and IP headers.
     package var counts: Counts { state.withLock { $0.counts } }
 
     package func attach(to settings: inout UplinkSettings) {

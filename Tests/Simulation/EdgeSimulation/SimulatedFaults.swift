@@ -4,7 +4,7 @@ package import ApusResilience
 import Foundation
 
 extension EdgeCredential {
-    /// What a thief of this credential makes of it: its secret, with the keys for models of his own fleet.
+    /// Returns a stolen credential: this one's secret, with the model keys of the thief's own fleet.
     package func stolen(by thief: EdgeCredential) throws -> EdgeCredential {
         let fields = try [self, thief].map {
             try JSONDecoder().decode([String: String].self, from: JSONEncoder().encode($0))
@@ -15,7 +15,7 @@ extension EdgeCredential {
 }
 
 extension TimeSource {
-    /// The machine's clock, set wrongly.
+    /// Returns the machine's clock, skewed by `offset`.
     package static func off(by offset: Duration) -> TimeSource {
         TimeSource(now: { continuous.now() + offset }, sleepUntil: { try await continuous.sleep(until: $0 - offset) })
     }

@@ -1,7 +1,7 @@
 package import ApusFleet
 import ApusPrimitives
 
-/// Made-up readings of vehicles, with the truth about each. Roads differ, so the nodes of a fleet do.
+/// Synthetic vehicle readings with their true labels. Roads differ, so the nodes of a fleet see different data.
 package struct SyntheticRoad: Sendable {
     private var random: SeededRandom
     private let topSpeed: Float
@@ -23,7 +23,8 @@ package struct SyntheticRoad: Sendable {
         }
     }
 
-    /// Trained on several roads. `isSpoiled`: on a drive where nobody noted a short gap, which makes it worse.
+    /// Returns a model trained on several roads. With `isSpoiled`, it is trained on data in which short gaps were not
+    /// labelled, which makes it worse.
     package static func model(steps: Int = 3_000, from base: EdgeModel? = nil, isSpoiled: Bool = false) throws
         -> EdgeModel
     {

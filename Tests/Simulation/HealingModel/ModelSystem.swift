@@ -2,7 +2,7 @@ public import ApusHealing
 import ApusPrimitives
 import Foundation
 
-/// A small shop as arithmetic: noisy calls along a graph, faults, and what each step of a healer does to them.
+/// An arithmetic model of a small shop: noisy calls along a graph, faults, and the effect of a healer's steps.
 public struct ModelSystem {
     public enum Fault: Hashable, Sendable {
         /// Its calls fail until it is restarted.
@@ -40,7 +40,7 @@ public struct ModelSystem {
     public var faults: Set<Fault> = []
     /// The services whose setting is in force, with the time of the change; only a `Fault.setting` makes it harmful.
     public var settings: [String: Int64] = [:]
-    /// Each second, of each instance at noon. At night it is a fifth of that.
+    /// The calls per second of each instance at noon. At night it is a fifth of that.
     public var callsPerSecond = 20.0
     private var random: SeededRandom
 
@@ -75,12 +75,12 @@ public struct ModelSystem {
         }
     }
 
-    /// Lets a second pass.
+    /// Advances the model by one second, and returns its state.
     public mutating func look() -> SystemView {
         time += 1_000
         var view = SystemView(time: time)
         let rate = callsPerSecond * (0.6 + 0.4 * sin(Double(time) / 86_400_000 * 2 * .pi))
-        // A neighbour on the machine: for a moment, everything is slow.
+        // A noisy neighbour on the machine briefly slows everything down.
         let stall = chance(1.0 / 600) ? Double.random(in: 0.05...0.5, using: &random) : 0
         var outside: [String: (failing: Double, seconds: Double)] = [:]
         for (service, peers) in Self.graph {

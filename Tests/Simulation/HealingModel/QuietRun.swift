@@ -1,9 +1,9 @@
 import ApusHealing
 
-/// What a healer at the level `act` makes of a `ModelSystem` without faults, in which harmless settings change.
+/// Runs a healer at the level `act` on a `ModelSystem` without faults, in which only harmless settings change.
 public struct QuietRun {
     public private(set) var incidents = 0
-    /// Of those, the ones that got a cause, of which people are told.
+    /// The number of incidents that got a cause, and so notified an operator.
     public private(set) var told = 0
     public private(set) var actions = 0
 

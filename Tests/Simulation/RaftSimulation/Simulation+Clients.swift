@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusRaft
 
-/// What clients ask, of whom, and what they hear.
+/// Client requests and their responses.
 extension Simulation {
     func begin(_ index: Int) {
         guard clients[index].operation == nil, clients[index].left > 0 else { return }
@@ -16,7 +16,7 @@ extension Simulation {
         ask(index)
     }
 
-    /// Asks the one who is taken for the leader, or anybody.
+    /// Sends the request to the presumed leader, or to any node.
     private func ask(_ index: Int) {
         clients[index].attempt += 1
         let attempt = clients[index].attempt
@@ -32,7 +32,7 @@ extension Simulation {
         do {
             try hand(operation, of: index, to: node)
         } catch {
-            note(node, "refuses client \(index): \(error)")
+            note(node, "rejects client \(index): \(error)")
             let leader = error.leader.map { Int($0.rawValue) - 1 }
             schedule(.refused(client: index, attempt: attempt, leader: leader), after: 20 + clientRandom.below(500))
         }
@@ -83,7 +83,7 @@ extension Simulation {
 
     // MARK: Reads
 
-    /// Somebody asks who still takes itself for the leader, just when another one has committed something.
+    /// Reads from a node that still believes that it leads, just after another leader has committed an entry.
     func probeDeposed(by leader: SimulatedNode) {
         for node in nodes where node !== leader && node.isLeader {
             schedule(.probe(node.index, life: node.life), after: 1)
@@ -91,7 +91,7 @@ extension Simulation {
         }
     }
 
-    /// A read that is no client's: what it is answered is checked against what was committed, and nothing more.
+    /// Starts a read without a client. Its result is only checked against the commit index.
     func probe(_ node: SimulatedNode, _ life: Int) throws(Broken) {
         guard node.life == life, node.isUp else { return }
         nextRead += 1
@@ -141,7 +141,7 @@ extension Simulation {
         node.readsToServe.removeAll { $0.index <= applied }
     }
 
-    // MARK: What the client hears
+    // MARK: Responses to clients
 
     func answered(_ index: Int, _ sequence: UInt32, _ output: UInt64, by node: Int) {
         guard clients[index].sequence == sequence, let place = clients[index].operation else { return }
@@ -158,14 +158,14 @@ extension Simulation {
     func refused(_ index: Int, _ attempt: Int, _ leader: Int?) {
         guard clients[index].attempt == attempt, clients[index].operation != nil else { return }
         clients[index].leader = leader.flatMap { nodes.indices.contains($0) ? $0 : nil }
-        // Counted as an attempt now, so that the timeout of the refused one does nothing.
+        // Count a new attempt now, so that the timeout of the rejected one is ignored.
         clients[index].attempt += 1
         schedule(.timeout(client: index, attempt: clients[index].attempt), after: 2_000 + clientRandom.below(30_000))
     }
 
     func timedOut(_ index: Int, _ attempt: Int) {
         guard clients[index].attempt == attempt, clients[index].operation != nil else { return }
-        // Some give up. What they asked for may still happen.
+        // Some clients give up. Their operation may still take effect.
         if !isHealed, clientRandom.oneIn(20) {
             clients[index].operation = nil
             schedule(.begin(client: index), after: 1)

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusRaft
 
-/// Writes that end, snapshots that are written and read.
+/// The completion of writes, and the writing and reading of snapshots.
 extension Simulation {
     func submit(_ write: Write, on node: SimulatedNode) {
         note(node, "writes \(write.text)")
@@ -19,7 +19,7 @@ extension Simulation {
     func diskDone(_ node: SimulatedNode, _ life: Int) throws(Broken) {
         guard node.life == life else { return }
         if node.isBlocked {
-            // No room: the write waits.
+            // The disk is full, so the write waits.
             schedule(.diskDone(node.index, life: life), after: 5_000)
             return
         }
@@ -79,7 +79,7 @@ extension Simulation {
         try settle(node)
     }
 
-    /// Files that nobody needs any more.
+    /// Deletes the snapshot files that are no longer in use.
     func dropSnapshots(_ node: SimulatedNode) {
         guard node.disk.files.count > 1, let inUse = node.raft?.snapshotsInUse else { return }
         let newest = node.disk.image.snapshot?.metadata.index

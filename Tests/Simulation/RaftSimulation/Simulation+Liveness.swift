@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusRaft
 
-/// The faults end; now the cluster has to agree, and to answer everybody.
+/// The liveness phase: the faults end, and the cluster must converge and respond to every client.
 extension Simulation {
     private static let lookTime: UInt64 = 20_000
 
@@ -30,7 +30,7 @@ extension Simulation {
                 node.raft?.storageBecame(writable: true)
                 try settle(node)
             } else {
-                // Also who was turned off: a change that brings it back may be in somebody's log.
+                // Restart retired nodes too, because some log may have a change that adds them again.
                 node.isRetired = false
                 try restart(node)
             }
@@ -38,7 +38,7 @@ extension Simulation {
         schedule(.look, after: Self.lookTime)
     }
 
-    /// Whether all is well, and what an operator would do about it.
+    /// Checks whether the cluster has converged, and otherwise acts as an operator would.
     func look() throws(Broken) {
         schedule(.look, after: Self.lookTime)
         guard let leader = currentLeader, let configuration = leader.configuration else { return }
@@ -46,7 +46,8 @@ extension Simulation {
             configuration == judge.configurations.last?.configuration
         {
             if configuration.isJoint {
-                // Whoever asked for it to stay joint leaves it; otherwise the leader does.
+                // An explicit joint configuration must be left on request. The leader leaves an automatic one by
+                // itself.
                 guard configuration.leaving == .explicit else { return }
                 do { _ = try leader.raft?.propose(.leaveJoint) } catch { note(leader, "stays joint: \(error)") }
                 try settle(leader)
@@ -63,7 +64,7 @@ extension Simulation {
         hasConverged = trouble(leader, configuration) == nil
     }
 
-    /// What is still missing; nil when nothing is.
+    /// Returns the condition for convergence that does not hold yet, if any.
     private func trouble(_ leader: SimulatedNode, _ configuration: Configuration) -> String? {
         if configuration.isJoint { return "the configuration is joint" }
         if let index = clients.firstIndex(where: { $0.operation != nil || $0.left > 0 }) {

@@ -1,9 +1,9 @@
 import ApusPrimitives
 import ApusRaft
 
-/// Nodes live, crash and come back; what they ask for is done.
+/// Starts, crashes and restarts nodes, and carries out their `Ready` values.
 extension Simulation {
-    /// The next node: with the first configuration, or empty, for one who joins.
+    /// Adds a node, with the initial configuration, or with an empty state if it joins later.
     @discardableResult
     func addNode(first: Configuration?) -> SimulatedNode {
         let store = SimulatedStore(keys: plan.keys, clients: plan.clients)
@@ -66,7 +66,7 @@ extension Simulation {
         if !node.isUp, !node.isRetired { try start(node) }
     }
 
-    /// Says which node it was.
+    /// Runs `body`, and adds the node's ID to any violation that it throws.
     func guarded(_ node: SimulatedNode, _ body: () throws(Broken) -> Void) throws(Broken) {
         do {
             try body()
@@ -91,7 +91,7 @@ extension Simulation {
         try settle(node)
     }
 
-    /// After an input: take what is ready, now or a little later.
+    /// Processes the node's `Ready` after an input, now or a little later.
     func settle(_ node: SimulatedNode) throws(Broken) {
         if nodeRandom.chance(perMille: plan.batchPerMille) {
             guard !node.hasDrainScheduled else { return }
@@ -125,7 +125,7 @@ extension Simulation {
         dropSnapshots(node)
     }
 
-    /// The parts of a `Ready` in any order, and perhaps not all of them.
+    /// Carries out the parts of a `Ready` in random order. The node may crash partway.
     private func carryOut(_ ready: Ready, _ node: SimulatedNode) throws(Broken) {
         var parts = [0, 1, 2, 3, 4]
         if plan.batchPerMille > 0 {

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusRaft
 
-/// What the plan has go wrong, until the faults end.
+/// Injects the faults of the plan, until the liveness phase.
 extension Simulation {
     func scheduleTroubles() {
         let troubles: [(Trouble, UInt64?)] = [
@@ -28,7 +28,7 @@ extension Simulation {
         case .transfer: try transfer()
         case .coup: try overthrow()
         case .load:
-            // Also at a leader that nobody hears: what it takes is what others will have otherwise.
+            // Include partitioned leaders, whose new entries will conflict with those of other nodes.
             let leader = troubleRandom.oneIn(2) ? troubleRandom.pick(nodes.filter(\.isLeader)) : nil
             try load(leader ?? nodes[troubleRandom.below(nodes.count)])
         }
@@ -54,7 +54,7 @@ extension Simulation {
         schedule(.mend(slot: cuts.put(links)), after: 1 + troubleRandom.below(2 * plan.cutTime))
     }
 
-    /// Some transports notice that a connection was lost, when it comes back at the latest.
+    /// Repairs the links. Some transports report the lost connection, at the latest when it comes back.
     func mend(_ links: [Int]) throws(Broken) {
         network.mend(links)
         guard troubleRandom.oneIn(2) else { return }
@@ -66,7 +66,7 @@ extension Simulation {
         }
     }
 
-    /// One node, or now and then some of them at once: a power failure.
+    /// Crashes one node, or occasionally several together, as in a power failure.
     private func crash() throws(Broken) {
         guard troubleRandom.oneIn(8) else { return try crash(nodes[troubleRandom.below(nodes.count)]) }
         for node in nodes where !troubleRandom.oneIn(4) { try crash(node) }
@@ -75,14 +75,14 @@ extension Simulation {
     private func fill(_ node: SimulatedNode) throws(Broken) {
         guard node.isUp else { return }
         note(node, "has no room on its disk")
-        // What is under way fits into the space that was set aside, or waits for room.
+        // The pending write either fits into the reserved space, or waits for free space.
         node.isBlocked = troubleRandom.oneIn(3)
         node.raft?.storageBecame(writable: false)
         schedule(.roomAgain(node.index, life: node.life), after: 1 + troubleRandom.below(2 * plan.fullTime))
         try settle(node)
     }
 
-    /// The process stood still, or its clock was set: many ticks at once.
+    /// Delivers many ticks in a burst, as after a process pause or a clock change.
     private func jump(_ node: SimulatedNode) throws(Broken) {
         guard node.isUp else { return }
         let ticks = troubleRandom.number(2...40)
@@ -106,12 +106,12 @@ extension Simulation {
         do {
             _ = try node.raft?.propose(commands)
         } catch {
-            note(node, "refuses load: \(error)")
+            note(node, "rejects load: \(error)")
         }
         try settle(node)
     }
 
-    /// Whoever leads the latest term.
+    /// The leader of the latest term.
     var currentLeader: SimulatedNode? {
         nodes.filter(\.isLeader).max { $0.seenTerm < $1.seenTerm }
     }
@@ -133,13 +133,13 @@ extension Simulation {
 
     func campaign(_ node: SimulatedNode) throws(Broken) {
         guard node.isUp else { return }
-        note(node, "is told to campaign")
+        note(node, "is asked to campaign")
         node.raft?.campaign()
         try settle(node)
     }
 
-    /// The leader hears nothing for a while, or hears it late, and at the same time it hands over, or somebody is told to
-    /// campaign, or all others restart and are. A leader that trusts what it heard before still answers.
+    /// Drops or delays the leader's input for a while. Meanwhile it transfers leadership, or another node campaigns, or
+    /// all others restart and campaign. A leader that trusted its old lease would still serve reads.
     private func overthrow() throws(Broken) {
         guard let leader = currentLeader else { return }
         note(leader, "is overthrown")
@@ -169,7 +169,7 @@ extension Simulation {
 
     private func changeMembers() throws(Broken) {
         guard let leader = currentLeader else { return }
-        // What is ready belongs to the old members.
+        // First process the pending `Ready`, which belongs to the old configuration.
         try drain(leader)
         guard leader.isLeader, let configuration = leader.configuration else { return }
         for _ in 0..<(troubleRandom.oneIn(4) ? 2 : 1) {
@@ -180,7 +180,7 @@ extension Simulation {
                 statistics.memberChanges += 1
                 note(leader, "is asked for \(change.text)")
             } catch {
-                note(leader, "refuses \(change.text): \(error)")
+                note(leader, "rejects \(change.text): \(error)")
             }
         }
         try settle(leader)
@@ -197,7 +197,7 @@ extension Simulation {
             case 4: if let id = troubleRandom.pick(configuration.learners) { steps.append(.addVoter(id)) }
             case 5: if let id = troubleRandom.pick(configuration.voters) { steps.append(.addLearner(id)) }
             default:
-                // The more there are, the more go.
+                // The more members there are, the more likely a removal is.
                 if members.count > troubleRandom.number(1...6), let node = troubleRandom.pick(members) {
                     steps.append(.remove(node.id))
                 }
@@ -206,7 +206,7 @@ extension Simulation {
         return ConfigurationChange(steps, leaving: troubleRandom.oneIn(4) ? .explicit : .automatic)
     }
 
-    /// Somebody who is no member: a fresh node, or one who was a member before, with the disk that it had.
+    /// Returns a non-member to add: a fresh node, or a former member with its old disk.
     private func newcomer(_ configuration: Configuration) throws(Broken) -> NodeID? {
         guard configuration.voters.count + configuration.learners.count < 7 else { return nil }
         if nodes.count < FaultPlan.maximumNodes, troubleRandom.oneIn(2) {
@@ -220,7 +220,7 @@ extension Simulation {
         return node.id
     }
 
-    /// An operator turns off, sooner or later, who is no member any more.
+    /// Eventually shuts down the removed members, as an operator would.
     private func retire(_ leader: SimulatedNode) throws(Broken) {
         guard let last = leader.configurations.last, last.index <= leader.seenCommit, troubleRandom.oneIn(2) else {
             return

@@ -1,11 +1,11 @@
 import ApusPrimitives
 import ApusRaft
 
-/// A cluster, its clients and its troubles in one thread, all from one seed: the same seed and plan do the same, event by event,
-/// in every process.
+/// Simulates a cluster, its clients and its faults in one thread. The same seed and plan give the same events in
+/// every process.
 ///
-/// A safety phase in which everything of the plan goes wrong, then a liveness phase without faults in which the cluster must agree
-/// and answer everybody. `Judge` checks after every step.
+/// A safety phase injects the faults of the plan. A liveness phase without faults follows, in which the cluster must
+/// converge and respond to every client. `InvariantChecker` runs after every step.
 public final class Simulation {
     enum Event {
         case tick(Int, life: Int)
@@ -43,7 +43,7 @@ public final class Simulation {
     var judge: Judge
     var clients: [SimulatedClient]
     var history: [Operation] = []
-    /// The numbers of the writes that some state machine did; each is of one operation.
+    /// The numbers of the writes that some state machine has applied. Each identifies one operation.
     var happened: Set<UInt64> = []
     var fingerprint = Fingerprint()
     var statistics = Statistics()
@@ -154,7 +154,7 @@ public final class Simulation {
         queue.schedule(event, at: now + delay)
     }
 
-    /// Costs nothing when nobody reads it.
+    /// Adds a line to the transcript. The text is only built if the transcript is kept.
     func note(_ node: SimulatedNode?, _ text: @autoclosure () -> String) {
         guard keepsTranscript else { return }
         let time = Virtual.text(now)
@@ -164,7 +164,7 @@ public final class Simulation {
 
     private func checkHistory() throws(Broken) {
         statistics.operations = history.count
-        // What has no answer and is in no state machine never happened; who saw it nevertheless is accused.
+        // An operation that has no response and was never applied did not happen, so a read that saw it is a violation.
         let seen = history.filter { operation in
             switch operation.input {
             case .read: operation.output != nil

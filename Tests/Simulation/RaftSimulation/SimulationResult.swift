@@ -1,16 +1,16 @@
-/// How one seed went.
+/// The result of one seed.
 public struct SimulationResult: Sendable {
     public let seed: UInt64
-    /// Nil when every promise was kept.
+    /// The violated invariant, or nil if all held.
     public let broken: Broken?
-    /// Of everything that happened, in order.
+    /// A hash of all events, in order.
     public let fingerprint: UInt64
     public let statistics: Statistics
     /// Empty unless it was asked for.
     public let transcript: [String]
 }
 
-/// What happened in a simulation, or in many: that the faults were there, and the work went on.
+/// Event counts of one or more simulations, which show that faults occurred and that the cluster made progress.
 public struct Statistics: Hashable, Sendable {
     public var events = 0
     public var virtualTime: UInt64 = 0

@@ -3,7 +3,7 @@ import ArgumentParser
 import Foundation
 import RaftSimulation
 
-/// Runs seeds until one breaks a promise, the number is reached or the time is over.
+/// Runs seeds until one violates an invariant, or the limit of seeds or time is reached.
 @main
 struct Simulate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -89,7 +89,7 @@ struct Simulate: AsyncParsableCommand {
         throw ExitCode.failure
     }
 
-    /// What a person needs to look into it.
+    /// Prints the details that are needed to investigate a failure.
     private func report(_ failed: SimulationResult) {
         guard let broken = failed.broken, let whole = try? plan(failed.seed) else { return }
         print("seed \(failed.seed) BROKEN \(broken)")

@@ -2,14 +2,14 @@ import ApusPrimitives
 import Foundation
 import RaftSimulation
 
-/// Hands out seeds in order to whoever has nothing to do, and adds up what came of them.
+/// Hands out seeds in order to idle threads, and adds up their results.
 final class Work: Sendable {
     struct Total {
         var seeds = 0
         var statistics = Statistics()
-        /// The same in whatever order the seeds end.
+        /// Independent of the order in which the seeds finish.
         var fingerprint: UInt64 = 0
-        /// Of those that broke a promise, the one with the smallest seed.
+        /// The failing result with the smallest seed.
         var failed: SimulationResult?
         var seconds = 0.0
     }

@@ -1,8 +1,8 @@
 import ApusPrimitives
 
-/// What a client wants done, with the name that makes it done once.
+/// A client's command, with the ID that deduplicates it.
 struct Command: Hashable {
-    /// Those of this client fill the log; nobody waits for them.
+    /// The client ID of background load, whose commands fill the log and are not awaited.
     static let load = UInt32.max
 
     let client: UInt32

@@ -1,13 +1,13 @@
 import ApusPrimitives
 import ApusRaft
 
-/// What is on a disk, so that no crash takes it away.
+/// The durable content of a disk, which survives any crash.
 struct DiskImage {
     private(set) var hardState = HardState()
     private(set) var snapshot: Snapshot?
     private(set) var log = EntryLog()
     private(set) var partial: Snapshot?
-    /// Whom this node voted for in which term, ever.
+    /// Every vote that this node has ever cast, by term.
     private(set) var votes: [Term: NodeID] = [:]
 
     init(snapshot: Snapshot? = nil) {
@@ -76,14 +76,14 @@ struct DiskImage {
         log = EntryLog(base: chunk.snapshot.index, baseTerm: chunk.snapshot.term)
     }
 
-    /// The node's own snapshot; an older one than is there changes nothing.
+    /// Stores a snapshot that the node took itself, unless a newer one is already stored.
     mutating func keep(_ taken: Snapshot) {
         guard taken.metadata.index > (snapshot?.metadata.index ?? .zero) else { return }
         snapshot = taken
         log.dropThrough(taken.metadata.index)
     }
 
-    /// What a torn write leaves: its beginning.
+    /// Applies a torn write, of which only a prefix reaches the disk.
     mutating func tear(_ write: Write, keeping entries: Int) throws(Broken) {
         if let hardState = write.hardState { try apply(hardState) }
         for entry in write.entries.prefix(entries) { _ = log.append(entry) }

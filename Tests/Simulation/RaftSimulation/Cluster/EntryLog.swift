@@ -1,8 +1,8 @@
 import ApusRaft
 
-/// A log as the checks see it: what a node wrote, or what its disk has.
+/// A log as the checks see it: the entries that a node wrote, or those on its disk.
 struct EntryLog {
-    /// The place before the first entry, and the term of the entry there.
+    /// The index before the first entry, and its term.
     private(set) var base: LogIndex
     private(set) var baseTerm: Term
     private(set) var entries: [Entry] = []
@@ -30,7 +30,7 @@ struct EntryLog {
         index >= lastIndex ? [] : Array(entries[max(0, index - base)...])
     }
 
-    /// False when there would be a hole.
+    /// Returns false if the entry would leave a gap.
     mutating func append(_ entry: Entry) -> Bool {
         guard entry.index > base, entry.index <= lastIndex.next else { return false }
         if entry.index <= lastIndex { entries.removeSubrange((entry.index - base - 1)...) }
@@ -42,7 +42,7 @@ struct EntryLog {
         entries.removeLast()
     }
 
-    /// Forgets what a snapshot has.
+    /// Drops the entries that a snapshot covers.
     mutating func dropThrough(_ index: LogIndex) {
         guard index > base, let term = term(at: index) else { return }
         entries.removeFirst(index - base)

@@ -1,7 +1,7 @@
 import ApusRaft
 
 extension Judge {
-    /// Looks at a node right after it said what is to be done, and at that.
+    /// Checks a node and the `Ready` that it has just returned.
     mutating func examine(_ node: SimulatedNode, _ ready: Ready, nodes: [SimulatedNode]) throws(Broken) {
         guard let raft = node.raft else { return }
         let standing = raft.standing
@@ -20,7 +20,7 @@ extension Judge {
         if commit < node.seenCommit {
             throw Broken(.commitStays, "\(node.id) goes back from commit \(node.seenCommit) to \(commit)")
         }
-        // Entries do not share a write with the end of a snapshot: what they say is looked at when they are written.
+        // Entries do not share a write with the end of a snapshot, so they are checked later, when they are written.
         let isWhole = raft.lastIndex == node.log.lastIndex || !raft.hasReady
         if isWhole, commit > node.seenCommit {
             try commits(node, through: commit, nodes: nodes)
@@ -41,7 +41,7 @@ extension Judge {
         for message in ready.messages { try promised(message, by: node, nodes: nodes) }
     }
 
-    /// What a leader believes of the others is true: what it counts as acknowledged is on their disks.
+    /// Checks that the entries that a leader counts as acknowledged are on the followers' disks.
     func examineProgress(_ node: SimulatedNode, nodes: [SimulatedNode]) throws(Broken) {
         guard node.isLeader, let status = node.raft?.status else { return }
         for peer in status.peers {
@@ -52,7 +52,7 @@ extension Judge {
             }
             node.seenMatch[place] = peer.matchIndex
             let image = nodes[place].disk.image
-            // A later leader may have cut off what this one counts; then it is deposed.
+            // A later leader may have truncated those entries, in which case this leader is deposed.
             guard image.hardState.term <= node.seenTerm, let term = node.log.term(at: peer.matchIndex) else { continue }
             guard image.has(peer.matchIndex, term) else {
                 throw Broken(.promises, "\(node.id) believes that \(peer.id) has entry \(peer.matchIndex) on its disk")
@@ -60,7 +60,7 @@ extension Judge {
         }
     }
 
-    // MARK: What is written
+    // MARK: Writes
 
     private mutating func written(_ write: Write, by node: SimulatedNode) throws(Broken) {
         for entry in write.entries {
@@ -97,7 +97,7 @@ extension Judge {
         node.configurations = [(snapshot.index, snapshot.configuration)]
     }
 
-    /// A snapshot stands for committed entries, and knows the members as of the last one.
+    /// Checks that a snapshot covers only committed entries, and has the configuration as of its last entry.
     func check(_ snapshot: SnapshotMetadata, of node: SimulatedNode) throws(Broken) {
         let place = Int(snapshot.index.rawValue) - 1
         guard place < committed.count, place < 0 || committed[place].term == snapshot.term else {
@@ -115,7 +115,7 @@ extension Judge {
     /// One change at a time, and every majority of one configuration meets every majority of the next.
     private func changed(to new: Configuration, at entry: Entry, by node: SimulatedNode) throws(Broken) {
         for place in node.seenMatch.indices where !new.contains(NodeID(UInt64(place + 1))) {
-            // Who goes and comes back is somebody new to the leader.
+            // A member that is removed and added again starts with new progress at the leader.
             node.seenMatch[place] = .zero
         }
         guard let old = node.configurations.last else { return }
@@ -124,7 +124,7 @@ extension Judge {
                 .members,
                 "\(node.id) begins the change at \(entry.index) while the one at \(old.index) is not committed")
         }
-        // The first of all entries says again what the cluster began with.
+        // The first entry only repeats the initial configuration.
         if node.isLeader, entry.term == node.seenTerm, entry.index > LogIndex(1),
             node.log.term(at: node.raft?.commitIndex ?? .zero) != node.seenTerm
         {
@@ -174,7 +174,7 @@ extension Judge {
                     || node.seenCommit >= index
             else { throw broken("\(offset) bytes of a snapshot") }
         case .append, .heartbeat, .snapshot, .timeoutNow:
-            // It may have been elected and deposed between two looks.
+            // The node may have been elected and deposed between two checks.
             if leaders[message.term] == nil { try elected(node, term: message.term, nodes: nodes) }
             guard leaders[message.term]?.id == node.id else {
                 throw Broken(.promises, "\(node.id) speaks as the leader of term \(message.term), which it is not")
@@ -184,7 +184,7 @@ extension Judge {
         node.promisedTerm = max(node.promisedTerm, message.term)
     }
 
-    /// Who accepts up to `index` has, on disk, what the leader of that term has there.
+    /// Checks that a node that acknowledges `index` has the same entry on disk as the leader of that term.
     private func checkAcceptance(of index: LogIndex, _ message: Message, by node: SimulatedNode) throws(Broken) {
         let image = node.disk.image
         if let snapshot = image.snapshot?.metadata, snapshot.index >= index { return }

@@ -1,12 +1,12 @@
 import ApusPrimitives
 import ApusRaft
 
-/// Checks every node against every other after each step, at a cost that does not grow with the logs: what is true of all
-/// entries so far is kept once, and each node adds only what is new.
+/// Checks Raft's invariants across all nodes after each step. The cost does not grow with the logs, because the facts
+/// about earlier entries are stored once, and each node adds only its new entries.
 struct Judge {
     struct Leader {
         let id: NodeID
-        /// Its log when it was elected: what the term's entries come after.
+        /// The leader's log at its election, which the entries of its term follow.
         let log: EntryLog
     }
 
@@ -29,7 +29,7 @@ struct Judge {
 
     private(set) var leaders: [Term: Leader] = [:]
     private var known: [Place: Known] = [:]
-    /// Of index 1 and on.
+    /// The committed entries, from index 1.
     private(set) var committed: [Committed] = []
     /// The hash of the state machine after each index, from 1 on.
     private var stateHashes: [UInt64?] = []
@@ -61,8 +61,8 @@ struct Judge {
 
     // MARK: Log matching
 
-    /// An entry goes into a log after one of `previousTerm`. If two logs have an entry of one index and term, they have it
-    /// with one content and after an entry of one term: by induction the logs are equal up to it.
+    /// Records an entry that is appended after one of `previousTerm`. Entries with the same index and term must have
+    /// the same content and previous term, so by induction the logs are equal up to them.
     mutating func appended(_ entry: Entry, previousTerm: Term) throws(Broken) {
         let payload = Self.hash(entry.payload)
         let place = Place(index: entry.index, term: entry.term)
@@ -120,7 +120,7 @@ struct Judge {
 
     // MARK: Commits
 
-    /// `node` holds everything up to `commit` for committed.
+    /// Checks that `node` is right to consider the log committed through `commit`.
     mutating func commits(_ node: SimulatedNode, through commit: LogIndex, nodes: [SimulatedNode]) throws(Broken) {
         guard commit <= node.log.lastIndex else {
             throw Broken(.commitStays, "\(node.id) commits \(commit), its log ends at \(node.log.lastIndex)")
@@ -184,7 +184,7 @@ struct Judge {
         stateHashes[place] = store.hash.value
     }
 
-    /// `node` applies `entry`.
+    /// Checks an entry that `node` applies.
     func applies(_ entry: Entry, after index: LogIndex, by node: NodeID) throws(Broken) {
         guard entry.index == index.next else {
             throw Broken(.stateMachines, "\(node) applies entry \(entry.index) after \(index)")
@@ -197,7 +197,7 @@ struct Judge {
 }
 
 extension Configuration {
-    /// Whether those who `agree` are a majority of the voters, and of the outgoing ones.
+    /// Returns whether the nodes that `agree` are a majority of both the voters and the outgoing voters.
     func isDecided(by agree: (NodeID) -> Bool) -> Bool {
         voters.count(where: agree) > voters.count / 2
             && (outgoingVoters.isEmpty || outgoingVoters.count(where: agree) > outgoingVoters.count / 2)

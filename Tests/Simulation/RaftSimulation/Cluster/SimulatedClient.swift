@@ -1,11 +1,11 @@
 import ApusRaft
 
-/// Somebody who asks one thing after the other, and asks again until there is an answer.
+/// A client that runs one operation at a time, and retries it until it gets a response.
 struct SimulatedClient {
     var sequence: UInt32 = 0
     /// Counts requests, so that the timeout of an earlier one does nothing.
     var attempt = 0
-    /// Its place in the history; nil between two operations.
+    /// The index of the current operation in the history; nil between operations.
     var operation: Int?
     var leader: Int?
     /// Operations still to begin; decided when the faults end.

@@ -1,13 +1,13 @@
 import ApusPrimitives
 import ApusRaft
 
-/// A disk that writes behind: what was submitted is on it later, and a crash before that takes it away, or a part of it.
+/// A disk with asynchronous writes. A crash loses all or part of those that have not completed.
 struct SimulatedDisk {
     private(set) var image: DiskImage
-    /// Acknowledged without a sync, which `Write.mustSync` allowed; then submitted; in order.
+    /// Writes that were acknowledged without a sync, as `Write.mustSync` allowed. They precede the pending ones.
     private var unsynced: [Write] = []
     private(set) var pending: [Write] = []
-    /// How many of the pending ones the write that is under way takes along.
+    /// The number of pending writes that the current disk operation covers.
     private(set) var underWay = 0
     /// Snapshot files by index, the one of `image` among them.
     var files: [LogIndex: Snapshot] = [:]
@@ -21,14 +21,14 @@ struct SimulatedDisk {
         pending.append(write)
     }
 
-    /// All that wait go in one write (group commit).
+    /// Starts one disk operation for all pending writes (group commit).
     mutating func start() -> Bool {
         guard underWay == 0, !pending.isEmpty else { return false }
         underWay = pending.count
         return true
     }
 
-    /// The write is done: what to acknowledge.
+    /// Completes the disk operation, and returns the sequence to acknowledge.
     mutating func finish() throws(Broken) -> UInt64? {
         let done = pending.prefix(underWay)
         pending.removeFirst(underWay)
@@ -41,7 +41,7 @@ struct SimulatedDisk {
         return done.last?.sequence
     }
 
-    /// The node is down. Some of what was not synced made it, in order, and of the next write perhaps the beginning.
+    /// Simulates a crash. A prefix of the unsynced writes survives, and perhaps the beginning of the next write.
     mutating func crash(_ random: inout SeededRandom, tears: Bool) throws(Broken) {
         let waiting = unsynced + pending
         unsynced = []

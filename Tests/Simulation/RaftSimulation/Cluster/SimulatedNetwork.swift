@@ -1,13 +1,13 @@
 import ApusPrimitives
 
-/// Which links are cut, and how long a message takes on those that are not.
+/// The partitions of the network, and the message delays on the working links.
 struct SimulatedNetwork {
     private var plan: FaultPlan
     private var random: SeededRandom
     private let size = FaultPlan.maximumNodes
-    /// How many cuts are in force on each link, from × to.
+    /// The number of partitions that cover each link, indexed by from × to.
     private var cuts: [Int]
-    /// Until when each link keeps what is sent on it.
+    /// The time until which each link holds back its messages.
     private var heldUntil: [UInt64]
     /// When the last message on each link arrives, for links that keep the order.
     private var lastArrival: [UInt64]
@@ -20,7 +20,7 @@ struct SimulatedNetwork {
         lastArrival = Array(repeating: 0, count: size * size)
     }
 
-    /// When copies of a message arrive; none when it is lost.
+    /// Returns the arrival times of a message and its duplicate; none if it is lost.
     mutating func arrivals(from: Int, to: Int, at now: UInt64) -> (first: UInt64?, second: UInt64?) {
         let link = from * size + to
         if cuts[link] > 0 || random.chance(perMille: plan.dropPerMille) { return (nil, nil) }
@@ -40,8 +40,8 @@ struct SimulatedNetwork {
         return time
     }
 
-    /// The links of a cut that somebody draws: one node from the others, or a group from the others, or one link; in one
-    /// direction or both. Who leads is cut off more often than others.
+    /// Returns the links of a random partition: one node or a group from the others, or a single link, in one direction
+    /// or both. The leader is chosen more often than other nodes.
     mutating func drawCut(nodes: Int, leader: Int?) -> [Int] {
         let isOneWay = random.oneIn(3)
         var inside = Set<Int>()
@@ -78,12 +78,12 @@ struct SimulatedNetwork {
 
     func ends(of link: Int) -> (from: Int, to: Int) { (link / size, link % size) }
 
-    /// What is sent on these links arrives after `time`.
+    /// Delays the messages on these links until `time`.
     mutating func hold(_ links: [Int], until time: UInt64) {
         for link in links { heldUntil[link] = max(heldUntil[link], time) }
     }
 
-    /// Nothing is lost or late any more.
+    /// Ends all message loss and long delays.
     mutating func heal(_ plan: FaultPlan) {
         self.plan = plan
         cuts = Array(repeating: 0, count: size * size)

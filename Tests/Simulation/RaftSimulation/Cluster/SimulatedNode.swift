@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusRaft
 
-/// One machine: its disk, and while it is up the core, the state machine and what waits for them.
+/// One machine: its disk and, while it is up, the core, the state machine and their pending requests.
 final class SimulatedNode {
     enum Work {
         case restore(SnapshotMetadata)
@@ -13,7 +13,7 @@ final class SimulatedNode {
         let client: Int?
         let sequence: UInt32
         let key: Int
-        /// What was committed when the read was asked for.
+        /// The commit index when the read was requested.
         let floor: LogIndex
     }
 
@@ -21,11 +21,11 @@ final class SimulatedNode {
     let id: NodeID
     /// Nil while the node is down.
     var raft: Raft?
-    /// Counts the lives, so that what was scheduled in one does not happen in the next.
+    /// Counts the restarts, so that events scheduled before a restart are ignored after it.
     var life = 0
     var disk: SimulatedDisk
     var store: SimulatedStore
-    /// All that the core asked to write: its log, whatever the disk has of it.
+    /// The node's log as the core has written it, whether it is durable or not.
     var log: EntryLog
     /// The configurations in the log, and the one before it.
     var configurations: [(index: LogIndex, configuration: Configuration)] = []
@@ -37,20 +37,20 @@ final class SimulatedNode {
     var isApplying = false
     var hasDrainScheduled = false
     var snapshotUnderWay: Snapshot?
-    /// Of each client, the command that it waits for here.
+    /// The command that each client waits for on this node.
     var awaited: [UInt32?]
     var reads: [UInt64: PendingRead] = [:]
     var readsToServe: [(index: LogIndex, read: PendingRead)] = []
 
-    // What the checks remember of it.
-    /// When something was ready last; nil before that, and while the node is down.
+    // State for the invariant checks.
+    /// The role and leader at the last `Ready`; nil before the first, and while the node is down.
     var standing: Standing?
     var seenTerm: Term = .zero
     var seenCommit: LogIndex = .zero
     var promisedTerm: Term = .zero
-    /// What it said of each node's log in the term that it leads.
+    /// The match index that it last reported for each node, in the term that it leads.
     var seenMatch = [LogIndex](repeating: .zero, count: FaultPlan.maximumNodes)
-    /// The term that it leads, or led last in this life.
+    /// The term that it leads, or last led since its start.
     var ledTerm: Term?
 
     init(index: Int, image: DiskImage, store: SimulatedStore, clients: Int) {
@@ -66,7 +66,7 @@ final class SimulatedNode {
     var isLeader: Bool { standing?.role == .leader }
     var configuration: Configuration? { configurations.last?.configuration }
 
-    /// What the memory of a process is: gone.
+    /// Drops all in-memory state, as a crash does.
     func forget() {
         life += 1
         raft = nil

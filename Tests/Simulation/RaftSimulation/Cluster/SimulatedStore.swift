@@ -1,11 +1,11 @@
 import ApusPrimitives
 import ApusRaft
 
-/// The replicated state machine: registers, and for each client what it was answered last, so that a command that comes twice
-/// is done once.
+/// The replicated state machine: registers, and each client's last output, so that a duplicated command takes effect
+/// only once.
 struct SimulatedStore {
     private(set) var index: LogIndex = .zero
-    /// Of every command that was applied and what it answered.
+    /// A hash of every applied command and its output.
     private(set) var hash = Fingerprint()
     private var registers: [UInt64]
     private var sessions: [Session]
@@ -22,12 +22,12 @@ struct SimulatedStore {
 
     func value(of key: Int) -> UInt64 { registers[key] }
 
-    /// What `client` was answered to `sequence`, if that was its last command.
+    /// Returns the output of the client's command `sequence`, if that was its last command.
     func answer(to client: Int, _ sequence: UInt32) -> UInt64? {
         sessions[client].sequence == UInt64(sequence) ? sessions[client].output : nil
     }
 
-    /// The caller checks that the entry follows.
+    /// The caller must check that the entry is the next one.
     mutating func apply(_ entry: Entry) -> Command? {
         index = entry.index
         guard case .command(let bytes) = entry.payload, let command = Command(bytes) else {
@@ -46,7 +46,7 @@ struct SimulatedStore {
         return command
     }
 
-    /// Not the same bytes for every `salt`, as two machines need not write the same for one state.
+    /// The bytes depend on `salt`, because two nodes need not encode the same state identically.
     func encoded(padding: Int, salt: UInt64) -> [UInt8] {
         var numbers = [index.rawValue, hash.value, salt]
         numbers += registers
@@ -58,7 +58,7 @@ struct SimulatedStore {
         return bytes
     }
 
-    /// So that a piece in a wrong place, or of another file, shows.
+    /// Returns a padding byte that reveals a chunk at the wrong offset or from another file.
     private static func filler(_ place: Int, _ salt: UInt64) -> UInt8 {
         UInt8(truncatingIfNeeded: UInt64(place) &* 31 &+ UInt64(place) >> 8 &+ salt &* 7)
     }

@@ -1,4 +1,4 @@
-/// A promise of Raft that a node broke.
+/// A violation of one of Raft's invariants.
 public struct Broken: Error, Hashable, Sendable, CustomStringConvertible {
     public enum Rule: String, CaseIterable, Sendable {
         case oneLeader, oneVote, termsGrow, logMatching, leaderCompleteness, commitStays, commitQuorum,

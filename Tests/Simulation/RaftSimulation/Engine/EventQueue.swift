@@ -1,4 +1,4 @@
-/// What happens next: a binary heap on virtual time; of two events at one moment, the one scheduled first comes first.
+/// The pending events, in a binary heap by virtual time. Events with the same time keep their scheduling order.
 struct EventQueue<Event> {
     private struct Item {
         let time: UInt64

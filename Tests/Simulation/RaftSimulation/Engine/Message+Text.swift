@@ -5,7 +5,7 @@ extension Message {
     /// For transcripts.
     var text: String { "\(from)→\(to) term \(term) \(body.text)" }
 
-    /// What the fingerprint has of a message.
+    /// Adds the message to a fingerprint.
     func mix(into hash: inout Fingerprint) {
         hash.mix(from.rawValue << 32 | to.rawValue)
         hash.mix(term.rawValue)

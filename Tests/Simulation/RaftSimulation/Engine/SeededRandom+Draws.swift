@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension SeededRandom {
-    /// Below `bound`, which is at least 1. Its bias (bound / 2^64) is of no matter here.
+    /// Returns a number below `bound`, which is at least 1. The bias (bound / 2^64) is negligible here.
     @inline(__always)
     mutating func below(_ bound: UInt64) -> UInt64 {
         next().multipliedFullWidth(by: bound).high

@@ -1,4 +1,4 @@
-/// Keeps what an event is about out of the event queue, whose elements are moved often.
+/// Stores event payloads outside the event queue, whose elements are moved often.
 struct Slots<Element> {
     private var elements: [Element?] = []
     private var free: [Int] = []

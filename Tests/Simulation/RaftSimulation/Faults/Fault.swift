@@ -1,13 +1,13 @@
-/// A kind of trouble that a plan can do without, for shrinking a failure to what it needs.
+/// A kind of fault that can be removed from a plan, in order to shrink a failure.
 public enum Fault: String, CaseIterable, Sendable {
-    /// Messages are lost, are doubled, come late, come in another order.
+    /// Messages are lost, duplicated, delayed or reordered.
     case drops, doubles, delays, reordering
-    /// Links are cut, one way or both, and groups of nodes from each other.
+    /// Links or groups of nodes are partitioned, in one direction or both.
     case cuts
     case crashes
-    /// Crashes in the middle of what a `Ready` asked for.
+    /// A node crashes partway through processing a `Ready`.
     case halfway
-    /// A crash leaves a part of the last write; a write takes long; the disk fails, and the node with it; it is full.
+    /// A crash tears the last write; a write stalls; the disk fails and stops the node; the disk is full.
     case tornWrites, stalls, diskErrors, fullDisks
     /// Clocks run fast or slow; stand still and catch up.
     case drift, jumps

@@ -82,15 +82,15 @@ extension FaultPlan {
         options.trailingEntries = [0, 3, 20, 100][random.below(4)]
         options.snapshotChunkBytes = [64, 200, 1_000, 1 << 20][random.below(4)]
         options.trailingBytes = [0, 300, 2_000, 1 << 20][random.below(4)]
-        // A lease is a promise about time: it needs clocks that agree. Without check-quorum nobody promises anything, and a
-        // read by lease has to be one by quorum.
+        // A lease needs clocks that agree. Without check-quorum there is no lease, and a lease read must fall back to a
+        // quorum read.
         if leaseReadPerMille > 0, options.checkQuorum {
             driftPerMille = min(driftPerMille, 80)
             jumpEvery = nil
         }
     }
 
-    /// The same plan without one kind of trouble.
+    /// Returns the same plan without one kind of fault.
     public func without(_ fault: Fault) -> FaultPlan {
         var plan = self
         switch fault {

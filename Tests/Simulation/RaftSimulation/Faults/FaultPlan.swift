@@ -1,8 +1,8 @@
 import ApusPrimitives
 public import ApusRaft
 
-/// Everything that may go wrong in one simulation, and how often: a value, drawn from the seed. Each seed has some of the
-/// faults and not the others, which finds more than all of them always (Groce et al., "Swarm testing", 2012).
+/// The faults of one simulation and their rates, drawn from the seed. Each seed enables only some kinds of fault, which
+/// finds more bugs than always enabling all (Groce et al., "Swarm testing", 2012).
 ///
 /// Times are in microseconds, probabilities in thousandths.
 public struct FaultPlan: Hashable, Sendable {
@@ -10,7 +10,7 @@ public struct FaultPlan: Hashable, Sendable {
     public var learners = 0
     /// How long the faults last.
     public var safetyTime: UInt64 = 2_000_000
-    /// How long the healed cluster may take to agree and to answer everybody.
+    /// How long the healed cluster may take to converge and to respond to every client.
     public var livenessTime: UInt64 = 30_000_000
 
     public var dropPerMille = 0
@@ -20,7 +20,7 @@ public struct FaultPlan: Hashable, Sendable {
     public var longDelayPerMille = 0
     public var longDelay: UInt64 = 200_000
     public var keepsOrder = true
-    /// The mean time from one cut to the next; nil: never. So with every `…Every`.
+    /// The mean time between partitions, or nil for none. The other `…Every` properties work the same way.
     public var cutEvery: UInt64?
     public var cutTime: UInt64 = 300_000
 
@@ -44,7 +44,7 @@ public struct FaultPlan: Hashable, Sendable {
 
     public var memberChangeEvery: UInt64?
     public var transferEvery: UInt64?
-    /// Somebody else becomes leader while the old one hears nothing.
+    /// Another node becomes leader while the old one receives nothing.
     public var coupEvery: UInt64?
     /// A node takes a snapshot after so many applied entries; 0: never.
     public var snapshotEntries = 0
@@ -55,20 +55,20 @@ public struct FaultPlan: Hashable, Sendable {
     public var keys = 2
     public var readPerMille = 400
     public var leaseReadPerMille = 0
-    /// Commands that nobody waits for, which fill the log.
+    /// Background commands that fill the log and are not awaited.
     public var loadEvery: UInt64?
-    /// Inputs after which the shell lets more come before it takes what is ready.
+    /// The share of inputs after which further inputs arrive before the `Ready` is taken.
     public var batchPerMille = 0
 
     public var options = RaftOptions()
 
-    /// Nothing goes wrong.
+    /// Creates a plan without faults.
     public init() {
         options.trailingEntries = 10
         options.maximumMessageBytes = 4_096
     }
 
     public static let tickTime: UInt64 = 10_000
-    /// Nodes that may ever exist in one simulation: members, and those who come instead.
+    /// The maximum number of nodes in one simulation, including those that replace members.
     static let maximumNodes = 9
 }

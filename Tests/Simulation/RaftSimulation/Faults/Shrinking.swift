@@ -1,7 +1,7 @@
-/// Finds out what a failing seed needs to fail.
+/// Finds the faults that a failing seed needs in order to fail.
 public enum Shrinking {
-    /// Leaves out one fault after the other, and keeps out those without which the seed still breaks the same rule; then shortens
-    /// the time of the faults. At most some fifty runs.
+    /// Removes each kind of fault in order, and leaves it out if the seed still violates the same rule. Then shortens
+    /// the safety phase. Takes about fifty runs at most.
     public static func shrink(seed: UInt64, plan: FaultPlan, rule: Broken.Rule) -> (plan: FaultPlan, without: [Fault]) {
         var plan = plan
         var without: [Fault] = []

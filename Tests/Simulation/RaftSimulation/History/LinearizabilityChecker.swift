@@ -1,12 +1,13 @@
-/// Decides whether a history of registers is linearizable: whether every operation can be given a moment between its call and
-/// its return, so that one register used at those moments would have answered the same.
+/// Decides whether a history of registers is linearizable: whether every operation can be given a moment between its
+/// call and its return, so that a single register would have returned the same outputs.
 ///
-/// The search of Wing and Gong ("Testing and verifying concurrent objects", 1993) with the memory of Lowe ("Testing for
-/// linearizability", 2017), as in Porcupine: of each key by itself, since linearizability is local (Herlihy and Wing).
+/// Uses the search of Wing and Gong ("Testing and verifying concurrent objects", 1993) with the memoization of Lowe
+/// ("Testing for linearizability", 2017), as Porcupine does. Each key is checked separately, since linearizability is
+/// local (Herlihy and Wing).
 public struct LinearizabilityChecker {
     public enum Verdict: Hashable, Sendable {
         case linearizable
-        /// No order explains the answers of `key`: any order fails before `operation` returned at the latest.
+        /// No order explains the outputs of `key`: every order fails by the time that `operation` returns.
         case violated(key: Int, operation: Operation)
         /// The search of `key` was given up after `stepLimit` steps.
         case unknown(key: Int)
@@ -19,7 +20,7 @@ public struct LinearizabilityChecker {
         self.stepLimit = stepLimit
     }
 
-    /// A violation of any key comes before an unknown one.
+    /// A violation on any key takes precedence over an `unknown` verdict.
     public func check(_ history: [Operation]) -> Verdict {
         var byKey: [Int: [Operation]] = [:]
         for operation in history where !(operation.output == nil && operation.input == .read) {

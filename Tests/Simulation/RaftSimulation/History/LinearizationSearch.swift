@@ -7,14 +7,14 @@ struct LinearizationSearch {
         case gaveUp
     }
 
-    /// The same operations done, the same state reached: what follows is the same, so it is searched once.
+    /// A set of linearized operations and the resulting state. Each such pair is searched only once.
     private struct Reached: Hashable {
         let done: [UInt64]
         let state: UInt64
     }
 
     private let operations: [Operation]
-    /// Of each node of the list: its operation, and whether it is the call. Node 0 is the head.
+    /// For each node of the list, its operation and whether it is the call. Node 0 is the head.
     private var operationOf: [Int] = [0]
     private var isCall: [Bool] = [true]
     private var next: [Int] = []
@@ -28,12 +28,12 @@ struct LinearizationSearch {
         var moments: [(time: UInt64, isReturn: Int, operation: Int)] = []
         for (index, operation) in operations.enumerated() {
             moments.append((operation.invoked, 0, index))
-            // Without an answer there is no return: it can always be put after everything else, where nobody sees it.
+            // An operation without a response has no return, so it can always be ordered last, where no read sees it.
             guard operation.output != nil else { continue }
             moments.append((operation.returned, 1, index))
             answeredLeft += 1
         }
-        // At one moment calls come first: then the two overlap, which accuses nobody wrongly.
+        // At equal times, calls come first, so the two operations overlap and no false violation is reported.
         moments.sort { ($0.time, $0.isReturn, $0.operation) < ($1.time, $1.isReturn, $1.operation) }
         for moment in moments {
             if moment.isReturn == 1 { returnOf[moment.operation] = operationOf.count }

@@ -1,9 +1,9 @@
-/// One request of a client, from when it was made to when it was answered.
+/// One request of a client, from its invocation to its response.
 public struct Operation: Hashable, Sendable {
     public let client: Int
     public let key: Int
     public let input: Register.Input
-    /// Nil while there is no answer: it may have happened, may still happen, or never.
+    /// Nil while there is no response: the operation may have taken effect, may do so later, or never.
     public var output: UInt64?
     /// In microseconds of virtual time.
     public let invoked: UInt64

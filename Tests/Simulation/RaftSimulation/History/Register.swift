@@ -1,16 +1,16 @@
-/// What the clients of the simulation use: a number under each key. This is the sequential specification that a history is
-/// checked against, and the simulated state machines run it too.
+/// The data model of the simulated clients: a number under each key. This is the sequential specification that a
+/// history is checked against, and the simulated state machines run it too.
 public enum Register {
     public enum Input: Hashable, Sendable {
         case read
-        /// Answers 0, so that the order of two such writes is only known from reads.
+        /// Returns 0, so that only reads reveal the order of two such writes.
         case write(UInt64)
-        /// Replaces the number by a mixture of it and this one, and answers the mixture: what was lost or done twice shows in
-        /// every answer after it.
+        /// Mixes this value into the number, and returns the result. A lost or duplicated update shows in every later
+        /// output.
         case mix(UInt64)
     }
 
-    /// What `input` answers when the number is `state`, and the number after it.
+    /// Returns the new state and the output of applying `input` to `state`.
     public static func apply(_ input: Input, to state: UInt64) -> (state: UInt64, output: UInt64) {
         switch input {
         case .read: return (state, state)
