@@ -25,7 +25,7 @@ public struct PaxosAcceptor: AgreementNode {
         var effects = PaxosEffects()
         switch message {
         case .prepare(let ballot, let firstSlot):
-            if let refusal = refusal(of: ballot, to: sender) { return refusal }
+            if let rejection = refusal(of: ballot, to: sender) { return rejection }
             if promised != ballot { write(.promised(ballot), &effects) }
             effects.send(.promise(ballot, accepted: proposals(from: firstSlot)), to: [sender])
         case .accept(let proposal):

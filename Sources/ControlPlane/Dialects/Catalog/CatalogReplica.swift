@@ -43,7 +43,7 @@ struct CatalogReplica: Sendable {
     private var writeCount: Int64 = 0
 
     mutating func list(_ entries: [Entry], at revision: Revision, lostHistory: Bool, now: MonotonicTime) {
-        let (known, formerDoubts, formerCount) = (table.services.values.flatMap(\.values), doubts, writeCount)
+        let (known, unresolved, formerCount) = (table.services.values.flatMap(\.values), doubts, writeCount)
         (doubts, writeCount) = ([:], 0)
         table.removeHeartbeats()
         var listed: [InstanceKey: Registration] = [:]
@@ -59,7 +59,7 @@ struct CatalogReplica: Sendable {
             if let found = listed[key], registration.dialect == nil || found.updatedAt >= registration.updatedAt {
                 continue
             }
-            let isLost = lostHistory || writeCount < formerCount || formerDoubts[key]?.isLost == true
+            let isLost = lostHistory || writeCount < formerCount || unresolved[key]?.isLost == true
             doubts[key] = Doubt(known: registration, listed: listed.removeValue(forKey: key), isLost: isLost)
         }
         for (key, registration) in listed { table.set(key, to: registration, at: now) }

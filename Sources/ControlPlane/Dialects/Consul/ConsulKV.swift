@@ -21,9 +21,9 @@ struct ConsulKV: Sendable {
     func run(_ operations: [ConsulOperation]) async throws -> [ConsulEntry] {
         guard let first = operations.first else { return [] }
         for operation in operations { try operation.validate() }
-        let turn = turns[Int(CRC32C.checksum(first.key.array)) % turns.count]
+        let keyLock = turns[Int(CRC32C.checksum(first.key.array)) % turns.count]
         let results = try await within(TimeLimitedStore.timeout * 3) {
-            try await turn.withPermit { try await retryingConflicts { try await attempt(operations) } }
+            try await keyLock.withPermit { try await retryingConflicts { try await attempt(operations) } }
         }
         guard let results else {
             throw CoordinationError(.timeout, "the write did not finish in time", mayHaveHappened: true)

@@ -14,7 +14,7 @@ struct ConsulSessions: Sendable {
     let kv: ConsulKV
 
     func create(_ session: ConsulSession) async throws {
-        if let ailment = try await ailment(of: session) { throw Problem.badRequest(ailment) }
+        if let reason = try await ailment(of: session) { throw Problem.badRequest(reason) }
         guard
             try await store.range(RangeRequest(.prefix(ConsulKeys.sessions), countOnly: true)).count < Self.maximumCount
         else {
