@@ -12,7 +12,6 @@ package struct BoltWriter {
         var bytes: Int { BoltFormat.elementBytes + key.count + value.count }
     }
 
-    /// A written page and its first key.
     private struct Child {
         let key: [UInt8]
         let page: UInt64

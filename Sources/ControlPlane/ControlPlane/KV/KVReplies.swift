@@ -1,7 +1,6 @@
 import ApusKV
 import NIOCore
 
-/// Encodes the responses of the KV service.
 enum KVReplies {
     private static let fixed = WireHeader.maximumSize + 2 * ProtoSize.maximumNumber
 

@@ -5,7 +5,6 @@ import ApusPrimitives
 import NIOCore
 import SwiftProtobuf
 
-/// etcd's KV service.
 // A class, so that each pending callback retains only one reference.
 final class KVService: Sendable {
     private let member: LocalMember

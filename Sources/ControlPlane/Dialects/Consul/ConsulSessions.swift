@@ -3,7 +3,6 @@ import ApusJSON
 import ApusKV
 import ApusPrimitives
 
-/// Creates, renews and ends sessions in the store.
 struct ConsulSessions: Sendable {
     static let maximumCount = 100_000
     /// Consul lets a session live for one to two TTLs, and some clients renew only once per TTL.

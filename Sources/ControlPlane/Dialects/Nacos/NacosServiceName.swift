@@ -1,7 +1,6 @@
 import ApusJSON
 import Foundation
 
-/// A service as Nacos names it.
 struct NacosServiceName: Hashable, Sendable {
     static let defaultNamespace = "public"
     static let defaultGroup = "DEFAULT_GROUP"
