@@ -18,7 +18,7 @@ extension Gateway {
         var closed: [ListenerSetup] = []
         /// Why the files for TLS to some services are unusable.
         var upstreamFaults: [UpstreamTLS: String] = [:]
-        /// The state of those files when they were read, by path. Empty unless the gateway follows them.
+        /// The stamps of the TLS files for services, by path, as last read. Empty unless the gateway watches them.
         var upstreamFiles: [String: FileStamp] = [:]
 
         var setups: [ListenerSetup] { sockets.map(\.setup) + closed }

@@ -18,7 +18,7 @@ public final class Gateway: Service {
     let core: GatewayCore
     let configuration: Locked<Configuration>
     let updating = Semaphore(permits: 1)
-    /// The first address at the start; nil if every listener was closed.
+    /// Receives the first bound address at startup; nil if every listener was closed.
     let listening = Signal<SocketAddress?>()
     let serving = Locked<[NIOLoopBound<Worker>]>([])
     private let hasRun = Locked(false)
@@ -177,7 +177,7 @@ public final class Gateway: Service {
 }
 
 extension NIOLoopBound where Value == Worker {
-    /// Runs `body` on the worker's event loop; nil when that has ended.
+    /// Runs `body` on the worker's event loop. Returns nil if the loop has shut down.
     @discardableResult
     func perform<Result: Sendable>(_ body: @escaping @Sendable (Worker) -> Result) async -> Result? {
         try? await eventLoop.submit { body(self.value) }.get()

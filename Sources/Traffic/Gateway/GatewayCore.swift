@@ -22,7 +22,7 @@ final class GatewayCore: Sendable {
     /// The maximum that the limit on open files allows, since each connection may need two descriptors.
     let possibleConnections = (FileLimit.current - reservedFiles) / 2
     private let connections = Locked(0)
-    /// Set within the lock of `connections`, or an event loop could overwrite a newer count.
+    /// The connection count. It is set under the lock of `connections`, so that no loop overwrites a newer count.
     private let active: Gauge
     private let connectionsBySource = Locked<[String: Int]>([:])
 
@@ -59,7 +59,7 @@ final class GatewayCore: Sendable {
         }
     }
 
-    /// Counts a connection for its source, unless that has `limit` already.
+    /// Counts a connection for its source address. Returns false if the source already has `limit` connections.
     func admit(_ peer: Peer, limit: Int?) -> Bool {
         guard let limit else { return true }
         peer.isCounted = connectionsBySource.withLock { [address = peer.address] counts in

@@ -13,7 +13,7 @@ final class GatewayMetrics {
         unrouted = RouteMetrics(route: nil, service: "gateway", factory: core.routeFactory)
     }
 
-    /// Counts a request that the gateway answered itself.
+    /// Counts a request that got a local reply without being routed.
     func refused(status: Int, method: RequestHead.Method) {
         unrouted.count(status: status, method: method)
     }
@@ -40,7 +40,7 @@ final class GatewayMetrics {
 final class RouteMetrics {
     private let labels: [(String, String)]
     private let factory: any MetricsFactory
-    /// Searched linearly, because there are few entries and the most common one is usually first.
+    /// The counters by status and method. A linear search suffices: there are few, and the commonest is usually first.
     private var requests: [(key: Int, counter: Counter)] = []
     private let durations: Timer?
     private let retries: Counter?

@@ -10,7 +10,7 @@ extension GatewayRoute {
     /// Returns a route that forwards the connections of a listener byte for byte, including their TLS if they use it.
     ///
     /// Of the route's properties, `maxAttempts` (to connect), `tls` and `access` apply, and `timeout` is the idle timeout.
-    /// A connection has no credentials, so an `access` that requires them closes it, also one inherited from the settings.
+    /// A connection has no credentials, so it is closed if `access`, even that of the settings, requires any.
     ///
     /// - Parameters:
     ///   - listener: the name of a listener. The gateway throws a `GatewayError` if it has no such listener.

@@ -41,15 +41,15 @@ public struct GatewayRoute: Sendable, Hashable {
     public var cache: ResponseCache?
     /// The compression of responses; nil leaves them unchanged.
     public var compression: ResponseCompression?
-    /// Who may use the route; nil uses `GatewaySettings.access`.
+    /// The access rules; nil uses `GatewaySettings.access`.
     public var access: AccessPolicy?
     /// Whether all requests reach the service by HTTP/2. Otherwise only gRPC does.
     public var usesHTTP2 = false
-    /// Nil reaches the service in plaintext.
+    /// The TLS settings for connections to the service; nil uses plaintext.
     public var tls: UpstreamTLS?
     /// The active health check of the service's instances; nil for none.
     public var healthCheck: UpstreamHealthCheck?
-    /// Whether it is for CONNECT, and `path` is a host with a port.
+    /// Whether the route is for CONNECT. If so, `path` is a host with a port.
     private(set) var isTunnel = false
     /// Nil unless it is a TCP route.
     var tcp: TCPMatch?

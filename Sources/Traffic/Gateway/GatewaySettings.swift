@@ -7,9 +7,9 @@ public import NIOCore
 /// The address and all limits of a gateway.
 public struct GatewaySettings: Sendable {
     public var host: String = "127.0.0.1"
-    /// 0 takes any free port; `Gateway.boundAddress` has the actual one.
+    /// The port to listen on. With 0, any free port is used, which `Gateway.boundAddress` returns.
     public var port: Int = 8080
-    /// If there are any, they replace `host` and `port`.
+    /// The listeners. If there are any, they replace `host` and `port`.
     public var listeners: [GatewayListener] = []
     /// The authority for the listeners' certificates from `ACMESettings.certificate(for:)`.
     public var acme: ACMESettings?
@@ -22,39 +22,39 @@ public struct GatewaySettings: Sendable {
     /// The event loops to run on; nil creates `threads` of its own, which end with the gateway.
     public var eventLoopGroup: (any EventLoopGroup)?
 
-    /// Further connections get 503. Lowered to what the limit on open files allows.
+    /// The maximum number of client connections; further ones get 503. It is capped by the limit on open files.
     public var maxConnections: Int = 4096
-    /// Further connections from one IP address are closed; nil for no limit.
+    /// The maximum number of connections from one IP address; further ones are closed. Nil means no limit.
     public var maxConnectionsPerSource: Int?
     /// On an event loop with more connections than this, idle plaintext HTTP/1.1 connections release their memory.
     /// Their next request then takes slightly longer. Only on Linux.
     public var parkingThreshold: Int = 512
-    /// Requests in flight on one HTTP/2 connection; further ones get REFUSED_STREAM.
+    /// The maximum number of requests in flight on one HTTP/2 connection; further ones get REFUSED_STREAM.
     public var maxConcurrentStreams: Int = 128
     /// How many resets, settings, pings and the like an HTTP/2 peer may send. Its limits on headers follow from
     /// `maxHeaderBytes` and `maxHeaderFields`.
     public var http2Limits = HTTP2Limits()
-    /// A longer request line with headers gets 431.
+    /// The maximum size of a request line with its headers; a longer one gets 431.
     public var maxHeaderBytes: Int = 16 << 10
-    /// More headers get 431.
+    /// The maximum number of headers; a request with more gets 431.
     public var maxHeaderFields: Int = 128
-    /// A longer request target gets 414.
+    /// The maximum size of a request target; a longer one gets 414.
     public var maxTargetBytes: Int = 8 << 10
-    /// A longer request body gets 413. `Int.max` means no limit, and 0 rejects every body. A route can have its own;
-    /// see `RouteLimits`.
+    /// The maximum size of a request body; a longer one gets 413. `Int.max` means no limit, and 0 rejects every body.
+    /// A route can override it; see `RouteLimits`.
     public var maxBodyBytes: Int = 1 << 20
     /// Bytes of pipelined requests to buffer while a response is pending; reading pauses above it.
     public var maxPipelinedBytes: Int = 16 << 10
-    /// Longer headers in a service's response are a 502.
+    /// The maximum size of the headers in a service's response. If they are longer, the client gets 502.
     public var maxResponseHeaderBytes: Int = 64 << 10
     /// A request body up to this size is kept until the response begins, so that the request can be retried.
     public var maxReplayBytes: Int = 64 << 10
-    /// Bytes waiting for one peer above which reading from the other pauses.
+    /// The number of bytes buffered for one peer above which reading from the other peer pauses.
     public var highWaterBytes: Int = 64 << 10
-    /// Reading resumes when only this many are left.
+    /// The number of buffered bytes at which reading resumes.
     public var lowWaterBytes: Int = 32 << 10
 
-    /// From the first byte of a request to the end of its headers, then 408.
+    /// The maximum time from the first byte of a request to the end of its headers. A slower client gets 408.
     public var headerTimeout: Duration = .seconds(10)
     /// The longest silence of a client that is sending a request body; it then gets 408. The whole upload can take
     /// any time.
@@ -78,7 +78,7 @@ public struct GatewaySettings: Sendable {
 
     /// The timeout for connecting to an instance.
     public var connectTimeout: Duration = .seconds(1)
-    /// The most idle connections to each instance, for each thread.
+    /// The maximum number of idle connections to each instance, per thread.
     public var maxIdlePerInstance: Int = 64
     /// Whether plaintext HTTP/1 connections to a `ServiceHost` in this process that has `requestsOnEventLoop` pass
     /// through memory instead of a socket. It needs an `eventLoopGroup` that outlives the hosts, whose ends of the
@@ -97,9 +97,9 @@ public struct GatewaySettings: Sendable {
     public var balancing = Balancing.leastRequest
     /// The gateway's zone, whose instances are preferred; nil prefers none.
     public var zone: ZonePreference?
-    /// When failing instances are ejected, and how they return. For each service and thread.
+    /// The rules for ejecting failing instances and for readmitting them. They apply per service and thread.
     public var ejection = OutlierConfiguration()
-    /// How many requests can be retried. For each service and thread.
+    /// The limit on retries. It applies per service and thread.
     public var retryBudget = RetryBudget.Configuration()
 
     /// Paths that are never routed, whatever the routes say; services keep their internal endpoints below them.

@@ -33,7 +33,7 @@ public struct RouteLimits: Hashable, Sendable {
             streamIdle: TimeAmount(streamIdleTimeout ?? settings.streamIdleTimeout))
     }
 
-    /// The line for `GatewayPolicy.explain`; nil if the route has no limits of its own.
+    /// The line for `RequestExplainer`; nil if the route has no limits of its own.
     var summary: String? {
         var parts: [String] = maxBodyBytes.map { ["maxBodyBytes " + ($0 == .max ? "unlimited" : "\($0)")] } ?? []
         let times: [(String, Duration?)] = [

@@ -20,13 +20,13 @@ import NIOCore
 final class Worker {
     /// The maximum size of one read.
     static let readBytes = 64 << 10
-    /// NIO's default shrinks to fit the last reads, so that a slightly longer message would take two.
+    /// The allocator of read buffers. NIO's default shrinks to recent reads, so a longer message would take two reads.
     static let receiveBuffers = AdaptiveRecvByteBufferAllocator(minimum: 2048, initial: 2048, maximum: readBytes)
-    /// The rest of a body up to this size is read and thrown away, so that the connection can be kept.
+    /// The maximum rest of a request body that is read and discarded, so that the connection can be kept.
     static let maxDiscardedBytes = 64 << 10
     /// The bytes that a request line may have besides its target.
     static let lineAllowance = 64
-    /// Connections above the limit that may wait for their 503; others are closed immediately.
+    /// The number of connections above the limit that may wait for their 503. Further ones are closed immediately.
     static let maxRefusals = 64
     /// Bounds the unsent bytes that the kernel buffers for a slow peer. These could otherwise be megabytes, and hide
     /// for a long time whether the peer is reading.
@@ -72,7 +72,7 @@ final class Worker {
     private var neededTLS: Set<UpstreamTLS> = []
     private(set) var pools: [UpstreamCluster: UpstreamPool] = [:]
     private(set) var clients: [ClientHandler] = []
-    /// Nil until the loop has been crowded.
+    /// The parked connections; nil until the loop first exceeds `parkingThreshold`.
     private(set) var parked: ParkedConnections?
     var detached: [ObjectIdentifier: DetachedRequest] = [:]
     private var date = HTTPDate(unixSeconds: 0)
@@ -88,7 +88,7 @@ final class Worker {
     var upstreams = 0
     /// Nil except on the gateway's first event loop.
     var healthChecker: HealthChecker?
-    /// The most bytes that ever waited for one peer.
+    /// The peak number of bytes that were buffered for one peer.
     private(set) var peakBuffered = 0
 
     init(core: GatewayCore, settings: GatewaySettings, loop: any EventLoop) {
@@ -129,7 +129,7 @@ final class Worker {
     /// Builds the router that `commit` activates, and returns the TLS settings whose contexts `commit` needs.
     func prepare(_ routing: Routing, _ next: GatewaySettings) -> Set<UpstreamTLS> {
         for pool in pools.values { pool.isRouted = false }
-        // The router reads the settings from here.
+        // Swap in the new settings temporarily, because `Router.init` reads them from the worker.
         let current = exchange(&settings, with: next)
         prepared = (Router(routing, worker: self), next)
         settings = current
@@ -230,7 +230,7 @@ final class Worker {
         if spareOutputs.count < Self.maxSpareOutputs { spareOutputs.append(output) }
     }
 
-    /// Lends empty storage for translating a head.
+    /// Calls `body` with empty, reused storage for converting a head to HTTP/2.
     func withScratch(_ body: (_ lines: inout ByteBuffer, _ headers: inout HTTP2Headers) -> Void) {
         scratchLines.clear()
         scratchHeaders.removeAll()
@@ -282,7 +282,7 @@ final class Worker {
             metadata: ["service": "\(instance.service)", "instance": "\(instance.id)", "reason": "\(reason)"])
     }
 
-    /// Called when a peer does not keep up.
+    /// Updates `peakBuffered`. Called when a peer does not keep up.
     func noteBuffered(_ channel: any Channel, plus pending: Int) {
         let waiting = (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
         peakBuffered = max(peakBuffered, waiting + pending)

@@ -15,7 +15,7 @@ final class ACMEChallenges: Sendable {
         try await body()
     }
 
-    /// Returns nil for other tokens too, which may belong to the ACME client of a service.
+    /// Returns the response to a pending challenge. An unknown token yields nil, since a service may use ACME itself.
     func response(to head: RequestHead) -> OwnResponse? {
         let token: String? = head.withView { view in
             guard view.path.starts(with: Self.prefix.utf8) else { return nil }

@@ -36,9 +36,9 @@ final class ACMEManager: Sendable {
     private static let files: BlockingQueue = BlockingQueue("apus.gateway.acme")
 
     let challenges: ACMEChallenges = ACMEChallenges()
-    /// Tests replace it.
+    /// The wall clock, which tests replace.
     let clock: Locked<WallClock> = Locked(.system)
-    /// By the path of the certificate, so that a reload does not reset a backoff.
+    /// The state of each certificate, keyed by its path so that a configuration reload does not reset a backoff.
     private let entries: Locked<[String: Entry]> = Locked([:])
     /// The URLs of accounts, by the authority's directory.
     private let accounts: Locked<[String: String]> = Locked([:])

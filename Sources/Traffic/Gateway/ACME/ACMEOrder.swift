@@ -1,5 +1,5 @@
-/// An order that may have been finalized. It is stored until its certificate is, because authorities issue only a few
-/// certificates a week for a name.
+/// An order that may have been finalized. It stays on disk until its certificate is stored, so that a restart can
+/// resume it: authorities issue only a few certificates a week for a name.
 struct ACMEOrder: Codable, Sendable {
     /// After this time, an order that still yields no certificate is replaced.
     static let maxAgeSeconds: Int64 = 2 * 86_400
@@ -7,7 +7,7 @@ struct ACMEOrder: Codable, Sendable {
     let url: String
     /// The certificate's P-256 key, in PEM.
     let key: String
-    /// In seconds since 1970.
+    /// The creation time, in seconds since 1970.
     let createdAt: Int64
 
     /// Returns whether the stored certificate is newer, as it is after running a release that does not resume orders.

@@ -5,7 +5,7 @@ struct ACMESchedule: Codable, Sendable {
     private enum CodingKeys: String, CodingKey { case failures, notBefore, renewAfter, replaceAfter }
 
     private static let day: Int64 = 86_400
-    /// Grows fast, because authorities allow only a few failed validations an hour.
+    /// The backoff between orders. It grows fast, because authorities allow only a few failed validations an hour.
     static let backoff: Backoff = Backoff(from: .seconds(5), to: .seconds(day), multiplier: 4)
     /// The longest `Retry-After` that is obeyed, which is the longest window of the usual rate limits.
     static let maxRetryAfter: Duration = .seconds(7 * day)
@@ -19,8 +19,8 @@ struct ACMESchedule: Codable, Sendable {
     private(set) var notBefore: Int64 = 0
     /// The earliest renewal. It protects the rate limits when a clock that is ahead makes new certificates look old.
     private var renewAfter: Int64 = 0
-    /// The `renewAfter` of the certificate before the last. A file that is lost once is thus replaced immediately, but
-    /// a program that keeps deleting it cannot use up the rate limits.
+    /// The earliest time to replace a missing certificate: the `renewAfter` of the previous one. A file that is lost
+    /// once is thus replaced immediately, but a program that keeps deleting it cannot use up the rate limits.
     private var replaceAfter: Int64 = 0
 
     /// A certificate is renewed when a third of its lifetime is left, or if it only becomes valid in over a day.
@@ -31,7 +31,7 @@ struct ACMESchedule: Codable, Sendable {
     }
 
     func isDue(at now: Int64) -> Bool {
-        // A longer wait than the maximum was stored while the clock was ahead.
+        // A wait above the maximum is ignored: it must have been stored while the clock was ahead.
         func waits(until end: Int64, atMost seconds: Int64) -> Bool { now < end && end <= now + seconds }
         return needsCertificate(at: now) && !waits(until: notBefore, atMost: Self.maxRetryAfter.components.seconds)
             && !waits(until: validity == nil ? replaceAfter : renewAfter, atMost: Self.day)

@@ -50,7 +50,7 @@ extension ACMESession {
         return ACMEOrder(url: url, key: P256.Signing.PrivateKey().pemRepresentation, createdAt: now)
     }
 
-    /// Completes the order of an earlier attempt. Returns nil if a new order must take its place.
+    /// Completes the order of an earlier attempt. Returns nil if a new order must replace it.
     mutating func resume(_ order: ACMEOrder, for host: String, at now: Int64) async throws -> String? {
         let isOverdue: Bool = abs(now - order.createdAt) > ACMEOrder.maxAgeSeconds
         let state: Resource

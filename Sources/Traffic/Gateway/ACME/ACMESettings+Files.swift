@@ -49,7 +49,7 @@ extension ACMESettings {
     func validity(of host: String) throws -> ClosedRange<Int64> {
         let path: String = certificate(for: host).chainFile
         do {
-            // This is how listeners load it.
+            // Load the file as listeners do, to find the errors that they would hit.
             _ = try CertificateFiles(certificate: path, key: path)
         } catch is NIOSSLError {
             throw ACMEError("the key in '\(path)' belongs to another certificate")
@@ -66,7 +66,7 @@ extension ACMESettings {
         return Int64(leaf.notValidBefore)...Int64(leaf.notValidAfter)
     }
 
-    /// Stores the key and the chain of a host, and then forgets their order.
+    /// Stores the key and the chain of a host, and then deletes the file of their order.
     func store(_ pem: String, for host: String) throws {
         try createDirectories()
         try DiskFolder.replace(fileAt: certificate(for: host).chainFile, with: Array(pem.utf8))

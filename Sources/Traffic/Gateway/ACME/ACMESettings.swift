@@ -14,7 +14,7 @@ public struct ACMESettings: Sendable, Hashable {
         /// The path of a file with the MAC key, in Base64URL as authorities issue it.
         public var keyFile: String
 
-        /// Names the credentials without reading the file.
+        /// Creates the credentials without reading the key file.
         public init(keyID: String, keyFile: String) {
             self.keyID = keyID
             self.keyFile = keyFile

@@ -76,6 +76,6 @@ struct AccessFilter: RequestFilter, Sendable {
 }
 
 extension Request {
-    /// Returns the values as received, because any edit drops the forwarding headers, and a client can provoke an edit.
+    /// Returns a header's values as received. Any edit drops the forwarding headers, and a client can provoke an edit.
     func receivedHeaders(_ name: String) -> [String] { (received ?? head).values(of: name) }
 }

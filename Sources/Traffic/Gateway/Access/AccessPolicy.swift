@@ -3,14 +3,14 @@ public struct AccessPolicy: Hashable, Sendable {
     public var addresses = AddressRules()
     /// The required credentials; nil requires none.
     public var credentials: CredentialRules?
-    /// A request must pass all of them.
+    /// The rate limits, all of which a request must pass.
     public var rateLimits: [RateLimit] = []
     /// The services that must all allow a request. They are asked after the other rules, and before the cache.
     public var external: [ExternalAuthorization] = []
 
     public init() {}
 
-    /// For `GatewayPolicy.explain`.
+    /// A one-line description for `RequestExplainer`.
     var summary: String {
         var parts = [credentials?.summary ?? "no credentials"]
         if let allow = addresses.allow { parts.append("only from \(allow)") }

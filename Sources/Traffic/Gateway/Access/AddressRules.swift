@@ -2,9 +2,9 @@ import ApusPrimitives
 
 /// The client addresses that are allowed or denied.
 public struct AddressRules: Hashable, Sendable {
-    /// Nil allows all; an empty list, none.
+    /// The allowed networks. Nil allows every address, and an empty list allows none.
     public var allow: [IPNetwork]?
-    /// Takes precedence over `allow`.
+    /// The denied networks, which take precedence over `allow`.
     public var deny: [IPNetwork] = []
     /// The proxies whose `X-Forwarded-For` or `Forwarded` names the client.
     public var trustedProxies: [IPNetwork] = []

@@ -5,7 +5,7 @@ import ApusSecurity
 struct CredentialCheck: Sendable {
     enum Finding {
         case visitor(Visitor)
-        /// Its signature is yet to be checked, which is too slow for an event loop.
+        /// A token whose signature has not been verified yet. Verifying it is too slow for an event loop.
         case newToken(String)
     }
 

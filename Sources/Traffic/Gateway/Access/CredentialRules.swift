@@ -31,7 +31,7 @@ public struct CredentialRules: Hashable, Sendable {
     /// A long random secret, of which the gateway knows only the digest.
     public struct APIKey: Hashable, Sendable {
         let name: String
-        /// In the format of `Secrets.digest`.
+        /// The SHA-256 of the key, in the format of `Secrets.digest`.
         let digest: String
         let scopes: [String]
 
@@ -48,14 +48,14 @@ public struct CredentialRules: Hashable, Sendable {
             }
             (self.name, self.scopes) = (name, scopes)
             digest = Base64URL.encode((0..<32).map { digits[2 * $0] << 4 | digits[2 * $0 + 1] })
-            // This is the digest of an unset shell variable.
+            // Catches the mistake of hashing an unset shell variable.
             guard digest != Secrets.digest("") else { throw .invalid("the API key '\(name)' is empty") }
         }
     }
 
     public var issuers: [Issuer]
     public var apiKeys: [APIKey]
-    /// The token or key must have all of them.
+    /// The required scopes. The token or key must have all of them.
     public var scopes: [String]
     public var apiKeyHeader = "x-api-key"
     /// Claims to pass to the service, by the name of their header.

@@ -1,13 +1,13 @@
 import ApusHTTP
 import NIOCore
 
-/// Drops a client's own copies of the headers by which the gateway names a caller. Open routes need it too, since they
-/// can lead to the same service.
+/// Removes from a client's request the headers with which the gateway identifies a caller. Routes without access rules
+/// need this filter too, since they can lead to the same service.
 struct ForgedIdentityFilter: RequestFilter {
     private let names: [[UInt8]]
     private let trailerNames: [String]
 
-    /// - Parameter names: one may begin or end with `*`.
+    /// - Parameter names: the header names. A name may begin or end with the wildcard `*`.
     init(_ names: Set<String>) {
         self.names = names.map { $0.utf8.map(Self.fold) }
         trailerNames = names.flatMap { [$0, $0.replacing("-", with: "_")] }

@@ -31,7 +31,7 @@ final class ForwardedClient {
         var protos = Self.list("x-forwarded-proto", in: head)
         var hosts = Self.list("x-forwarded-host", in: head)
         let ports = Self.list("x-forwarded-port", in: head)
-        // A balancer that sets `X-Forwarded-*` usually passes a client's own `Forwarded` on.
+        // Prefer `X-Forwarded-*`: a balancer that sets them usually passes on a client's own `Forwarded` unchecked.
         if hops.isEmpty, protos.isEmpty, hosts.isEmpty, ports.isEmpty {
             let elements = Self.list("forwarded", in: head, separators: ",").map(Self.parameters)
             guard !elements.isEmpty else { return nil }
@@ -53,7 +53,7 @@ final class ForwardedClient {
         port = ports.suffix(count).first.flatMap { UInt16($0) }.flatMap { $0 > 0 ? Int($0) : nil }
     }
 
-    /// Splits bytes, so that a forged character cannot merge with the comma behind it.
+    /// Splits a header into its elements by byte, so that a forged character cannot merge with the comma after it.
     private static func list(_ name: String, in head: RequestHead, separators: String = ", \t") -> [String] {
         head.values(of: name).flatMap { value -> [String] in
             value.utf8.split { separators.utf8.contains($0) }.map { String(decoding: $0, as: UTF8.self) }
@@ -72,7 +72,7 @@ final class ForwardedClient {
         return found
     }
 
-    /// Some proxies add the port.
+    /// Parses the address of a hop, ignoring the port that some proxies add.
     private static func address(ofHop text: String) -> IPAddress? {
         let host = text.hasPrefix("[") ? text.dropFirst().prefix { $0 != "]" } : text.prefix { $0 != ":" }
         return IPAddress(text) ?? IPAddress(String(host))

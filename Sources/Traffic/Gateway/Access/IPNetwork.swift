@@ -7,7 +7,7 @@ public struct IPNetwork: Hashable, Sendable, CustomStringConvertible {
 
     /// - Parameter text: such as `10.0.0.0/8`, `2001:db8::/32`, or a single address.
     public init(_ text: String) throws(GatewayError) {
-        // A zone would be ignored, and the rule would apply on every interface.
+        // Reject an IPv6 zone: it would be ignored, and the rule would apply on every interface.
         guard !text.contains("%"), let block = AddressBlock(text) else {
             throw .invalid("'\(text)' is not an IP address, or a network like 10.0.0.0/8")
         }

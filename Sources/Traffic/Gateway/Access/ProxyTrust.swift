@@ -35,7 +35,7 @@ struct ProxyTrust {
         guard request.peer.role == nil else { return }
         let own = access?.addresses.trustedProxies ?? []
         let peer = IPAddress(request.peer.address)
-        // Without `trustForwarded`, a route's own proxies still name the address.
+        // Even without `trustForwarded`, a route's own `trustedProxies` may supply the client's address.
         guard request.isFromTrustedProxy || peer.map({ peer in own.contains { $0.contains(peer) } }) == true else {
             return request.forwarded = nil
         }
@@ -52,8 +52,8 @@ struct ProxyTrust {
         ]
     }
 
-    /// Returns whether a header that `FieldKind` takes for plain is reserved for proxies. CGI and its successors read
-    /// `X_Real_IP` as `X-Real-IP`, so such spellings count too.
+    /// Returns whether a header that `FieldKind` classifies as plain is reserved for proxies. CGI and its successors
+    /// read `X_Real_IP` as `X-Real-IP`, so such spellings count too.
     static func reserves(_ name: UnsafeRawBufferPointer) -> Bool {
         guard name.count >= 9,
             starts.contains(where: { start in

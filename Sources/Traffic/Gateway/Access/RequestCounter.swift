@@ -20,7 +20,7 @@ final class RequestCounter: Sendable {
         var sharing: (group: ServiceGroup, task: Task<Void, any Error>)?
     }
 
-    /// Beyond this number, new keys share one bucket until an old bucket has refilled.
+    /// The maximum number of buckets. Beyond it, new keys share one bucket until an old bucket has refilled.
     static let maxBuckets = 100_000
 
     let quota: SharedQuota?
@@ -71,12 +71,12 @@ final class RequestCounter: Sendable {
             state.limit = limit
             guard let quota, state.sharing == nil else { return }
             let group = ServiceGroup(services: [quota], logger: logger)
-            // It outlives the reload that starts it, and must go on while the gateway drains. `retire` awaits it.
+            // The task outlives the reload that starts it, and must run while the gateway drains. `retire` awaits it.
             state.sharing = (group, Task.detached { try await group.run() })
         }
     }
 
-    /// Hands this gateway's share to the others.
+    /// Stops sharing the quota, which releases this gateway's share to the other gateways.
     func retire() async {
         guard let (group, task) = state.withLock({ $0.sharing.take() }) else { return }
         await group.triggerGracefulShutdown()

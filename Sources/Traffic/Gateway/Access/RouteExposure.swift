@@ -3,7 +3,7 @@ import ApusHTTP
 import ApusPatterns
 import ApusTraffic
 
-/// Tells an Apus host which of its paths are hidden or guarded from the requests of one rule; see `GatewayRules`.
+/// Builds the `GatewayRulesHeader`, which lists for an Apus host the paths that one rule's requests may not reach.
 final class RouteExposure {
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
@@ -37,7 +37,7 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Returns `path` and its rewritten form, since it can also reach the service through this rule's rewrite.
+        /// Returns `path` and its form after this rule's rewrite, since the service can receive either.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
@@ -55,7 +55,7 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // A rewrite to another service neither opens a path of this one nor guards all of it.
+            // Skip a rewrite to another service, unless it guards a specific path, which may exist here too.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }
@@ -115,7 +115,7 @@ extension GatewayRulesHeader.Rule {
 }
 
 extension TextMatch {
-    /// Whether it names a path. A regular expression has no bytes, and may match any.
+    /// Whether this matches a specific path. A regular expression has no `bytes`, and may match any path.
     fileprivate var isSpecific: Bool { kind == .exact || bytes.count > 1 }
 }
 
@@ -131,8 +131,8 @@ extension RequestMatch {
 }
 
 extension TrafficRoute {
-    /// Returns the paths that the service receives for those of a rule; nil if a regular expression or a destination
-    /// rewrites them.
+    /// Returns the paths that the service receives for the paths that a rule matches. Returns nil if a regular
+    /// expression or a destination rewrites them.
     func pathAtService(_ path: TextMatch) -> TextMatch? {
         switch (pathRewrite, path.kind) {
         case (nil, _): pathRewrites.isEmpty ? path : nil
@@ -178,7 +178,7 @@ extension GatewayPolicy {
 }
 
 extension UpstreamCluster {
-    /// The machines or the registered service that it leads to, whatever the port.
+    /// The hosts of the cluster's endpoints, without ports, or the name of its registered service.
     fileprivate var hosts: [String] {
         if case .registry(let service, _) = source { return [service] }
         return instances(registered: { _ in [] }).map(\.host)

@@ -3,7 +3,7 @@ import ApusTraffic
 /// The access checks that a request must pass to reach the service of a route.
 struct RouteGuard: Sendable {
     private var access = AccessPolicy()
-    /// Whether the route answers with an error instead of forwarding.
+    /// Whether the route responds with a fixed error instead of forwarding.
     private(set) var rejectsAll = false
 
     init() {}

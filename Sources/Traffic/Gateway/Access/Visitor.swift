@@ -1,7 +1,7 @@
 import ApusHTTP
 import ApusSecurity
 
-/// The principal that a token or an API key identifies.
+/// The caller that a token or an API key identifies.
 struct Visitor: Sendable {
     /// The headers that pass the name, the issuer and the scopes to a service.
     static let headers = ["apus-user", "apus-issuer", "apus-scopes"]
@@ -26,7 +26,7 @@ struct Visitor: Sendable {
         return fields.allSatisfy { Self.isForwardable($0.value) } ? fields.filter { !$0.value.isEmpty } : nil
     }
 
-    /// HTTP drops the blanks around a value, which would turn "admin " into "admin".
+    /// Returns whether a header can carry the text unchanged. HTTP trims values, so "admin " would become "admin".
     static func isForwardable(_ text: String) -> Bool {
         text.utf8.allSatisfy(ASCII.isFieldValue) && text.first?.isWhitespace != true && text.last?.isWhitespace != true
     }

@@ -4,9 +4,9 @@ package import ApusTraffic
 extension CORSPolicy {
     /// The handling of preflights from origins that are not allowed.
     package enum OtherPreflights: Sendable {
-        /// With 403.
+        /// The gateway responds with 403.
         case refused
-        /// With 200, but without CORS headers.
+        /// The gateway responds with 200, but without CORS headers.
         case answered
         case forwarded
     }

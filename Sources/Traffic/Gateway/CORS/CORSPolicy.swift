@@ -8,7 +8,7 @@ public struct CORSPolicy: Sendable, Hashable {
     /// Allows no cross-origin requests. Use it for a route to which `GatewaySettings.cors` must not apply.
     public static let nobody = CORSPolicy()
 
-    /// Nil for any origin.
+    /// The allowed origins; nil allows any.
     var origins: [AllowedOrigin]?
     /// Further origins, from a policy file.
     var patterns: [TextMatch] = []
@@ -24,15 +24,15 @@ public struct CORSPolicy: Sendable, Hashable {
     /// - Parameters:
     ///   - origins: like `https://shop.example`, `http://localhost:3000`, `https://*.shop.example` for all names below that
     ///     one, `*` for any, or `null`, which files and sandboxed frames have.
-    ///   - methods: that pages can use. Methods are case-sensitive.
+    ///   - methods: the methods that pages can use. They are case-sensitive.
     ///   - headers: the request headers that pages can set, besides those that the standard always allows; `*` for all
     ///     except `Authorization`.
     ///   - exposedHeaders: the response headers that pages can read, besides those that the standard always allows.
     ///   - allowsCredentials: whether browsers may send cookies and show pages the response. Cannot be combined with a
     ///     `*` in any list, nor with `null`, which any page can obtain.
     ///   - maxAge: how long browsers may cache this, in whole seconds; they have limits of their own.
-    ///   - allowsPrivateNetwork: whether to tell browsers that ask (`Access-Control-Request-Private-Network`) that
-    ///     pages from the internet can access the gateway's private network.
+    ///   - allowsPrivateNetwork: whether pages from the internet can access the gateway's private network, which
+    ///     browsers ask with `Access-Control-Request-Private-Network`.
     /// - Throws: `GatewayError` that names the invalid value.
     public init(
         origins: [String], methods: [String] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"],

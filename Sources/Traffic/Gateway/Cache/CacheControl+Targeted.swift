@@ -1,6 +1,6 @@
 import ApusHTTP
 
-/// The headers by which a service addresses the caches of its own operator instead of all caches.
+/// Targeted cache headers, which address only the caches of the service's own operator.
 extension CacheControl {
     /// nginx's header. It is not passed on to clients.
     static let accelExpires: String = "x-accel-expires"
@@ -42,8 +42,8 @@ extension CacheControl {
         return control.forbidsStoring || control.has("max-age") || control.has("no-cache") ? control : nil
     }
 
-    /// Parses seconds, or `@` and a time since 1970. As in nginx, `Cache-Control` still says when stale responses
-    /// may be served.
+    /// Parses `X-Accel-Expires`: seconds, or `@` and a time since 1970. As in nginx, `Cache-Control` still says when
+    /// stale responses may be served.
     private static func accel(_ value: String, general: CacheControl, date: Int64) -> CacheControl? {
         guard let number = UInt32(value.trimmingPrefix("@")) else { return nil }
         let lifetime = Int64(number) - (value.hasPrefix("@") ? date : 0)

@@ -20,7 +20,7 @@ struct CacheControl: Sendable {
     /// Whether a request with these directives limits the age of the response that it accepts.
     var limitsAge: Bool { has("no-cache") || has("max-age") || has("min-fresh") }
 
-    /// Nil without the directive; 0 when its argument is not a number.
+    /// Returns a directive's argument in seconds: nil without the directive, and 0 if the argument is not a number.
     func seconds(_ name: String) -> Int64? { directives[name].map(Self.seconds(in:)) }
 
     static func seconds(in text: String) -> Int64 {

@@ -7,14 +7,14 @@ import ApusResilience
 /// It does not deliver the response. Each waiter repeats its cache lookup, and so gets only a response it may see.
 final class CacheFill: Sendable {
     enum Outcome: Sendable {
-        /// A response was stored, or the request was cancelled.
+        /// A response was stored, or the request was cancelled. The waiters repeat their lookup.
         case lookAgain
         case uncacheable
         /// The service could not be reached, or responded with a 5xx status.
         case failed
     }
 
-    /// Further requests go to the service.
+    /// The maximum number of waiting requests. Further requests go to the service.
     static let maxWaiters: Int = 10_000
 
     private let outcome: Signal<Outcome> = Signal()

@@ -11,7 +11,7 @@ struct CacheFills {
     /// The size of the hash table `bypassed`. After a collision, requests for the evicted key wait once more.
     private static let bypassSlots: Int = 4096
 
-    /// Each belongs to a request in flight, which bounds their number.
+    /// The fills in progress. Each belongs to a request in flight, which bounds their number.
     private var running: [String: CacheFill] = [:]
     private var bypassed: [Int: (hash: Int, until: Int64)] = [:]
 
@@ -36,7 +36,7 @@ struct CacheFills {
     }
 
     /// Removes and returns the fill of a key.
-    /// - Parameter expected: leaves any other fill in place; nil removes whichever there is.
+    /// - Parameter expected: the only fill that may be removed; nil removes any fill.
     mutating func remove(_ key: String, expected: CacheFill?) -> CacheFill? {
         expected == nil || running[key] === expected ? running.removeValue(forKey: key) : nil
     }

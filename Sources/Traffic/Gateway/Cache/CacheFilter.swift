@@ -13,7 +13,7 @@ struct CacheFilter: RequestFilter {
     /// Requests with these headers bypass the cache, because only the service can evaluate them.
     private static let bypassing = ["range", "if-match", "if-unmodified-since"]
     private static let conditions: [String] = ["if-none-match", "if-modified-since"]
-    /// The first wait reveals the URL's `Vary`, and the second is for the request's own variant.
+    /// A request waits at most twice: the first wait reveals the URL's `Vary`, and the second is for its own variant.
     private static let maxWaits: Int = 2
 
     func inspect(_ request: Request) -> Verdict {
@@ -61,7 +61,7 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // The 304 for a client's own conditions would be of no use to others.
+        // A 304 in response to the client's own conditional headers would be of no use to waiting requests.
         let mayFetch =
             lookup.stored?.conditions.isEmpty == false || Self.conditions.allSatisfy { request.header($0) == nil }
         let key = lookup.key

@@ -44,7 +44,7 @@ final class CacheLookup: ExchangeObserver {
         stored = found.variants.first(where: selects)
     }
 
-    /// The same for requests that are expected to get the same response.
+    /// The key for request collapsing. It is equal for requests that are expected to get the same response.
     lazy var key: String = ([scope, url, "\(hasCredentials)"] + varies.map { head.joinedValues(of: $0) ?? "" })
         .joined(separator: "\r")
 
@@ -131,7 +131,7 @@ final class CacheLookup: ExchangeObserver {
     private func giveUp(isUncacheable: Bool = true) {
         releaseBody()
         if isUncacheable { cache.endFill(of: key, isReusable: false) }
-        // Nobody reads the rest, which may be an endless stream.
+        // End a request that has no client: the rest of its response is not needed, and may be an endless stream.
         guard let detached = request.downstream as? DetachedRequest else { return }
         request.loop.assumeIsolated().execute { detached.end() }
     }
@@ -154,7 +154,7 @@ final class CacheLookup: ExchangeObserver {
         for name in response.varies { response.selectors.updateValue(head.joinedValues(of: name), forKey: name) }
         cache.store(response, as: url, version: version)
         let (none, now) = (CacheControl(nil), cache.now())
-        // Waiting gains nothing if each request has to be validated.
+        // If the response must be revalidated for each request, waiting for another request gains nothing.
         cache.endFill(
             of: key,
             isReusable: response.isFresh(for: none, now: now) || response.servesWhileRevalidating(for: none, now: now))

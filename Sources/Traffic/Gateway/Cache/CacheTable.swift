@@ -8,7 +8,7 @@ struct CacheTable: Sendable {
         var newer: String?
     }
 
-    /// The limit for each URL.
+    /// The maximum number of responses for one URL.
     static let maxVariants = 8
 
     private let maxBytes: Int
@@ -21,7 +21,7 @@ struct CacheTable: Sendable {
         self.maxBytes = maxBytes
     }
 
-    /// Also marks the URL as recently used.
+    /// Returns the responses for a URL, and marks the URL as recently used.
     mutating func variants(of url: String) -> [StoredResponse] {
         guard let entry = unlink(url) else { return [] }
         link(entry, as: url)

@@ -19,7 +19,7 @@ public final class ResponseCache: Sendable {
 
     let maxEntryBytes: Int
     let lockTimeout: Duration
-    /// Seconds since 1970.
+    /// Returns the current time in seconds since 1970.
     let now: @Sendable () -> Int64
     private let maxBytes: Int
     private let state: Locked<State>
@@ -31,7 +31,7 @@ public final class ResponseCache: Sendable {
         self.init(maxBytes: maxBytes, maxEntryBytes: maxEntryBytes, lockTimeout: Self.defaultLockTimeout)
     }
 
-    /// Creates a cache with another lock timeout than 5 seconds.
+    /// Creates a cache with a custom lock timeout. The default is 5 seconds.
     ///
     /// - Parameter lockTimeout: how long a request waits for another one that is fetching the same response, before it
     ///   goes to the service itself. Zero turns request collapsing off.
@@ -53,7 +53,7 @@ public final class ResponseCache: Sendable {
         state = Locked(State(table: CacheTable(maxBytes: maxBytes)))
     }
 
-    /// - Returns: also the `version` for `store`.
+    /// Returns the responses for a URL, and the `version` to pass to `store`.
     func look(up url: String) -> (variants: [StoredResponse], version: Int) {
         state.withLock { ($0.table.variants(of: url), $0.writes[Self.counter(url)]) }
     }
@@ -71,12 +71,12 @@ public final class ResponseCache: Sendable {
 
     func withFills<Result>(_ body: (inout CacheFills) -> Result) -> Result { state.withLock { body(&$0.fills) } }
 
-    /// Ends a fill without a response that shows whether the key is cacheable.
+    /// Ends a fill that produced no response from which to learn whether the key is cacheable.
     func end(_ fill: CacheFill, of key: String, _ outcome: CacheFill.Outcome) {
         withFills { $0.remove(key, expected: fill) }?.end(outcome)
     }
 
-    /// Releases the requests that wait for a key, whichever request has got the response.
+    /// Wakes the requests that wait for a key. Any request that has received a response may call this.
     func endFill(of key: String, isReusable: Bool) {
         let now = now()
         let fill = withFills { fills in
@@ -100,7 +100,7 @@ public final class ResponseCache: Sendable {
     private static func counter(_ url: String) -> Int { url.hashValue & (writeCounters - 1) }
 }
 
-/// Two caches are equal when they are the same one.
+/// Caches are compared by identity.
 extension ResponseCache: Hashable {
     public static func == (left: ResponseCache, right: ResponseCache) -> Bool { left === right }
 

@@ -18,25 +18,25 @@ struct StoredResponse: Sendable {
     private static let clockToleranceSeconds: Int64 = 30
 
     let status: Int
-    /// With names in lower case.
+    /// The header fields, with names in lower case.
     private(set) var fields: Fields
     var body: [UInt8] = []
-    /// The route that produced it; see `CacheFilter.scope`.
+    /// The route that produced the response; see `CacheFilter.scope`.
     var scope = ""
-    /// The fields that `Vary` names, with their values in its request.
+    /// The fields that `Vary` names, with their values in the original request.
     var selectors: [String: String?] = [:]
-    /// Whether it may also be served to requests with credentials (section 3.5). `must-revalidate` does not count as
-    /// permission, because personal pages have it too.
+    /// Whether the response may also be served to requests with credentials (section 3.5). `must-revalidate` does not
+    /// count as permission, because personal pages have that directive too.
     private(set) var isPublic: Bool = false
     /// The directives in force: those of a targeted header, or else of `Cache-Control`.
     private var control = CacheControl(nil)
     private var lifetime: Int64?
-    /// When its age was zero.
+    /// The time at which the response's age was zero.
     private var born: Int64 = 0
     private var ageAtArrival: Int64 = 0
     var arrival = ContinuousClock.now
 
-    /// - Parameter asked: when its request was sent.
+    /// - Parameter asked: the time at which the request was sent.
     init(status: Int, fields: Fields, asked: Int64, now: Int64) {
         self.status = status
         self.fields = fields
@@ -46,7 +46,7 @@ struct StoredResponse: Sendable {
         let targeted = CacheControl.targeted(in: self, general: general, date: date)
         control = targeted ?? general
         isPublic = [control, general].contains { !$0.forbidsStoring && ($0.has("public") || $0.has("s-maxage")) }
-        // An invalid `Expires` lies in the past (section 5.3).
+        // An invalid `Expires` means that the response has already expired (section 5.3).
         let expires = targeted == nil && self["expires"] != nil ? (time("expires", now: now) ?? date) - date : nil
         lifetime = control.has("no-cache") ? 0 : control.seconds("s-maxage") ?? control.seconds("max-age") ?? expires
         let age = CacheControl.elements(of: self["age"]).first.map(CacheControl.seconds(in:)) ?? 0
@@ -68,7 +68,7 @@ struct StoredResponse: Sendable {
             + selectors.reduce(0) { $0 + $1.key.utf8.count + ($1.value?.utf8.count ?? 0) + 64 }
     }
 
-    /// Follows section 3, without heuristic freshness. A response that sets a cookie counts as private.
+    /// Whether section 3 allows storing, without heuristic freshness. A response that sets a cookie counts as private.
     var isStorable: Bool {
         guard let lifetime, Self.statuses.contains(status), !control.forbidsStoring else { return false }
         return self["set-cookie"] == nil && !varies.contains(where: Self.unseen.contains)
@@ -82,20 +82,20 @@ struct StoredResponse: Sendable {
             && age + (request.seconds("min-fresh") ?? 0) < lifetime ?? 0
     }
 
-    /// Returns the seconds until it becomes stale; negative if it is.
+    /// Returns the seconds until the response becomes stale; negative if it is stale already.
     func timeToLive(now: Int64) -> Int64 { (lifetime ?? 0) - age(at: now) }
 
-    /// Returns whether it may be served while it is revalidated in the background (RFC 5861, section 3).
+    /// Returns whether the response may be served while it is revalidated in the background (RFC 5861, section 3).
     func servesWhileRevalidating(for request: CacheControl, now: Int64) -> Bool {
         !request.limitsAge && mayBeStale(for: control.seconds("stale-while-revalidate"), now: now)
     }
 
-    /// Returns whether it may be served instead of an error (RFC 5861, section 4).
+    /// Returns whether the response may be served instead of an error (RFC 5861, section 4).
     func replacesError(for request: CacheControl, now: Int64) -> Bool {
         mayBeStale(for: request.seconds("stale-if-error") ?? control.seconds("stale-if-error"), now: now)
     }
 
-    /// `s-maxage` does not forbid it, as in nginx: frameworks send it together with `stale-while-revalidate`.
+    /// As in nginx, `s-maxage` does not forbid stale responses: frameworks send it with `stale-while-revalidate`.
     private func mayBeStale(for seconds: Int64?, now: Int64) -> Bool {
         guard let seconds, !["no-cache", "must-revalidate", "proxy-revalidate"].contains(where: control.has) else {
             return false
@@ -103,14 +103,14 @@ struct StoredResponse: Sendable {
         return timeToLive(now: now) + seconds > 0
     }
 
-    /// The conditional headers that revalidate it (section 4.3.1).
+    /// The conditional headers that revalidate the response (section 4.3.1).
     var conditions: Fields {
         [("if-none-match", "etag"), ("if-modified-since", "last-modified")].compactMap { name, source in
             self[source].map { (name, $0) }
         }
     }
 
-    /// With the fields of a 304 in place of its own (section 3.2).
+    /// Returns the response with its fields updated from those of a 304 (section 3.2).
     func refreshed(by news: Fields, asked: Int64, now: Int64) -> StoredResponse {
         let news = news.filter { $0.name != "content-encoding" }
         let kept = fields.filter { old in old.name != "date" && !news.contains { $0.name == old.name } }
@@ -132,14 +132,14 @@ struct StoredResponse: Sendable {
         return modified <= since.unixSeconds
     }
 
-    /// The fields for a client, of the whole response or of a 304.
+    /// Returns the fields to send to a client: those of a 304 if `isKnown`, and otherwise all.
     func fields(isKnown: Bool, now: Int64) -> Fields {
         fields.filter { isKnown ? Self.repeated.contains($0.name) : $0.name != CacheControl.accelExpires } + [
             ("age", String(age(at: now)))
         ]
     }
 
-    /// In seconds. After the wall clock was set back, the monotonic clock measures it.
+    /// Returns the age in seconds. If the wall clock was set back, the monotonic clock measures it.
     private func age(at now: Int64) -> Int64 {
         let measured = ageAtArrival + (ContinuousClock.now - arrival).components.seconds
         return now - born < measured - Self.clockToleranceSeconds ? measured : max(0, now - born)

@@ -6,7 +6,7 @@ struct CheckedRule {
     let rule: RuleTable.Rule
     /// The common prefix of its paths, in lower case.
     private let start: [UInt8]
-    /// Nil for all.
+    /// The methods that match; nil for all.
     private(set) var methods: Set<String>?
     /// The conditions other than those on the scheme and those in `methods`.
     private var conditions: [RequestCondition] = []
@@ -47,14 +47,14 @@ struct CheckedRule {
         rule.match.isTunnel == other.rule.match.isTunnel && zip(start, other.start).allSatisfy { $0 == $1 }
     }
 
-    /// Returns whether it matches every request of `other`, whatever the method.
+    /// Returns whether this rule matches every request that `other` matches, ignoring the method.
     func includes(_ other: CheckedRule) -> Bool {
         conditions.allSatisfy { own in other.conditions.contains { $0.implies(own) } }
             && path.includes(other.path, start: "/")
     }
 
-    /// Returns whether it accidentally matches some requests of `other`. A narrower rule does not count, because it is
-    /// a deliberate exception.
+    /// Returns whether this rule accidentally matches some requests of `other`. A narrower rule does not count, because
+    /// it is a deliberate exception.
     func intrudes(on other: CheckedRule) -> Bool {
         if let methods, let others = other.methods, methods.isDisjoint(with: others) { return false }
         guard !conditions.contains(where: { other.conditions.contains(where: $0.contradicts) }) else { return false }

@@ -3,12 +3,12 @@ import ApusPrimitives
 package import ApusTraffic
 
 extension GatewayPolicy {
-    /// A chain of this many redirects on one host is taken for a loop.
+    /// A chain of this many redirects on one host is treated as a loop.
     private static let maxRedirects: Int = 8
 
     /// Returns warnings about routes that never match, or that do not do what they appear to. Reads no file.
     ///
-    /// - Parameter implicit: the routes that nobody wrote, which are not reported.
+    /// - Parameter implicit: the indices of generated routes, which are not reported.
     package func routeWarnings(_ settings: GatewaySettings, except implicit: Set<Int>) -> [String] {
         let hasProxies =
             settings.trustForwarded || routes.contains { $0.options.access?.addresses.trustedProxies.isEmpty == false }
@@ -104,7 +104,7 @@ extension TrafficRoute {
 }
 
 extension GatewayListener {
-    /// Returns whether a connection could be meant for both. A socket on `::` accepts IPv4 too.
+    /// Returns whether both listeners could accept the same connection. A socket on `::` accepts IPv4 too.
     package func overlaps(_ other: GatewayListener) -> Bool {
         guard port != 0, port == other.port else { return false }
         guard let one = address, let two = other.address else { return host == other.host }

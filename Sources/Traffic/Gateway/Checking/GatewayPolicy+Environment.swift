@@ -30,7 +30,7 @@ extension GatewayPolicy {
             return names.map { String(decoding: $0.contents, as: UTF8.self).lowercased() }
         }
         guard !names.isEmpty, !names.contains([]) else { return [] }
-        // Routes are shared by listeners, and a host may be meant for another one.
+        // Listeners share routes, so a host that another listener also routes may be meant only for that listener.
         let elsewhere = settings.listeners.filter { $0.name != listener.name }.flatMap { tables[$0.name]?.hosts ?? [] }
         let routed = (tables[listener.name]?.hosts ?? []).map(\.pattern).filter { host in
             host != .any && !elsewhere.contains { $0.pattern == host }

@@ -1,8 +1,8 @@
 import ApusTraffic
 
-/// Finds the rules that no request reaches, and the guarded rules whose requests an earlier one takes.
+/// Finds the rules that no request reaches, and the guarded rules that an earlier rule lets requests bypass.
 struct ShadowCheck {
-    /// Rules are compared in pairs. When this much work is done, the remaining ones count as reachable.
+    /// The limit on the work of comparing rules in pairs. Once it is reached, the remaining rules count as reachable.
     static let maxWork: Int = 20_000_000
     /// The work of a full comparison, in units of `CheckedRule.mayOverlap`.
     private static let comparisonWork: Int = 100

@@ -1,7 +1,7 @@
 import NIOCore
 
 protocol AlarmTarget: AnyObject {
-    /// The target must replace its alarm with a new one, and set that if it still has a deadline.
+    /// Called when the alarm fires. The target must create a new `Alarm`, and set it if there is still a deadline.
     func alarmRang(at now: NIODeadline)
 }
 
@@ -10,7 +10,7 @@ struct Alarm {
     private var task: Scheduled<Void>?
     private(set) var due = NIODeadline.distantFuture
 
-    /// Makes it fire at `deadline` or earlier.
+    /// Schedules the alarm to fire at `deadline` or earlier.
     mutating func set(_ deadline: NIODeadline, on loop: @autoclosure () -> any EventLoop, for target: some AlarmTarget)
     {
         guard deadline < due else { return }

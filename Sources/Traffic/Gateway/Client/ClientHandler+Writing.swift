@@ -43,7 +43,7 @@ extension ClientHandler: Downstream {
         return request.head.isHTTP10 ? "connection: keep-alive\r\n\r\n" : "\r\n"
     }
 
-    /// Bytes that follow the request head are forwarded only now that the service has accepted the upgrade.
+    /// Starts the tunnel. Bytes after the request head were held back until the service accepted the upgrade.
     private func switchProtocols() {
         state.tunnelOpened()
         body = .untilClose

@@ -20,7 +20,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
         case accepted
         /// The connection uses the PROXY protocol, whose handler calls `identified`.
         case proxied
-        /// It was admitted before it was parked.
+        /// The connection was woken from `ParkedConnections`, and has been admitted already.
         case parked
     }
 
@@ -39,16 +39,16 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     var scanner = HeadScanner()
     var body = BodyDecoder.none
     var isFirstRequest: Bool
-    /// Whether it carries plain TCP, so that no head is written to it.
+    /// Whether the connection carries plain TCP, so that no response head is written to it.
     var isBareTunnel = false
     var isProcessing = false
     private var readHeld = false
 
-    /// Borrowed from the worker for one response, so that an idle connection has none.
+    /// The output buffer. It is borrowed from the worker for one response, so that an idle connection has none.
     var output: Output?
     var writer: DirectSocket?
     var responseIsChunked = false
-    /// Whether only the end of the connection ends the response, so that closing must reset until all is written.
+    /// Whether closing the connection ends the body. If so, a close before all is written must reset the connection.
     var responseEndsWithClose: Bool = false
     var outputIsShut = false
     var unsentWatch = UnsentWatch()
@@ -138,7 +138,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
             peer.certificate = certificate.map { Data($0).base64EncodedString() }
             if peer.isTCP { beginTunnel() }
         } else if event as? ChannelEvent == .inputClosed {
-            // Only a tunnel asks for this event.
+            // Only a tunnel enables half-closure, and so receives this event.
             request?.bodyEnded()
         } else if event is MutualPeer.RetireEvent {
             if let http2 { http2.drain() } else { state.closeAfterResponse() }

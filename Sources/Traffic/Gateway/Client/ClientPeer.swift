@@ -18,7 +18,7 @@ final class Peer {
     let isTLS: Bool
     /// The verified certificate of the client, DER in Base64.
     var certificate: String?
-    /// Whether it counts towards `maxConnectionsPerSource`.
+    /// Whether the connection counts towards `maxConnectionsPerSource`.
     var isCounted = false
     /// The name in SNI, where the listener's `ConnectionRouter` needs it.
     var serverName: String?
@@ -34,7 +34,7 @@ final class Peer {
     var mutual: MutualPeer?
     /// The IP address that the client connected to.
     lazy var localAddress = mutual?.localAddress?.sourceAddress ?? ""
-    /// Where all its requests go, whatever their `Host`.
+    /// The destination of all requests on this connection, regardless of their `Host`.
     var destination: String?
     /// The address that the client connected to before the kernel redirected it.
     var originalDestination: String?

@@ -10,9 +10,9 @@ struct ClientState: Hashable {
         case head
         /// The body is arriving, the exchange is under way. Leads to `waiting`, `discarding`, `lingering`, `closed`.
         case body
-        /// The request is complete and being answered. Leads to `idle`, `lingering`, `closed`.
+        /// The request is complete, and its response is pending. Leads to `idle`, `lingering`, `closed`.
         case waiting
-        /// Answered early; the rest of a short body is thrown away. Leads to `idle`, `lingering`, `closed`.
+        /// The response is sent, and the rest of a short body is discarded. Leads to `idle`, `lingering`, `closed`.
         case discarding
         /// The last response is written and the output is closed; further input is discarded. Leads to `closed`.
         case lingering
@@ -23,7 +23,7 @@ struct ClientState: Hashable {
         case none
         /// No response is pending, so close the connection.
         case close
-        /// Answer 408 and close.
+        /// Respond with 408, and close the connection.
         case refuseHead
         /// The request body or the response is late, and the exchange handles that.
         case exchange
@@ -67,7 +67,7 @@ struct ClientState: Hashable {
         deadline = now + limits.header
     }
 
-    /// - Parameter answerDue: the deadline of the exchange.
+    /// - Parameter responseDue: the deadline of the exchange.
     mutating func headRead(hasBody: Bool, keepAlive: Bool, answerDue: NIODeadline) {
         guard phase == .head else { return }
         phase = hasBody ? .body : .waiting
@@ -83,7 +83,7 @@ struct ClientState: Hashable {
         }
     }
 
-    /// The service has agreed to switch protocols: all that follows is a body without an end.
+    /// Called when the service agrees to switch protocols. All further input is treated as an endless body.
     mutating func tunnelOpened() {
         if phase == .waiting { phase = .body }
     }
@@ -103,8 +103,8 @@ struct ClientState: Hashable {
         closesAfter = true
     }
 
-    /// The response is written.
-    /// - Parameter restIsShort: whether the rest of the body is known to be short enough to be thrown away.
+    /// Called when the response has been written.
+    /// - Parameter restIsShort: whether the rest of the body is known to be short enough to be discarded.
     mutating func responded(at now: NIODeadline, restIsShort: Bool) {
         switch phase {
         case .head, .body, .waiting:
@@ -120,12 +120,12 @@ struct ClientState: Hashable {
                 linger(at: now)
             }
         case .idle:
-            linger(at: now)  // an answer without a request: 503 for one connection too many
+            linger(at: now)  // A response without a request: the 503 for exceeding the connection limit.
         case .discarding, .lingering, .closed: break
         }
     }
 
-    /// Gives a client that sends after its response the time to finish, since it may read only then.
+    /// Extends the deadline of a client that is still sending, since it may read the response only when it is done.
     mutating func clientStillSends(at now: NIODeadline) {
         guard phase == .discarding || phase == .lingering, let deadline else { return }
         self.deadline = max(deadline, LingeringClose.deadline(afterInputAt: now, respondedAt: respondedAt))

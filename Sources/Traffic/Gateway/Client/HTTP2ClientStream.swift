@@ -113,7 +113,7 @@ final class HTTP2ClientStream: Downstream {
         connection.willSend()
         guard connection.http2.sendData(piece, on: id) == .full else { return }
         isWritable = false
-        // Without a sample now, the first check would take the position for progress.
+        // Sample the position now. Otherwise the first check would mistake it for progress.
         _ = outputMoves(at: .now())
         connection.worker.noteBuffered(connection.channel, plus: connection.http2.queuedBytes)
     }

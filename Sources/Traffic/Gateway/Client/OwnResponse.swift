@@ -3,13 +3,13 @@ import ApusJSON
 import ApusObservability
 import ApusResilience
 
-/// A complete response that the gateway generates itself: a local reply, in Envoy's terms.
+/// A complete response that the gateway generates itself.
 struct OwnResponse: Sendable {
     var status: Int
     var reason: String
     var headers: [(name: String, value: String)] = []
     var body: [UInt8]
-    /// False adds `Cache-Control: no-store`, unless `headers` have that field.
+    /// Whether caches may store the reply. If not, it gets `Cache-Control: no-store`, unless `headers` have that field.
     var isStorable = false
 }
 
@@ -52,7 +52,7 @@ extension OwnResponse {
 extension Problem {
     /// Creates the reply to a failed exchange. It does not name the service, whose name can be an address.
     ///
-    /// - Parameter refusal: the retry budget's error, if it denied a retry.
+    /// - Parameter budgetError: the retry budget's error, if it denied a retry.
     init(_ failure: ExchangeState.Failure, refusal: ResilienceError? = nil) {
         switch failure {
         case .unavailable:

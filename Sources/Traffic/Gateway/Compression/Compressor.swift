@@ -12,7 +12,7 @@ extension ResponseCompression: RequestFilter {
 
 /// Compresses one response as it streams through, if it is eligible.
 final class Compressor: ExchangeObserver {
-    /// The limit for the process, at 256 KiB each. Beyond it, responses are sent uncompressed.
+    /// The maximum number of encoders in the process, at 256 KiB each. Beyond it, responses are sent uncompressed.
     static let maxEncoders = 256
     private static let encoders = Locked(0)
 
@@ -28,7 +28,7 @@ final class Compressor: ExchangeObserver {
     }
 
     func responseBegan(_ response: inout Response) {
-        // A 304 has no type, and its `Vary` replaces that of what a cache has stored.
+        // A 304 has no content type, but must be edited too, since its `Vary` replaces that of the cached response.
         guard response.status == 304 || isCovered(response) else { return }
         var edits = HeadEdits()
         let varies = CacheControl.elements(of: response.header("vary")?.lowercased())

@@ -1,8 +1,8 @@
 /// Which responses the gateway compresses with gzip, for clients that accept it.
 public struct ResponseCompression: Sendable, Hashable {
-    /// From 1, the fastest, to 9, the smallest; another value counts as the nearest of these.
+    /// The gzip level, from 1 (fastest) to 9 (smallest). Other values are clamped to this range.
     public var level = 1
-    /// A body that is known to be shorter is left alone.
+    /// The minimum body size. A body that is known to be shorter is not compressed.
     public var minimumBytes = 1024
     /// Media types in lower case, with `*` at either end for any text. `text/event-stream` counts only by its full name.
     public var types = ["text/*", "*/json", "*+json", "*/xml", "*+xml", "application/javascript", "application/wasm"]

@@ -14,7 +14,7 @@ struct HeadEdits: Sendable {
     /// The source of `set` and `add` if their values have variables, which `resolved` replaces.
     var templated: HeaderChanges?
 
-    /// Whether it is free of characters that could inject another header or message.
+    /// Whether the edits are free of characters that could inject another header or message.
     var isValid: Bool {
         add.allSatisfy(Field.isValid) && set.allSatisfy(Field.isValid)
             && target?.utf8.allSatisfy(ASCII.isTarget) != false && authority?.utf8.allSatisfy(ASCII.isTarget) != false

@@ -4,7 +4,7 @@ import NIOCore
 /// The head of a response on its way through the observers.
 struct Response {
     private(set) var head: ResponseHead
-    /// Whether the gateway or one of its filters made it.
+    /// Whether the gateway or one of its filters generated the response.
     let isOwn: Bool
     /// Replaces this response for the remaining observers and the client.
     var replacement: OwnResponse?
@@ -28,7 +28,7 @@ struct Response {
     func header(_ name: String) -> String? { head.joinedValues(of: name) }
     func headers(_ name: String) -> [String] { head.values(of: name) }
 
-    /// Invalid edits make the response a 502.
+    /// Applies edits to the head. If they are invalid, the response is replaced with a 502.
     mutating func edit(_ edits: HeadEdits) {
         var out = ByteBufferAllocator().buffer(capacity: 2 * head.bytes.readableBytes)
         head.bytes.withUnsafeReadableBytes { _ = out.writeBytes($0[Span(0, Int(head.statusSpan.end) + 2)]) }

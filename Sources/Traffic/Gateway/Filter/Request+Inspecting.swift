@@ -6,11 +6,11 @@ extension Request {
     var method: String { head.text(head.methodSpan) }
     /// Path and query, not decoded.
     var target: String { (head.path.count == 0 ? "/" : "") + head.text(head.target) }
-    /// Not decoded.
+    /// The path, not decoded.
     var path: String { head.path.count == 0 ? "/" : head.text(head.path) }
     var authority: String? { (head.authority ?? head.host).map(head.text) }
 
-    /// Without the question mark.
+    /// The query, without the question mark.
     var query: String? {
         head.path.end < head.target.end ? head.text(Span(Int(head.path.end) + 1, Int(head.target.end))) : nil
     }
@@ -33,7 +33,7 @@ extension Request {
         return .later
     }
 
-    /// Invalid edits make the response a 400.
+    /// Applies edits to the head. If they are invalid, the request is rejected with 400.
     func edit(_ edits: HeadEdits) {
         do throws(RequestFault) {
             guard edits.isValid else { throw .malformedField }

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Sees the requests of a route before they are forwarded. Called on the request's event loop.
+/// Inspects the requests of a route before they are forwarded. Called on the request's event loop.
 protocol RequestFilter {
     func inspect(_ request: Request) -> Verdict
 }
@@ -22,13 +22,13 @@ protocol ExchangeObserver: AnyObject {
     func requestContinued(_ piece: ByteBuffer)
     /// A forwarded request is complete, with or without a body.
     func requestEnded()
-    /// Called for the gateway's own responses too.
+    /// Called with the response head, also for local replies.
     func responseBegan(_ response: inout Response)
     /// After `Response.forgetLength`, the chunk may be changed or emptied. Not called for the bytes of a tunnel.
     func responseContinued(_ piece: inout ByteBuffer)
     /// Called when the body is complete. Returns bytes to append to it.
     func responseEnding() -> ByteBuffer?
-    /// Called once, last. The status is 499 if the client left.
+    /// Called exactly once, after all other methods. The status is 499 if the client disconnected.
     func finished(status: Int, isComplete: Bool)
 }
 

@@ -12,13 +12,13 @@ final class ConnectionRouter {
     private static let misdirected: OwnResponse = OwnResponse(
         Problem(status: 421, detail: "This connection was opened for another server name; open a new one."))
 
-    /// By name; only those whose connections need a decision.
+    /// The listeners whose connections need a routing decision, by name.
     private var listeners: [String: Listener] = [:]
-    /// By the index of the route.
+    /// The destinations of the TCP routes, by route index.
     private var targets: [Int: RouteTarget] = [:]
     private let challenges: ACMEChallenges?
 
-    /// Returns nil for a gateway that uses none of this, so that its requests pay nothing.
+    /// Returns nil for a gateway that uses none of these features, so that its requests have no overhead.
     init?(_ routing: Routing, worker: Worker) {
         challenges = worker.settings.acme == nil ? nil : worker.core.acme.challenges
         for listener in worker.settings.allListeners {

@@ -2,15 +2,15 @@
 
 /// An address on which a gateway accepts HTTP/1.1 and HTTP/2, or the connections of TCP routes.
 public struct GatewayListener: Sendable, Hashable {
-    /// Unique in a gateway.
+    /// The name, which must be unique in a gateway.
     public var name: String
     public var host: String
-    /// 0 takes any free port; `Gateway.boundAddress(of:)` has the actual one.
+    /// The port to listen on. With 0, any free port is used, which `Gateway.boundAddress(of:)` returns.
     public var port: Int
     /// Nil for plaintext.
     public var tls: ServerTLS?
     /// Whether every connection begins with a header of the PROXY protocol, version 1 or 2, which names the client.
-    /// Whoever can connect can then claim any address, unless `proxyProtocolSources` is set.
+    /// Any peer that can connect can then claim any address, unless `proxyProtocolSources` is set.
     public var expectsProxyProtocol = false
     /// The load balancers that may send the PROXY protocol; connections of other peers are closed. Empty allows all.
     public var proxyProtocolSources: [IPNetwork] = []
@@ -19,7 +19,7 @@ public struct GatewayListener: Sendable, Hashable {
     /// Whether TLS connections that no TCP route matches are served as HTTPS. False closes them. A plaintext listener
     /// with TCP routes never serves HTTP.
     public var servesHTTP: Bool = true
-    /// Nil unless it is a sidecar's.
+    /// The listener's role in a sidecar; nil in a gateway.
     package var role: SidecarRole?
 
     public init(name: String, host: String = "127.0.0.1", port: Int, tls: ServerTLS? = nil) {

@@ -14,7 +14,7 @@ final class ListeningSocket: Sendable {
         set { current.withLock { $0 = newValue } }
     }
 
-    /// Connections wait in the kernel until `accept`.
+    /// Binds the socket. Connections wait in the kernel's backlog until `accept` is called.
     init(_ setup: ListenerSetup, group: any EventLoopGroup, workers: [NIOLoopBound<Worker>]) async throws(GatewayError)
     {
         let current = Locked(setup)

@@ -21,7 +21,7 @@ final class ParkedConnections {
     /// Free memory is returned to the system after this many connections have been parked.
     private static let releaseEvery = 256
 
-    /// Not a `Peer`, because a heap object for each connection would fragment the pages and prevent their release.
+    /// A parked connection. It stores no `Peer`: one heap object each would fragment pages and prevent their release.
     private struct Entry {
         let address: String
         let listener: String

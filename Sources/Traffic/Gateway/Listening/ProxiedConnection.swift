@@ -1,7 +1,7 @@
 import ApusHTTP
 import ApusPrimitives
 
-/// What a header of the PROXY protocol says about the client's connection, besides its address.
+/// The details that a PROXY protocol header gives about the client's connection, besides its address.
 struct ProxiedConnection: Equatable {
     /// `PP2_TYPE_SSL`, whose first byte has the bit `PP2_CLIENT_SSL`.
     private static let tlsExtension: UInt8 = 0x20

@@ -10,7 +10,7 @@ enum ProxyHeader: Equatable {
 
     /// The protocol's limit for version 1.
     static let maxLineBytes = 107
-    /// For version 2, with its extensions.
+    /// The maximum size of a version 2 header, with its extensions.
     static let maxBytes = 4096
     private static let signature = Array("\r\n\r\n\0\r\nQUIT\n".utf8)
 

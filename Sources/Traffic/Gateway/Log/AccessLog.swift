@@ -14,7 +14,7 @@ import NIOCore
 /// Where a gateway writes a line of JSON for each request.
 public enum AccessLog: Hashable, Sendable {
     case standardOutput
-    /// Appended to, and created again when it has been moved away, so that rotation needs no signal.
+    /// Appends to a file. The file is created again if it has been renamed, so log rotation needs no signal.
     case file(String)
 }
 

@@ -12,7 +12,7 @@ import NIOCore
 #endif
 
 extension Request {
-    /// Without the query, which often holds secrets.
+    /// The text fields of the log line. The query is omitted, because it often holds secrets.
     private var loggedTexts: KeyValuePairs<String, String?> {
         let head = received ?? head
         if peer.isTCP {

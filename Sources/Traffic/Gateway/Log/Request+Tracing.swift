@@ -5,7 +5,7 @@ import ApusTraffic
 import NIOCore
 
 extension Request {
-    /// Nil when the client's trace context is passed on as it is.
+    /// Creates the gateway's span. Returns nil if the client's trace context is passed on unchanged.
     func makeSpan() -> NewTrace? {
         guard head.hasTraceparent else { return NewTrace(using: &worker.random) }
         guard TelemetryRecorder.isOn else { return nil }

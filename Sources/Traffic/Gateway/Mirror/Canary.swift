@@ -7,14 +7,14 @@ import Logging
 final class Canary: Sendable {
     private struct State {
         var judge: CanaryJudge
-        /// It gets no traffic until its stored state is loaded, because it may have been stopped.
+        /// Whether the stored state is loaded. Until then the canary gets no traffic, since it may have been stopped.
         var isLoaded: Bool = false
     }
 
     let plan: CanaryPlan
     let mirror: MirrorRecord
     let route: String
-    /// The name of its stored state, which changes with its definition.
+    /// The name under which the state is stored. It changes when the canary's definition changes.
     let id: String
     private let state: Locked<State>
 
@@ -39,14 +39,14 @@ final class Canary: Sendable {
         log(changed, to: core.logger)
     }
 
-    /// Takes over a stored state, if that supersedes its own.
+    /// Adopts a stored state if it supersedes the current one.
     func adopt(_ stored: CanaryProgress, logger: Logger) {
         if let changed = state.withLock({ $0.judge.adopt(stored) ? $0.judge : nil }) { log(changed, to: logger) }
     }
 
     func markLoaded() { state.withLock { $0.isLoaded = true } }
 
-    /// Starts again at the first step. Returns false unless it was stopped.
+    /// Restarts a stopped canary at its first step. Returns false if the canary was not stopped.
     func resume(logger: Logger) -> Bool {
         guard let changed = state.withLock({ $0.judge.resume() ? $0.judge : nil }) else { return false }
         log(changed, to: logger)

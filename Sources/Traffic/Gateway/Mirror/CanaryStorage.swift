@@ -10,10 +10,10 @@ import NIOPosix
 
 /// Keeps the progress of canaries in the state directory and in the coordination store.
 ///
-/// A synchronization takes whichever state supersedes the others, and writes it where it is missing. A write that is
-/// lost to another gateway's is therefore repeated by the next one.
+/// Each synchronization adopts the state that supersedes the others, and writes it where it is missing. If another
+/// gateway overwrites it with an older state, the next synchronization therefore writes it again.
 final class CanaryStorage: Sendable {
-    /// How soon a gateway follows the decision of another.
+    /// The polling interval, which bounds how soon a gateway follows another gateway's decision.
     static let pollInterval: Duration = .seconds(1)
     static let storeTimeout: Duration = .seconds(2)
     private static let keyPrefix: String = "apus/gateway/canaries/v1/"
@@ -39,7 +39,7 @@ final class CanaryStorage: Sendable {
         await synchronize(routing.canaries, settings: settings, logger: gateway.core.logger)
     }
 
-    /// A canary gets no requests until all that is stored about it has been read once.
+    /// Loads and saves the state of the canaries. A canary gets no requests until all its stored state was read once.
     func synchronize(_ canaries: [Canary], settings: GatewaySettings, logger: Logger) async {
         guard !canaries.isEmpty else { return }
         let directory = settings.stateDirectory.map { DiskFolder(path: $0 + "/canaries") }
@@ -74,7 +74,7 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // A gateway whose role does not include the keys has never stored anything there.
+                // A gateway without permission for these keys cannot have stored anything, so that counts as a read.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

@@ -5,7 +5,7 @@ import NIOCore
 /// Sends marked copies of requests to a mirror, and compares the responses. The client never waits for it.
 final class MirrorFilter: RequestFilter {
     static let header = "apus-mirror"
-    /// For each rule and event loop; further requests are not mirrored.
+    /// The maximum number of copies in flight per rule and event loop. Further requests are not mirrored.
     static let maxInFlight = 128
     static let maxRequestBytes = 1 << 20
     private static let defaultTimeout = Duration.seconds(30)
@@ -29,7 +29,7 @@ final class MirrorFilter: RequestFilter {
         forwarding.retries.resendsAfterIdleClose = true
     }
 
-    /// Returns whether it mirrors the requests of the destination with this index.
+    /// Returns whether this filter mirrors the requests of the destination with this index.
     func covers(_ destination: Int) -> Bool { record.rule.destination ?? destination == destination }
 
     func inspect(_ request: Request) -> Verdict {
@@ -43,7 +43,7 @@ final class MirrorFilter: RequestFilter {
     }
 }
 
-/// Lives until the request and its copy have both ended.
+/// Compares the response to a request with the response to its copy. It lives until both have ended.
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request

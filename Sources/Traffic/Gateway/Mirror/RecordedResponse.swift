@@ -2,7 +2,7 @@ import ApusJSON
 import ApusPrimitives
 import ApusTraffic
 
-/// What is kept of a response for a comparison.
+/// The parts of a response that are kept for a comparison.
 struct RecordedResponse {
     /// UNKNOWN, DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE and DATA_LOSS.
     private static let grpcFailures: Set = [2, 4, 12, 13, 14, 15]
@@ -10,11 +10,11 @@ struct RecordedResponse {
     var status = 0
     var grpcStatus = 0
     var latency = Duration.zero
-    /// Nil if it is too long or compressed.
+    /// The body; nil if it is too long or compressed.
     var body: [UInt8]?
     var checksum = CRC32C()
     var isBroken = false
-    /// The client left.
+    /// Whether the client disconnected before the response ended.
     var isAbandoned = false
     /// Whether the service declined to execute a mirrored write.
     var isRefusedCopy = false
@@ -23,7 +23,7 @@ struct RecordedResponse {
         ResponseSample(latency: latency, isFailure: status >= 500 || isBroken || Self.grpcFailures.contains(grpcStatus))
     }
 
-    /// The description names fields but not their values, which may be private.
+    /// Describes the first difference, if any. The text names fields but not their values, which may be private.
     func difference(from real: RecordedResponse, by rule: MirrorRule.BodyRule) -> String? {
         if status != real.status { return "status \(status) instead of \(real.status)" }
         if grpcStatus != real.grpcStatus { return "gRPC status \(grpcStatus) instead of \(real.grpcStatus)" }
@@ -40,7 +40,7 @@ struct RecordedResponse {
 }
 
 extension JSONValue {
-    /// A dotted path, which leaves out the indices of arrays.
+    /// Returns the dotted path of the first difference, without array indices; nil if there is none.
     fileprivate func firstDifference(from other: JSONValue, at path: String, ignoring ignored: Set<String>) -> String? {
         switch (self, other) {
         case (.object(let left), .object(let right)):

@@ -11,7 +11,7 @@ public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
 
     private static let subjectStart: [UInt8] = Array(#""sub":""#.utf8)
 
-    /// Nil for the subject of the token.
+    /// The name of the header; nil uses the subject of the token.
     private let header: String?
 
     /// The user that the route's access policy has verified, or else the unverified `sub` claim of the bearer token.
@@ -36,7 +36,7 @@ public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
     private static func subject(of field: String) -> String? {
         let parts: [ArraySlice<UInt8>] = Array(field.utf8).split(separator: UInt8(ascii: "."), maxSplits: 2)
         guard parts.count == 3, let claims = Base64.url.decode(parts[1]) else { return nil }
-        // Without escapes and nested objects, this text can only be the claim itself.
+        // Fast path: without escapes and nested objects, `"sub":"` can only be the start of the claim.
         if !claims.dropFirst().contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "{") }),
             let start = claims.indices.first(where: { claims[$0...].starts(with: subjectStart) })
         {

@@ -14,7 +14,7 @@ final class PartitionPools {
     private var refreshed: NIODeadline = .distantPast
     /// Nil while the service has no partitions.
     private var map: ServicePartitions?
-    /// By the number of the partition.
+    /// The pools by partition number.
     private(set) var pools: [Int: UpstreamPool] = [:]
 
     /// Returns nil for a cluster with fixed addresses.

@@ -7,7 +7,7 @@ extension Request {
     private static let noOwner: OwnResponse = OwnResponse(
         .unavailable("The partition of this request has no owner.", policy: "partition", retryAfter: .seconds(1)))
 
-    /// Returns the pool of the request's partition. Nil means that the request was answered, or is resumed later.
+    /// Returns the pool of the request's partition. Nil means that the request got a reply, or is resumed later.
     func pool(among partitions: PartitionPools, by forwarding: Forwarding) -> UpstreamPool? {
         if !headers(ServicePartitions.forwardedHeader).isEmpty {
             edit(HeadEdits(remove: [ServicePartitions.forwardedHeader]))

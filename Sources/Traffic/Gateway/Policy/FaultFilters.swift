@@ -31,7 +31,7 @@ struct AnswerFilter: RequestFilter {
 }
 
 extension Worker {
-    /// True with a probability from 0 to 1.
+    /// Returns true with the probability `share`, from 0 to 1.
     func draws(_ share: Double) -> Bool { Double.random(in: 0..<1, using: &random) < share }
 }
 

@@ -16,11 +16,11 @@ package struct GatewayPolicy: Sendable {
     package static let adminListener = "admin"
 
     package var routes: [Route] = []
-    /// By the name of the listener.
+    /// The HTTP rules, by listener name.
     package var tables: [String: RuleTable] = [:]
-    /// By the name of the listener; only for those with TCP routes, or with several servers behind TLS.
+    /// The SNI rules, by listener name. Only listeners with TCP routes or with several TLS servers have any.
     package var serverNames: [String: ServerNameTable] = [:]
-    /// For all other listeners. Only they serve `/livez`, `/readyz` and `/metrics`.
+    /// The rules of listeners without an entry in `tables`. Only those serve `/livez`, `/readyz` and `/metrics`.
     package var sharedTable = RuleTable([:])
     package var listenerPolicies: ListenerPolicies = ListenerPolicies()
 

@@ -76,7 +76,7 @@ struct HeaderVariables {
         }
     }
 
-    /// The same for the request, its response and its line in the access log.
+    /// The request's ID, which is the same in the request, its response and its line in the access log.
     private var requestID: String {
         let id = request.id ?? NewTrace(using: &request.worker.random).context.traceID.description
         request.id = id

@@ -9,7 +9,7 @@ package struct RouteOptions: Sendable {
 
     package init() {}
 
-    /// Lines for `GatewayPolicy.explain`.
+    /// The lines for `RequestExplainer`.
     var explanation: [(topic: String, text: String?)] {
         [
             ("limits", limits.summary),

@@ -3,7 +3,7 @@ import NIOCore
 
 /// Stands in for the client of a request that the gateway sends by itself.
 final class DetachedRequest: Downstream, AlarmTarget {
-    /// For each event loop; further ones fail with 503.
+    /// The maximum number of detached requests per event loop. Further ones fail with 503.
     static let maxCount = 4096
 
     fileprivate var request: Request?
@@ -88,7 +88,7 @@ extension Request {
         exchange?.flushToUpstream()
     }
 
-    /// Replaces the client that has left with a `DetachedRequest`, if an observer still needs the response.
+    /// Replaces a disconnected client with a `DetachedRequest`, if an observer still needs the response.
     func continuesDetached() -> Bool {
         guard exchange != nil, !(downstream is DetachedRequest), observers.contains(where: \.outlivesClient),
             let client = worker.makeDetached()

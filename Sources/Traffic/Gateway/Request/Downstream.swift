@@ -14,8 +14,8 @@ protocol Downstream: AnyObject {
     /// Aborts the response so that the client cannot mistake it for complete.
     func truncate(_ code: HTTP2ErrorCode)
 
-    /// `Request.holdsBody` may have become false.
+    /// Called when `Request.holdsBody` may have become false, so that reading the body can resume.
     func requestTakesMore()
-    /// `Request.due` may have moved earlier. A later deadline is picked up when the current timer fires.
+    /// Called when `Request.due` may have moved earlier. A later deadline is picked up when the current timer fires.
     func dueChanged(_ due: NIODeadline)
 }

@@ -6,7 +6,7 @@ import NIOCore
 final class Forwarding {
     /// The route's name in metrics and in the access log.
     let label: String
-    /// Nil when a filter answers.
+    /// The connections to the service; nil if a filter responds instead.
     let pool: UpstreamPool?
     let metrics: RouteMetrics
     /// The service, without its subset, in a sidecar's metrics.

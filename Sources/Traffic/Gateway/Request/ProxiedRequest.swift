@@ -10,7 +10,7 @@ final class Request {
     let peer: Peer
     let started: NIODeadline
     let isHTTP2: Bool
-    /// With all edits so far.
+    /// The head, with all edits so far.
     var head = RequestHead()
     /// The head as it was received; nil until `head` is edited.
     var received: RequestHead?
@@ -20,18 +20,18 @@ final class Request {
     var isFromTrustedProxy = true
     /// The client as a trusted proxy describes it; nil if the peer is the client.
     var forwarded: ForwardedClient?
-    /// Created when a header value first asks for it.
+    /// The request ID, which is generated when a header variable first needs it.
     var id: String?
     /// The access filters of other interpretations of an ambiguous request. They run before the route's own filters.
     var otherGuards: [any RequestFilter] = []
-    /// Nil in a sidecar.
+    /// The source of the request's `GatewayRulesHeader`; nil in a sidecar.
     var exposure: RouteExposure?
     /// The scopes of the credentials that the route has checked.
     var scopes: [String] = []
     var editFault: RequestFault?
     /// The authenticated user, for the access log.
     var user: String?
-    /// Whether an external authorization service was asked about it.
+    /// Whether an external authorization service was asked about the request.
     var isAuthorizedExternally: Bool = false
     /// The key for consistent hashing.
     var routingKey: Bytes?
@@ -50,19 +50,19 @@ final class Request {
     /// The number of observers at the end of the list that are skipped, because one of them replaced the response.
     var passedObservers = 0
     var replacement: OwnResponse?
-    /// 0 until the response has begun.
+    /// The status of the response; 0 until the response has begun.
     var status = 0
-    /// Recorded only in a sidecar.
+    /// The `grpc-status` of the response. Only a sidecar records it.
     var grpcStatus: Int?
     var hasResponseBody = false
     var responseBytes = 0
-    /// Whether what follows on the client's connection cannot be trusted to be a request.
+    /// Whether the connection must close after the response, because further input may not be a new request.
     var endsConnection = false
 
     var nextFilter = 0
     /// The body that arrives while a filter is pending.
     private(set) var heldBody: ByteBuffer?
-    /// If it is more than 0, a filter waits for the end of the body, or for more than so many bytes.
+    /// The number of body bytes that a filter waits for; 0 for none. It resumes when the body ends or exceeds this.
     var awaitedBodyBytes: Int = 0
     private var trailerSection: ByteBuffer?
     private(set) var isComplete = false
@@ -95,7 +95,7 @@ final class Request {
         status == 101 || head.method == .connect || isGRPC && forwarding?.pool?.usesHTTP2(for: self) == true
     }
 
-    /// Call when `head` is parsed. A `forwarding` bypasses the router.
+    /// Routes the request, once `head` is parsed. Passing a `forwarding` bypasses the router.
     func start(by forwarding: Forwarding? = nil) {
         isComplete = head.body == .none
         isGRPC = isHTTP2 && head.isGRPC
@@ -138,7 +138,7 @@ final class Request {
         if let editFault { return refuse(editFault) }
         switch verdict {
         case .answer(let response):
-            // Another route's guard rejected it. This route's credentials would not help, so there is no challenge.
+            // A 401 from `otherGuards` becomes a 403, because credentials for this route would not help.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:

@@ -27,7 +27,7 @@ extension Request {
     /// The value of `X-Forwarded-For` for the service, as one line, since many frameworks read only one.
     var forwardedFor: String {
         let kept = trustsForwarded ? headers("x-forwarded-for").filter { !$0.isEmpty } : []
-        // A route that sets the header means exactly that value.
+        // If the route sets the header, send exactly that value, without appending the peer.
         if editsForwardedFor, !kept.isEmpty { return kept.joined(separator: ", ") }
         let before = kept.isEmpty && isFromTrustedProxy && !editsForwardedFor ? forwarded?.hops ?? [] : kept
         return (before + [peer.address]).joined(separator: ", ")

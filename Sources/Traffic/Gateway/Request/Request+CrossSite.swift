@@ -6,7 +6,7 @@ extension Request {
     ///
     /// - Returns: the response to a request that is rejected.
     func crossSiteRejection(_ decision: Router.Decision?) -> OwnResponse? {
-        // No browser sends these to a server.
+        // Browsers send neither mesh certificates, gRPC nor CONNECT to a server.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
         let forwarding: Forwarding? = if case .forward(let forwarding) = decision { forwarding } else { nil }
         let isRead = head.method == .get || head.method == .head
@@ -38,7 +38,7 @@ extension Request {
             authority: authority ?? "", isRead: isRead,
             checksHost: checksHost && !peer.isTLS && peer.loopbackPort != nil, header: header)
         guard let rejection else { return nil }
-        // A trusted proxy that replaces `Host`. A page of another site cannot send its headers without a preflight.
+        // A trusted proxy may have replaced `Host`. Other sites cannot send its headers without a preflight.
         if rejection == .crossSite, forwarding != nil, isFromTrustedProxy, forwarded != nil { return nil }
         if rejection == .crossSite, let cors = forwarding?.cors,
             head.withValue(of: "origin", { $0.map(cors.allows) }) == true

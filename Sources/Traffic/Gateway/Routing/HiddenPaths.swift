@@ -1,7 +1,7 @@
 import ApusPatterns
 import ApusTraffic
 
-/// `GatewaySettings.hiddenPrefixes`.
+/// Matches paths against `GatewaySettings.hiddenPrefixes`, ignoring case.
 struct HiddenPaths: Sendable {
     let prefixes: [TextMatch]
 
@@ -21,7 +21,7 @@ struct HiddenPaths: Sendable {
 
     func contains(anyOf paths: [[UInt8]]) -> Bool { paths.contains { $0.withUnsafeBytes { contains($0) } } }
 
-    /// A rewrite can produce a hidden path or a dot segment. It often produces empty segments, which are allowed.
+    /// Returns false if a rewrite has produced a hidden path or a dot segment. Empty segments are common, and allowed.
     func allows(rewritten path: String) -> Bool {
         let raw = Array(path.utf8.prefix { $0 != UInt8(ascii: "?") })
         guard let readings = raw.withUnsafeBytes(PathReadings.init) else { return !contains(anyOf: [raw]) }

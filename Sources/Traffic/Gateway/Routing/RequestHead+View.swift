@@ -5,7 +5,7 @@ import NIOCore
 extension RequestHead {
     private static let root: StaticString = "/"
 
-    /// The path of the view is not yet decoded. A `destination` replaces the authority.
+    /// Calls `body` with a view of the request, whose path is not decoded. A `destination` replaces the authority.
     @inline(__always)
     func withView<Result>(
         isTLS: Bool = false, from clientAddress: String = "", to destination: String? = nil,

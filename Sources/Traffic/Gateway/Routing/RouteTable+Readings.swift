@@ -4,7 +4,7 @@ import ApusTraffic
 import NIOCore
 
 extension RouteTable {
-    /// A service may interpret a request differently from the router. No such reading may bypass `hide` or a guard.
+    /// Checks the other ways ("readings") in which a service may read a request. None may bypass `hide` or a guard.
     ///
     /// - Parameter further: readings of an irregular path, which must pass the guards but need not have a route.
     func checked(
@@ -60,7 +60,7 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // A route whose own path has a parameter has no counterpart without it.
+        // If the route's own path has a `;` parameter, the reading without that parameter needs no route.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .answer(.forbiddenReading, route: own.route)
@@ -68,8 +68,8 @@ extension RouteTable {
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
     }
 
-    /// Returns the rules that name the rewritten path for the same service. A rewrite that itself names a path at or
-    /// below such a rule is the operator's decision, and does not count.
+    /// Returns the rules that match the rewritten path and lead to the same service. A rule does not count if the
+    /// rewrite's own target is at or below its path, since the operator then intends that access.
     private func rulesReached(byRewriting head: RequestHead, _ view: RequestView, of own: RuleTable.Rule) -> [Int] {
         guard let guardedRules, case let rewrites = traffic[own.route].pathRewrites, !rewrites.isEmpty else {
             return []

@@ -3,7 +3,7 @@ import ApusJSON
 import ApusPatterns
 import ApusTraffic
 
-/// Resolves the requests of one listener, for the router and for explanations alike.
+/// Resolves the requests of one listener. Both `Router` and `RequestExplainer` use it.
 final class RouteTable: Sendable {
     enum OwnPage { case liveness, readiness, metrics, traffic, resume }
 
@@ -19,9 +19,9 @@ final class RouteTable: Sendable {
 
     let rules: RuleTable
     let hidden: HiddenPaths
-    /// By the index of the route, like `traffic`.
+    /// The guard of each route, indexed like `traffic`.
     let guards: [RouteGuard]
-    /// The rules with paths that ignore the letter case; nil if no route has a guard.
+    /// A copy of `rules` that matches paths case-insensitively; nil if no route has a guard.
     let guardedRules: RuleTable?
     let traffic: [TrafficRoute]
     private let servesPages: Bool
@@ -42,7 +42,7 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns what a condition on a header tests instead when the gateway discards the client's value.
+    /// Returns the subject that a condition on a header tests when the gateway discards the client's value.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme
@@ -54,12 +54,12 @@ final class RouteTable: Sendable {
 
     func cors(of route: Int?) -> CORSPolicy? { route.flatMap { routeCORS[$0] } ?? defaultCORS }
 
-    /// Whether there are rules for the request's host, or for `destination` in its place.
+    /// Returns whether there are rules for `destination` or, if that is nil, for the request's host.
     func hasHost(of head: RequestHead, to destination: String?) -> Bool {
         !rules.hosts.isEmpty && head.withView(to: destination) { rules.host(of: $0) != nil }
     }
 
-    /// Whether one of those rules applies to the port of the request.
+    /// Returns whether a rule for the request's host, or for `destination`, also applies to its port.
     func hasPort(of head: RequestHead, isTLS: Bool = false, to destination: String?) -> Bool {
         head.withView(isTLS: isTLS, to: destination) { rules.hasRule(forPortOf: $0) }
     }
@@ -85,7 +85,7 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Returns the normalized path, unless a rule of higher precedence matches it with its slashes as they were sent.
+    /// Returns the normalized path, or the path with its original slashes if a rule of higher precedence matches that.
     func spelling(of path: RoutingPath, in view: RequestView) -> [UInt8] {
         guard path.isIrregular else { return path.bytes }
         func rank(_ spelling: [UInt8]) -> Int {

@@ -16,9 +16,9 @@ final class Router {
         let table: RouteTable
         /// The same rules, for the requests of trusted proxies.
         let proxied: RouteTable
-        /// One for each rule.
+        /// The target of each rule.
         let targets: [RouteTarget]
-        /// Those of `table`, then those of `proxied`; each is computed at the first request of its rule.
+        /// The exposures of the rules in `table`, then in `proxied`. Each is computed at the first request of its rule.
         private var exposures: [RouteExposure?]
 
         init(name: String, table: RouteTable, proxied: RouteTable, targets: [RouteTarget]) {

@@ -8,9 +8,9 @@ struct Routing: Sendable {
 
     let policy: GatewayPolicy
     let now: Now
-    /// Set by the gateway before it builds routers.
+    /// The access filters. The gateway sets them before it builds routers.
     var access = AccessState()
-    /// By the index of the route.
+    /// The canary and mirrors of each route, by route index.
     private(set) var evidence: [RouteEvidence?]
 
     init(_ routes: [GatewayRoute]) { self.init(GatewayPolicy(routes)) }
@@ -21,7 +21,7 @@ struct Routing: Sendable {
         evidence = policy.routes.map { RouteEvidence($0.traffic) }
     }
 
-    /// Keeps the state of unchanged canaries, so that a reload does not restart a stopped one.
+    /// Returns the state for a new policy. Unchanged canaries are kept, so a reload does not restart a stopped one.
     func replacing(_ policy: GatewayPolicy) -> Routing {
         var (next, old) = (Routing(policy, now: now), evidence.compactMap(\.self))
         for (index, route) in policy.routes.map(\.traffic).enumerated() where next.evidence[index] != nil {

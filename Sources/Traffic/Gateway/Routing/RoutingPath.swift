@@ -6,7 +6,7 @@ import ApusTraffic
 struct RoutingPath {
     /// Stands for an escaped slash that does not divide segments. No path can contain it.
     static let escapedSlash: UInt8 = 0
-    /// Stands for a line feed, which `.` in the regular expression of a guarded route would not match.
+    /// Replaces a line feed, which `.` would not match, so that it cannot evade the regex of a guarded route.
     private static let lineFeed: UInt8 = 1
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
@@ -14,7 +14,7 @@ struct RoutingPath {
     /// The decoded path with its slashes as they were sent, for routes that name `//` or `%2F`. Empty if the path has
     /// dot segments.
     let literal: [[UInt8]]
-    /// Whether servers disagree about its segments.
+    /// Whether servers can disagree about the path's segments.
     let isIrregular: Bool
     /// `bytes` before decoding.
     private let escaped: [UInt8]
@@ -97,7 +97,7 @@ struct RoutingPath {
 
     static func matchable(_ path: [UInt8]) -> [UInt8] { path.map { $0 == ASCII.lineFeed ? lineFeed : $0 } }
 
-    /// Also counts `..;x` and `..\`, which some servers resolve.
+    /// Returns whether the path has a `.` or `..` segment. `..;x` and `..\` count too, since some servers resolve them.
     static func hasDotSegment(_ decoded: [UInt8]) -> Bool {
         segments(withoutParameters(withSlashes(decoded))).contains(where: isDotSegment)
     }

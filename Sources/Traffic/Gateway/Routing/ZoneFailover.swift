@@ -5,7 +5,7 @@ import NIOCore
 /// Sends the requests for one destination to the first of its `failoverZones` that has a healthy instance.
 final class ZoneFailover {
     private let cluster: UpstreamCluster?
-    /// Never empty. Each has a pool of its own.
+    /// The failover tiers, each with its own pool. There is at least one.
     private let tiers: [Forwarding]
     /// The instances that `occupied` was derived from.
     private var registered: [ServiceInstance]?

@@ -74,7 +74,7 @@ extension ClientHandler {
     }
 }
 
-/// Opens the tunnel as soon as the client is known, since in some protocols the server speaks first.
+/// Opens the tunnel as soon as the client's identity is verified, since in some protocols the server speaks first.
 private final class HandshakeWatch: ChannelInboundHandler {
     typealias InboundIn = NIOAny
 

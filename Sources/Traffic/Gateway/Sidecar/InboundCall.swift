@@ -9,7 +9,7 @@ package struct InboundCall: Sendable {
     package let identity: String?
     package let sourceAddress: String
     package let destinationAddress: String
-    /// If not, there is no method, host, path or header.
+    /// Whether the call is an HTTP request. A TCP connection has no method, host, path or headers.
     package let isHTTP: Bool
     /// Receives the mesh's verdict during `InboundVerdict.later`, so that external authorization can set the response.
     package let verdict: Locked<MeshVerdict?>
@@ -28,7 +28,7 @@ package struct InboundCall: Sendable {
     package var target: String { (head.path.count == 0 ? "/" : "") + head.text(head.target) }
 
     package func values(of header: String) -> [String] { head.values(of: header) }
-    /// In lower case.
+    /// The names of the headers, in lower case.
     package var headerNames: [String] { head.fields.map { head.text($0.name).lowercased() } }
 }
 
@@ -39,10 +39,10 @@ package enum InboundVerdict: Sendable {
     case later(@Sendable () async -> InboundVerdict)
 }
 
-/// Asks the sidecar's policy.
+/// Applies the sidecar's inbound policy to each request.
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// Reused for each call, and replaced only when an asynchronous decision keeps it.
+    /// The storage for `InboundCall.verdict`. It is reused until an asynchronous decision keeps it.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

@@ -4,12 +4,12 @@ import ApusPrimitives
 package import ApusTraffic
 import NIOCore
 
-/// Where a sidecar sends what its service addresses to a host.
+/// The destination to which a sidecar sends its service's traffic for one host.
 package struct OutboundDestination: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
         /// Services in the registry, or one of their instances.
         case http, tcp
-        /// Outside the mesh: passed on as it is.
+        /// A host outside the mesh. Its traffic is passed on unchanged.
         case foreign
     }
 
@@ -25,7 +25,7 @@ package struct OutboundDestination: Hashable, Sendable {
 
 /// Caches the destinations of hosts that no route names, on one event loop.
 final class OutboundRoutes {
-    /// Beyond this number, the cache is cleared.
+    /// The maximum number of cached hosts. Beyond it, the cache is cleared.
     static let maxHosts = 1024
     private static let maxAge = TimeAmount.seconds(1)
 

@@ -33,13 +33,13 @@ package struct SidecarHalf: Sendable {
     }
 }
 
-/// What a listener of a sidecar is for.
+/// The purpose of a sidecar's listener.
 package enum SidecarRole: Hashable, Sendable {
     /// Mutual TLS or plaintext, carrying HTTP.
     case inbound
     /// Mutual TLS or plaintext, carrying any protocol.
     case inboundTCP
-    /// Requests and CONNECT name their destination.
+    /// An HTTP proxy: each request or CONNECT names its destination.
     case proxy
     /// All traffic goes to this service.
     case upstream(String)
@@ -62,7 +62,7 @@ extension Gateway {
 }
 
 extension GatewayPolicy {
-    /// Everything that arrives on an inbound `listener` takes `route`.
+    /// Creates a policy that sends everything that arrives on an inbound `listener` to `route`.
     package init(inbound route: TrafficRoute, on listener: GatewayListener) {
         self.init()
         let match = listener.role == .inboundTCP ? .tunnel(to: SidecarRole.tunnelAuthority) : RequestMatch()

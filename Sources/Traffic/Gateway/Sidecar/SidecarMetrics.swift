@@ -51,7 +51,7 @@ final class SidecarMetrics {
 }
 
 extension Request {
-    /// The HTTP status; for gRPC, one of the class that matches `grpc-status` (client or server error).
+    /// The HTTP status. For gRPC, it is a 4xx or 5xx status if `grpc-status` reports a client or server error.
     var callStatus: Int {
         switch grpcStatus {
         case nil, 0: status

@@ -5,21 +5,21 @@ import NIOCore
 
 /// One instance of a service on one event loop, with its address and its idle connections.
 final class Endpoint {
-    /// Its weight and metadata may change, but its address does not.
+    /// The instance and its address. The weight and metadata may change, but the address does not.
     private(set) var target: UpstreamTarget
     /// Nil when the host is a name that has not been resolved.
     let address: SocketAddress?
-    /// The SPIFFE ID that it is registered with, which all its connections have verified.
+    /// The SPIFFE ID that the instance is registered with, which all its connections have verified.
     let identity: String?
-    /// Whether it is a sidecar to which other sidecars send all requests by HTTP/2, so that they share writes.
+    /// Whether the instance is a sidecar to which other sidecars send all requests by HTTP/2, to share writes.
     private(set) var isMultiplexed: Bool
-    /// Whether it has left the directory, so that its connections are no longer kept.
+    /// Whether the instance has left the directory, so that its connections are no longer pooled.
     private(set) var isRemoved = false
-    /// The longest idle first.
+    /// The idle HTTP/1.1 connections, longest idle first.
     private var idle: [UpstreamHandler] = []
     /// The HTTP/2 connections that take further streams.
     var multiplexed: [HTTP2UpstreamHandler] = []
-    /// Nil unless an HTTP/2 connection is being opened.
+    /// The exchanges that wait for an HTTP/2 connection; nil unless one is being opened.
     var awaitingHTTP2: [Exchange]?
 
     init(_ target: UpstreamTarget) {

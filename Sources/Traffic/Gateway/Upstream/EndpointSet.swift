@@ -6,7 +6,7 @@ import NIOCore
 
 /// The endpoints of one service on one event loop, and the `EndpointTable` that balances between them.
 final class EndpointSet {
-    /// How old the view of the directory may be.
+    /// The maximum age of the cached list of instances.
     static let maxAge = TimeAmount.milliseconds(20)
 
     /// A lease on one instance for one request. Release it with `finish`.
@@ -16,7 +16,7 @@ final class EndpointSet {
     }
 
     let service: String
-    /// In the same order as in `table`.
+    /// The endpoints, in the same order as in `table`.
     private(set) var endpoints: [Endpoint] = []
     private let instances: (String) -> [ServiceInstance]
     let locator: EndpointLocator?
@@ -44,7 +44,7 @@ final class EndpointSet {
         return Placed(endpoint: endpoints[lease.position], lease: lease)
     }
 
-    /// Leases the same instance again; nil if it is gone.
+    /// Leases the same instance again. Returns nil if it has been removed.
     func placeAgain(_ placed: Placed, at now: NIODeadline) -> Placed? {
         guard let lease = try? table.lease(placed.lease.id, at: MonotonicTime(now)) else { return nil }
         return Placed(endpoint: placed.endpoint, lease: lease)
@@ -66,7 +66,6 @@ final class EndpointSet {
         table.record(placed.lease, outcome, at: MonotonicTime(now)).ejected.map(\.endpoint.id)
     }
 
-    /// Releases the lease.
     func finish(_ placed: Placed, at now: NIODeadline) {
         table.finish(placed.lease, .ignored, at: MonotonicTime(now))
     }

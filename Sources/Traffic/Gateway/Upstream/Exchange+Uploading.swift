@@ -7,7 +7,7 @@ import NIOCore
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 
-    /// Whether the upload may take so long that no deadline for the whole request can be sent to the instance.
+    /// Whether the upload may take arbitrarily long, so that the instance cannot be given a deadline for the request.
     var isLongUpload: Bool {
         guard !state.requestComplete else { return false }
         guard case .bytes(let count) = request.head.body else { return request.head.body == .chunked }
@@ -22,7 +22,7 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Restarts the timeouts of the side that is blocked by the other. Returns true if no timeout is expired then.
+    /// Restarts the timeouts of the side that is waiting for the other. Returns true if no timeout remains expired.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {
         guard isUploading else { return false }
         if holdsRequest { bodyDue = now + forwarding.limits.body } else { restartInstanceTimeouts(at: now) }

@@ -12,9 +12,9 @@ final class Exchange {
     let pool: UpstreamPool
     /// Whether the current attempt uses HTTP/2.
     private(set) var usesHTTP2: Bool
-    /// The same for all attempts; nil when the request's own trace context is passed on.
+    /// The gateway's span, which all attempts share; nil if the request's own trace context is passed on.
     let newTrace: NewTrace?
-    /// Whether the deadline comes from the route. Missing a client's shorter one does not count against the instance.
+    /// Whether the route set the deadline. Missing a client's shorter deadline does not count against the instance.
     let deadlineIsOurs: Bool
     var state: ExchangeState
     var upstream: (any UpstreamLink)?
@@ -23,16 +23,16 @@ final class Exchange {
     /// Whether an attempt is in progress.
     var isPlaced = false
     var tried: [EndpointTable.ID] = []
-    /// Whether it counts towards `UpstreamCluster.Limits.maxRetries`.
+    /// Whether the exchange counts towards `UpstreamCluster.Limits.maxRetries`.
     var isRetrying = false
     var replay: ByteBuffer?
     /// The deadline for the response to begin, and afterwards for its next progress.
     var deadline = NIODeadline.distantFuture
     /// The end of `perTryTimeout`, or of the backoff before a retry.
     var attemptDue = NIODeadline.distantFuture
-    /// When the client has been silent for too long; in the distant future unless a request body is awaited.
+    /// The deadline for the client's next body bytes; in the distant future unless a request body is awaited.
     var bodyDue = NIODeadline.distantFuture
-    /// The timeout from which `deadline` is computed again at each progress.
+    /// The timeout from which `deadline` is recomputed whenever the exchange makes progress.
     var patience: TimeAmount
 
     init(_ request: Request, by forwarding: Forwarding, to pool: UpstreamPool) {

@@ -7,7 +7,7 @@ struct ExchangeState: Hashable {
         case sending
         /// The response head has been sent to the client, so no retry is possible. Leads to `finished`.
         case responding
-        /// Answered, rejected or abandoned. This phase is final, and ignores further events.
+        /// The request got its response, failed or was abandoned. This phase is final, and ignores further events.
         case finished
     }
 
@@ -17,7 +17,7 @@ struct ExchangeState: Hashable {
         case notConnected
         /// It ended before the head of a response was complete. The instance may have acted.
         case closedBeforeResponse
-        /// It ended within a body, or carried something else than HTTP.
+        /// It ended in the middle of a body, or carried something other than HTTP.
         case broken
     }
 
@@ -32,7 +32,7 @@ struct ExchangeState: Hashable {
         case truncate
     }
 
-    /// The failures that the gateway answers with a local reply.
+    /// The failures for which the client gets a local reply.
     enum Failure: Hashable {
         /// No instance is registered or reachable, so none has received the request.
         case unavailable
@@ -63,7 +63,7 @@ struct ExchangeState: Hashable {
     private(set) var mayHaveActed = false
     let isRepeatable: Bool
     let maxAttempts: Int
-    /// False if only the route permits retries, which then happen only for the reasons that it lists.
+    /// Whether the request itself is idempotent. If not, it is retried only for the reasons that the route lists.
     var isIdempotent = true
     var retriesConnects = true
     var retriesResets = true
@@ -137,7 +137,7 @@ struct ExchangeState: Hashable {
             guard attempts < maxAttempts, retriesConnects else { return nowhereToGo() }
             return .retry
         case (.sending, .notConnected):
-            return .ignore  // it was connected, so this is about an attempt before
+            return .ignore  // This attempt is connected, so the event belongs to an earlier one.
         case (.sending, .closedBeforeResponse):
             mayHaveActed = true
             guard isSafeToRepeat else { return fail(.connectionLost) }

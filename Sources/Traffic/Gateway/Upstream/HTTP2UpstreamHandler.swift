@@ -4,7 +4,7 @@ import NIOCore
 
 /// An HTTP/2 connection to an instance, shared by many exchanges.
 final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
-    /// Further exchanges get another connection.
+    /// The maximum number of streams. Further exchanges get another connection.
     static let maxStreams = 100
 
     let pool: UpstreamPool
@@ -13,7 +13,7 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
     private var requests = 0
     private var awaitsSettings = true
     private var alarm = Alarm()
-    /// Nil while a stream is open.
+    /// The time at which the connection became idle; nil while a stream is open.
     private(set) var idleSince: NIODeadline? = .now()
 
     init(_ endpoint: Endpoint, pool: UpstreamPool, channel: any Channel) {
@@ -86,7 +86,7 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
         let waiting = endpoint.awaitingHTTP2.take() ?? []
         guard isUsable else {
             closeWhenWritten()
-            // If the client chose HTTP/2, blaming the instance would let it eject those that only speak HTTP/1.1.
+            // Blame the instance only if it should speak HTTP/2, or clients could eject HTTP/1.1-only instances.
             let isExpected = pool.plan.version == .http2 || endpoint.isMultiplexed
             for exchange in waiting { exchange.notConnected(blamesInstance: isExpected) }
             return

@@ -52,7 +52,7 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
         if let id { connection.end(id, last: nil, trailers: trailers) }
     }
 
-    /// The connection writes at the end of the event loop's iteration.
+    /// Does nothing, because the connection writes at the end of the event loop's iteration.
     func flush() {}
 
     func resumeReading() {

@@ -16,7 +16,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         case closed
     }
 
-    /// A service may send this many interim responses before the real one.
+    /// The maximum number of interim (1xx) responses before the final one.
     static let maxInterim = 16
 
     let endpoint: Endpoint
@@ -41,7 +41,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     private var requestIsChunked = false
     private var offersUpgrade = false
     private var isTunnel = false
-    /// Whether the instance of a TCP route has shut its half, while the client may still send.
+    /// Whether the instance of a TCP route has half-closed the connection, while the client may still send.
     private var inputIsShut: Bool = false
     private var interims = 0
     private var failed = false
@@ -68,7 +68,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
             output?.appendHead { request.head.write(to: &$0, facts) }
             return
         }
-        // The instance need not speak HTTP, so the gateway answers for it.
+        // The instance need not speak HTTP, so the gateway generates the response to CONNECT.
         isTunnel = true
         if request.peer.isTCP { try? context?.channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true) }
         inbound = ByteBuffer(staticString: "HTTP/1.1 200 OK\r\n\r\n")
@@ -116,13 +116,13 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         exchange = nil
         guard phase != .closed else { return }
         phase = .closed
-        // Flush the last bytes of a client that has left, such as the close frame of a WebSocket.
+        // Flush the last bytes of a client that has disconnected, such as the close frame of a WebSocket.
         if hasBatch { flushNow() }
         if inputIsShut { closeAfterWrites() } else { context?.channel.closeWithoutWaiting() }
         pool.connectionClosed()
     }
 
-    /// The client's last bytes may still be waiting for a slow instance.
+    /// Closes once the client's last bytes have reached a slow instance, or after the stall timeout.
     private func closeAfterWrites() {
         guard let context else { return }
         let channel = context.channel
@@ -175,7 +175,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        // Only a TCP route asks for this event.
+        // Only a TCP route enables half-closure, and so receives this event.
         guard event as? ChannelEvent == .inputClosed else { return }
         inputIsShut = true
         (exchange?.request.downstream as? ClientHandler)?.shutOutput()

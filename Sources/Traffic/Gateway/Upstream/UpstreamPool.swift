@@ -7,7 +7,7 @@ import NIOCore
 
 /// The connections of one event loop to the instances of an `UpstreamCluster`, within its limits.
 final class UpstreamPool {
-    /// For a plan without `maxPendingRequests`.
+    /// The default for a cluster without `maxPendingRequests`.
     static let maxPending = 1024
 
     let plan: UpstreamCluster
@@ -18,7 +18,7 @@ final class UpstreamPool {
     var tls: UpstreamTLS.Contexts?
     /// The number of `Forwarding`s that use this pool. The worker removes a pool without any.
     var users = 0
-    /// Whether the configuration that was prepared last leads here. Requests of an older one may keep `users` above 0.
+    /// Whether the latest prepared configuration uses this pool. Requests of an older one may keep `users` above 0.
     var isRouted: Bool = false
     /// The reason why the latest connection attempt failed, for the log.
     var connectError: String?
@@ -77,7 +77,7 @@ final class UpstreamPool {
         pending.append(exchange)
     }
 
-    /// The exchange has ended while it waited for a link.
+    /// Removes an exchange that ended while it waited for a connection.
     func forget(_ exchange: Exchange) {
         pending.removeAll { $0 === exchange }
         exchange.endpoint?.awaitingHTTP2?.removeAll { $0 === exchange }

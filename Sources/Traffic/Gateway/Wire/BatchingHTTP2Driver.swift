@@ -12,7 +12,7 @@ class BatchingHTTP2Driver: HTTP2Driver, BatchWriter {
         super.init(role: role, configuration: configuration, channel: channel)
     }
 
-    /// Call before sending on `http2`.
+    /// Schedules a write for this event loop iteration. Call it before sending on `http2`.
     final func willSend() {
         guard !hasBatch else { return }
         hasBatch = true

@@ -16,7 +16,7 @@ extension Channel {
 }
 
 extension ChannelHandlerContext {
-    /// Closes when all is written. With its input shut, the channel would close immediately and drop the rest.
+    /// Closes after all writes. A plain close of a channel whose input is shut would drop the unwritten bytes.
     func closeAfterWrites(mode: CloseMode) {
         afterWrites { self.close(mode: mode, promise: nil) }
     }

@@ -11,7 +11,7 @@ import NIOCore
 
 /// A handler whose input a `ReadBatch` may read.
 protocol BatchReader: AnyObject {
-    /// Whether it asks for more input.
+    /// Whether the handler accepts more input.
     var takesInput: Bool { get }
 }
 
@@ -97,7 +97,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         batch.reads?.add(self)
     }
 
-    /// Call it before the channel closes, if a copy of its descriptor stays open.
+    /// Unregisters the socket. Call this before the channel closes, if a copy of its descriptor stays open.
     func leaveReadBatch() {
         if isInReadBatch { batch.reads?.unregister(self) }
     }
@@ -116,7 +116,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         input.writeWithUnsafeMutableBytes(minimumWritableBytes: max(size, Self.inputBytes.lowerBound)) {
             [descriptor] room in
             let count = recv(descriptor, room.baseAddress, room.count, 0)
-            // The kernel reports an error only once, so the channel would take a reset for a clean end.
+            // Keep the error: the kernel reports it only once, so the channel would mistake a reset for a clean end.
             if count < 0, errno != EAGAIN, errno != EINTR { readError = errno }
             return max(0, count)
         }
@@ -150,7 +150,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         if promise == nil, unwrapOutboundIn(data).withUnsafeReadableBytes(append) { return }
         mayBeQueued = true
         guard !waiting.isEmpty else { return context.write(data, promise: promise) }
-        // Join them, because a write may re-enter, and bytes written then must follow both parts.
+        // Write the waiting and the new bytes together, so that a re-entrant write cannot come between them.
         var joined = ByteBuffer(bytes: batch.bytes(in: waiting))
         joined.writeImmutableBuffer(unwrapOutboundIn(data))
         waiting = 0..<0

@@ -88,8 +88,8 @@ extension HTTP2Headers {
         name.withUTF8Buffer { append(name: UnsafeRawBufferPointer($0), value: value, indexing: indexing) }
     }
 
-    /// Adds valid field lines, whose names it turns to lower case in place.
-    /// - Parameter indexing: for a name; nil leaves the field out.
+    /// Adds the fields of valid HTTP/1.1 header lines. Their names are converted to lower case in `lines` too.
+    /// - Parameter indexing: returns the HPACK indexing for a field name, or nil to omit the field.
     mutating func append(lines: inout ByteBuffer, indexing: (UnsafeRawBufferPointer) -> Indexing?) {
         lines.withUnsafeMutableReadableBytes { text in
             let bytes = UnsafeRawBufferPointer(text)

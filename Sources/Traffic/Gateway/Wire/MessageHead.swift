@@ -24,7 +24,7 @@ extension MessageHead {
         return values.count > 1 ? values.joined(separator: ", ") : values.first
     }
 
-    /// Says that the body is chunked, and which trailers it has.
+    /// Writes `Transfer-Encoding: chunked`, and the `Trailer` headers.
     func announceChunks(to out: inout HeadWriter) {
         out.writeStaticString("transfer-encoding: chunked\r\n")
         for names in values(of: "trailer") { out.writeLine("trailer: ", names) }
@@ -32,10 +32,10 @@ extension MessageHead {
 }
 
 extension Field {
-    /// With its CR LF.
+    /// The span of the whole line, including its CR LF.
     var line: Span { Span(Int(name.start), Int(end)) }
 
-    /// Whether it is an end-to-end field that was marked hop-by-hop, as by `Connection`.
+    /// Returns whether this is an end-to-end field that was marked as hop-by-hop, for example by `Connection`.
     func isNominated(in bytes: UnsafeRawBufferPointer) -> Bool {
         kind == .hopByHop && FieldKind(bytes[name]) != .hopByHop
     }
@@ -61,7 +61,7 @@ extension ByteBuffer {
         writeStaticString("\r\n")
     }
 
-    /// Adds what a channel has read, without copying if nothing is left over.
+    /// Appends the bytes that a channel has read, without copying if this buffer has no unread bytes.
     mutating func appendInput(_ bytes: ByteBuffer) {
         guard readableBytes > 0 else { return self = bytes }
         if readerIndex > readableBytes { discardReadBytes() }

@@ -19,7 +19,7 @@
 
         let epoll: CInt
         private let events: UnsafeMutablePointer<epoll_event> = .allocate(capacity: maxSockets)
-        /// By descriptor.
+        /// The registered sockets, indexed by descriptor.
         private var sockets: [DirectSocket?] = []
         private var received: [DirectSocket] = []
 
@@ -46,7 +46,7 @@
             epoll_ctl(epoll, EPOLL_CTL_DEL, socket.descriptor, nil)
         }
 
-        /// Call it when the socket is closed. Its registration ends when all copies of the descriptor are closed too.
+        /// Removes a closed socket. Its epoll registration ends when all copies of the descriptor are closed too.
         func remove(_ socket: DirectSocket) {
             let index = Int(socket.descriptor)
             if index < sockets.count, sockets[index] === socket { sockets[index] = nil }
@@ -54,8 +54,8 @@
 
         /// Reads the sockets that have new input, without waiting, and passes it to their pipelines.
         ///
-        /// - Returns: the number of sockets that had input; 0 also if one has more than was read, which the selector
-        ///   should then see soon.
+        /// - Returns: the number of sockets that had input. It is 0 if any of them has unread input left, so that the
+        ///   caller yields to the selector, which reads the rest.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))

@@ -7,7 +7,7 @@ struct ForwardedFacts {
     var via: String
     /// Whether the client's own `X-Forwarded-*` are kept.
     var trustsForwarded: Bool
-    /// Stands in for a missing or empty `Host`.
+    /// The instance's host and port, which replace a missing or empty `Host`.
     var instanceAuthority: String
     /// Milliseconds until the deadline.
     var timeLeft: Int64?
@@ -17,7 +17,7 @@ struct ForwardedFacts {
     var isHTTP2 = false
     /// The client's certificate, DER in Base64.
     var certificate: String?
-    /// For `X-Forwarded-Client-Cert`.
+    /// The value of `X-Forwarded-Client-Cert`.
     var identity: String?
     /// Whether the client is the sidecar's own service, for which no `X-Forwarded-*` headers are added.
     var isLocal = false

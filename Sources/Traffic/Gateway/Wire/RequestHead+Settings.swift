@@ -2,7 +2,7 @@ import ApusHTTP
 import NIOCore
 
 extension GatewaySettings {
-    /// Passing all settings would copy them for each request.
+    /// The limits that the parser needs. Passing all settings would copy them for each request.
     var headLimits: RequestHead.Limits { (maxTargetBytes, maxHeaderFields) }
 }
 
@@ -14,12 +14,12 @@ extension RequestHead {
         try parse(head, maxTargetBytes: limits.targetBytes, maxFields: limits.fields)
         guard method != .trace else { throw .methodRefused }
         guard wantsWebSocket || method == .connect else { return noteUpgrade() }
-        // Readers could disagree about where the body ends and the tunnel begins.
+        // With a body, the gateway and the service could disagree about where it ends and the tunnel begins.
         guard body == .none, !wantsWebSocket || method == .get else { throw .upgradeRefused }
         if method == .connect { body = .untilClose }
     }
 
-    /// False for gRPC-Web, which is ordinary HTTP.
+    /// Whether this is a gRPC request. gRPC-Web does not count, since it is ordinary HTTP.
     var isGRPC: Bool {
         method == .post
             && withValue(of: "content-type") { type in

@@ -21,7 +21,7 @@ extension RequestHead {
 
     mutating func noteUpgrade() {
         guard fields.contains(where: { $0.kind == .upgrade }), !isHTTP10, method != .connect else { return }
-        // Without the connection option it is no offer (RFC 9110, 7.8).
+        // `Upgrade` counts only together with `Connection: upgrade` (RFC 9110, 7.8).
         wantsUpgrade = elements(of: .connection).contains { $0.lowercased() == "upgrade" } && !upgradeOffers.isEmpty
     }
 
@@ -33,7 +33,7 @@ extension RequestHead {
 }
 
 extension MessageHead {
-    /// Some peers accept only the lower-case spelling of `websocket`.
+    /// The protocols in `Upgrade`. `websocket` is put in lower case, since some peers accept no other spelling.
     var upgradeProtocols: [String] { elements(of: .upgrade).map { $0.lowercased() == "websocket" ? "websocket" : $0 } }
 
     fileprivate func elements(of kind: FieldKind) -> [String] {

@@ -1,7 +1,7 @@
 import ApusHTTP
 import NIOCore
 
-/// Reads the responses of services that bend the syntax of HTTP/1.1.
+/// Repairs the responses of services that deviate from the syntax of HTTP/1.1.
 ///
 /// A head is rewritten and must then pass the strict parser, so a client only ever sees valid HTTP. Headers that frame
 /// the body are not repaired, and the connection is not reused, so no byte can end up in another response.

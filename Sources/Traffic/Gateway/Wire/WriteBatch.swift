@@ -29,7 +29,7 @@ final class WriteBatch {
 
     deinit { storage.deallocate() }
 
-    /// Keeps `bytes` behind those in `earlier`, until all writers have been called.
+    /// Stores `bytes` directly after those in `earlier`. They stay valid until all writers have been called.
     ///
     /// - Returns: the position of both together; nil if there is no room.
     func store(_ bytes: UnsafeRawBufferPointer, after earlier: Range<Int>) -> Range<Int>? {
@@ -70,7 +70,7 @@ final class WriteBatch {
     }
 
     private func write() {
-        // Writers may add others.
+        // Iterate by index, because a writer may add more writers.
         var index = 0
         while index < writers.count {
             writers[index].writeBatch()

@@ -12,7 +12,7 @@ public import ApusTraffic
 public struct ExternalAuthorization: Hashable, Sendable {
     /// How the service is asked. The gateway throws `GatewayError` for invalid values when it starts or is updated.
     public var check: ExternalCheck
-    /// Nil if the service cannot be referred to, so that every check fails.
+    /// The authorization service. It is nil if the reference to it is invalid, and every check then fails.
     let cluster: UpstreamCluster?
 
     /// - Parameters:

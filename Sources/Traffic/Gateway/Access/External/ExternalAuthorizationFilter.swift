@@ -59,7 +59,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
             }.map { ExternalCheck.Header(name: head.text($0.name).lowercased(), value: head.text($0.value)) }
         }
         var headers = fields(of: request.head, trustsForwarded: request.trustsForwarded)
-        // A header that the service both reads and sets has been removed from the request by now.
+        // An earlier filter removed the headers that the authorization service sets, but it may read them too.
         if let received = request.received {
             headers += fields(of: received, trustsForwarded: false).filter {
                 check.reserves($0.name) && request.header($0.name) == nil
@@ -90,7 +90,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
 }
 
 extension Request {
-    /// The client's address, unless every peer is trusted, so that any client could name another.
+    /// The client's address. If every peer is trusted, any client could forge that, so the peer's address is used.
     var provenClientAddress: String { forwarded?.isListed == true ? clientAddress : peer.address }
 }
 

@@ -4,7 +4,7 @@ import ApusJSON
 
 /// Istio's `AuthorizationPolicy`s that apply to the listeners of a gateway.
 package struct ListenerPolicies: Sendable {
-    /// By the name of the listener.
+    /// The authorizer of each listener, by listener name.
     package var authorizers: [String: Authorizer] = [:]
     /// The providers of the `CUSTOM` policies, by name.
     package var providers: [String: ExternalAuthorization] = [:]
@@ -32,7 +32,7 @@ package struct ListenerPolicies: Sendable {
 
 private struct PolicyFilter: RequestFilter {
     let authorizers: [String: Authorizer]
-    /// Nil applies `DENY` and `ALLOW`.
+    /// The `CUSTOM` provider that this filter calls. With nil, the filter applies the `DENY` and `ALLOW` policies.
     let provider: (name: String, filter: ExternalAuthorizationFilter)?
 
     func inspect(_ request: Request) -> Verdict {

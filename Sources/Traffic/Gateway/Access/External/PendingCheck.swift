@@ -6,7 +6,7 @@ import Logging
 import NIOCore
 import NIOHTTP1
 
-/// Collects the response of an authorization service, and then resumes the request that it is about.
+/// Collects the response of an authorization service, and then resumes the client's request.
 final class PendingCheck: ExchangeObserver {
     /// The bytes before a gRPC message: a compression flag and the length.
     private static let grpcPrefixBytes: Int = 5
@@ -45,7 +45,7 @@ final class PendingCheck: ExchangeObserver {
         timer.take()?.cancel()
         guard request.downstream != nil else { return }
         if !isComplete { body = nil }
-        // A check can fail before its filter has returned.
+        // Resume asynchronously, because a check can fail before its filter has returned `.later`.
         request.loop.assumeIsolated().execute { self.request.resume(self.verdict()) }
     }
 
@@ -91,13 +91,13 @@ final class PendingCheck: ExchangeObserver {
             "status": "\(sent.status)", "route": "\(request.forwarding?.label ?? "none")",
             "upstream": "\(sent.forwarding?.peer ?? "none")",
         ])
-        // The gateway's own 4xx is about what the client has sent, and so is no reason to fail open.
+        // A 4xx local reply means that the client's request is at fault, which is no reason to fail open.
         let isRejected = response.map { $0.isOwn && (400..<500).contains($0.status) } == true
         return check.failsOpen && !isRejected ? .pass : .answer(reply)
     }
 }
 
-/// Applies the headers that an authorization service has for the client to the response.
+/// Applies an authorization service's header changes to the response that goes to the client.
 private final class ClientHeaderEditor: ExchangeObserver {
     private let changes: [ExternalHeaderChange]
 
@@ -125,7 +125,7 @@ extension Request {
         if !changes.isEmpty { observe(ClientHeaderEditor(changes)) }
     }
 
-    /// Reads the body until it ends or exceeds `limit`, and then shows the request to `filter` again.
+    /// Buffers the body until it ends or exceeds `limit`, and then runs `filter` on the request again.
     func awaitBody(upTo limit: Int, then filter: any RequestFilter) -> Verdict {
         awaitedBodyBytes = limit
         otherGuards.insert(filter, at: 0)

@@ -30,7 +30,7 @@ final class EndpointLocator {
         let weighted: [Bool?] = zip(targets, health).filter { $0.0.instance.weight > 0 }.map(\.1)
         let hasHealthy = weighted.contains(true)
         isFailingOpen = healthScope.check.failsOpen && weighted.allSatisfy { $0 == false }
-        // An endpoint without a result may still be starting, so it is the last resort.
+        // An endpoint without a probe result may still be starting, so it is used only if none is healthy.
         for index in targets.indices { targets[index].isReady = isFailingOpen || health[index] ?? !hasHealthy }
         return targets
     }
@@ -60,7 +60,7 @@ final class EndpointLocator {
 
     private func isNamed(_ instance: ServiceInstance) -> Bool { !plan.isPassthrough && HostPort.isName(instance.host) }
 
-    /// Adds the identity that the endpoint must prove. Returns nil for one that must not be called, or not yet.
+    /// Adds the identity that the endpoint must prove. Returns nil if the endpoint must not be called at present.
     private func identified(_ target: UpstreamTarget) -> UpstreamTarget? {
         guard let tls = worker.settings.mutualTLS else { return plan.meshPeers == nil ? target : nil }
         var identity: String? = target.instance.metadata[MutualTLS.metadataKey]

@@ -5,7 +5,7 @@ import NIOCore
 
 /// The mesh identities in the registry by address, for routes that give an address instead of a service's name.
 final class MeshAddresses: Sendable {
-    /// The index covers the whole registry, so it is not rebuilt at each reload of a pool.
+    /// The lifetime of the index. It covers the whole registry, so rebuilding it at each pool reload costs too much.
     private static let maxAge: TimeAmount = .milliseconds(250)
 
     private struct Index {

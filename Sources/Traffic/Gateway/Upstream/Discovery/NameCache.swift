@@ -8,7 +8,7 @@ import NIOCore
 /// Reading never waits: it starts a lookup in the background when one is due. Pools with names read at least once a
 /// second, so an idle service is kept current too.
 final class NameCache: Sendable {
-    /// The maximum for one name. Further addresses are ignored.
+    /// The maximum number of addresses for one name. Further addresses are ignored.
     static let maxAddresses: Int = 1024
     /// The interval after a failed lookup, unless the regular one is shorter.
     private static let retryInterval: TimeAmount = .seconds(1)
@@ -16,10 +16,10 @@ final class NameCache: Sendable {
     private static let maxIdle: TimeAmount = .seconds(60)
 
     private struct Entry {
-        /// The last good answer, sorted. It is nil until the first lookup has ended.
+        /// The addresses from the last successful lookup, sorted; nil until the first lookup has ended.
         var addresses: [IPAddress]?
         var error: String?
-        /// Nil while a lookup runs, so that there is at most one for each name.
+        /// The end of the last lookup. It is nil while a lookup runs, so that each name has at most one.
         var resolvedAt: NIODeadline?
         var readAt: NIODeadline
     }
@@ -38,7 +38,7 @@ final class NameCache: Sendable {
         self.logger = logger
     }
 
-    /// Returns the last good answer. It is nil during the first lookup, and empty if no lookup has succeeded yet.
+    /// Returns the last known addresses: nil during the first lookup, and empty if no lookup has succeeded yet.
     func addresses(of name: String, settings: GatewaySettings) -> [IPAddress]? {
         let now: NIODeadline = .now()
         let interval = TimeAmount(settings.dnsRefreshInterval)
@@ -73,7 +73,7 @@ final class NameCache: Sendable {
         var found: [IPAddress] = []
         var failure: String?
         do {
-            // Name servers rotate their answers, which must not look like a change.
+            // Sort the addresses, because name servers rotate them, which must not count as a change.
             found = Array(
                 Set(try await resolver.addresses(name)).sorted { $0.bits < $1.bits }.prefix(Self.maxAddresses))
             if found.isEmpty { failure = "the name has no address" }

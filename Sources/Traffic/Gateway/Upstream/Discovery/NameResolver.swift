@@ -16,7 +16,7 @@ package struct NameResolver: Sendable {
     }
 
     private static let maxConcurrentLookups: Int = 16
-    /// A lookup blocks for as long as a name server is silent, so it must not take a thread that reads files.
+    /// The threads for lookups. A lookup blocks while a name server is silent, so file I/O must not share them.
     private static let queue: BlockingQueue = BlockingQueue("apus-dns", count: maxConcurrentLookups)
 
     /// Uses `getaddrinfo`, and with it `/etc/hosts` and the search domains.

@@ -4,9 +4,9 @@ import NIOCore
 
 /// Probes one endpoint at intervals, one probe at a time, and publishes its health in the `HealthTable`.
 final class EndpointMonitor: AlarmTarget {
-    /// It may get another mesh identity, but keeps its location.
+    /// The endpoint to probe. Its mesh identity may change, but its location does not.
     var target: UpstreamTarget
-    /// Opens the connections. A reload replaces it, so that probes use the current certificates.
+    /// The pool that opens the connections. A reload replaces it, so that probes use the current certificates.
     var pool: UpstreamPool
     private(set) var state: HealthState
     private let scope: HealthTable.Scope

@@ -5,7 +5,7 @@ import NIOCore
 
 /// One probe of one endpoint. It has a connection of its own, so that it also shows whether new ones are accepted.
 final class EndpointProbe: AlarmTarget {
-    /// The response is read to its end so that the service sees no reset, but no further than this.
+    /// The maximum number of bytes to read. Up to it, the whole response is read so that the service sees no reset.
     static let maxResponseBytes: Int = 32 << 10
 
     let scope: HealthTable.Scope
@@ -54,7 +54,7 @@ final class EndpointProbe: AlarmTarget {
     func cancel() {
         done = nil
         alarm.cancel()
-        // The handler that reports the result is still in the middle of a read.
+        // Close asynchronously, because the handler that reports the result is still in the middle of a read.
         if let channel = channel.take() { channel.eventLoop.execute { channel.closeWithoutWaiting() } }
     }
 

@@ -10,7 +10,7 @@ final class HTTP2ProbeHandler: HTTP2Driver {
     private static let messagePrefixBytes: Int = 5
 
     private let probe: EndpointProbe
-    /// Nil once it has been sent.
+    /// The request headers; nil once they have been sent.
     private var request: HTTP2Headers?
     /// The gRPC request; nil for a `GET`.
     private let message: ByteBuffer?

@@ -4,7 +4,7 @@ import NIOCore
 
 /// Keeps one `EndpointMonitor` for each endpoint with a health check. A gateway has one, on its first event loop.
 final class HealthChecker: AlarmTarget {
-    /// The interval at which it picks up added and removed endpoints, and updates the gauges.
+    /// The interval at which the checker picks up added and removed endpoints, and updates the gauges.
     private static let syncInterval: TimeAmount = .milliseconds(200)
 
     private struct Key: Hashable {
@@ -27,7 +27,7 @@ final class HealthChecker: AlarmTarget {
         self.worker = worker
     }
 
-    /// Takes over the pools of a new configuration. Endpoints that stay keep their health and their schedule.
+    /// Switches to the pools of a new configuration. Endpoints that remain keep their health and their schedule.
     func follow(_ pools: [UpstreamPool]) {
         self.pools = pools
         // Other event loops may still use the old pools, so their endpoints are removed only at the next sync.
@@ -60,7 +60,7 @@ final class HealthChecker: AlarmTarget {
         updateGauges()
     }
 
-    /// Returns the endpoints that the pools have now.
+    /// Starts a monitor for each new endpoint, and returns all endpoints that the pools have now.
     private func startMonitors() -> Set<Key> {
         var wanted: Set<Key> = []
         for pool in pools {
