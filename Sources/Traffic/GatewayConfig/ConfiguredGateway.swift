@@ -23,7 +23,7 @@ package final class ConfiguredGateway: Service {
     private let source: PolicySource
     private let initial: [PolicyText]
     private let applied: Locked<[PolicyText]>
-    /// Keeps a poll from applying older texts after a reload.
+    /// Serializes updates, so that a poll cannot apply older texts after a reload.
     private let applying: ApusChannels.Semaphore = .init(permits: 1)
     private let threads: Int
     private let read: @Sendable ([PolicyText]) throws -> GatewayConfiguration

@@ -11,14 +11,14 @@ package struct GatewayConfiguration: Sendable {
 
     package private(set) var policy = GatewayPolicy()
     package internal(set) var settings: GatewaySettings
-    /// What is valid, but may not be what the author meant.
+    /// Warnings about settings that are valid, but may not be what the author meant.
     package private(set) var warnings: [String]
-    /// Certificates and keys that cannot be read. The listeners and services that need them wait for them.
+    /// The certificates and keys that cannot be read. Listeners and services that need one wait until it appears.
     package let missingSecrets: [String]
     /// The kind of each object that belongs to another product, such as `Deployment`.
     package private(set) var skippedKinds: [String] = []
 
-    /// Contacts no host.
+    /// Parses and validates the files of a gateway, without using the network.
     ///
     /// - Parameters:
     ///   - hasRegistry: whether the names of services are looked up in a registry instead of DNS.
@@ -60,7 +60,7 @@ package struct GatewayConfiguration: Sendable {
         }
     }
 
-    /// The routes of the mesh as a workload sees them, on each listener of `settings` that has a role.
+    /// Parses the mesh's routes for a sidecar. They apply on each listener of `settings` that has a role.
     ///
     /// - Throws: `PolicyError`.
     package init(_ texts: [PolicyText], sidecar settings: GatewaySettings, namespace: String, labels: [String: String])

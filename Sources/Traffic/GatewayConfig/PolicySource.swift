@@ -3,7 +3,7 @@ package import ApusDocuments
 import NIOPosix
 
 package struct PolicySource: Sendable {
-    /// For the policy's shared rate limits.
+    /// The store for the policy's shared rate limits.
     let store: (any CoordinationStore)?
     /// The state directory of a gateway whose files name none.
     package var stateDirectory: String?

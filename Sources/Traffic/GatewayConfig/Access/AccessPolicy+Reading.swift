@@ -4,7 +4,7 @@ import ApusGateway
 extension RouteOptions {
     /// Reads `access` on top of what is inherited from the top level.
     ///
-    /// - Parameter route: the route's match, which keeps unnamed rate limits apart; empty at the top level.
+    /// - Parameter route: the route's match, which distinguishes unnamed rate limits; empty at the top level.
     mutating func readAccess(_ fields: PolicyFields, route: String) throws {
         guard let node = fields["access"] else { return }
         var policy = access ?? AccessPolicy()
@@ -25,7 +25,7 @@ extension AccessPolicy {
         addresses.deny += try fields["deny"]?.networks() ?? []
         addresses.trustedProxies = try fields["trustedProxies"]?.networks() ?? addresses.trustedProxies
         rateLimits += try fields.list("rateLimit").map { try $0.accessFields { try RateLimit($0, route: route) } }
-        // `NativeReader.readExternal` reads it.
+        // `NativeReader.readExternal` reads this field later.
         fields.ignore("external")
         if try fields["public"]?.choice(["true": true]) == true {
             for key in CredentialRules.keys { try fields.allowOne(of: "public", key) }

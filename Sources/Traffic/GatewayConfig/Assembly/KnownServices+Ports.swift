@@ -6,7 +6,7 @@ import ApusTraffic
 struct BackendTLS {
     /// The name of a port; nil for all.
     let section: String?
-    /// Nil if the policy is invalid. The backend is then not called at all, rather than in plaintext.
+    /// The TLS settings; nil if the policy is invalid. The backend then gets no requests, rather than plaintext.
     let tls: UpstreamTLS?
 }
 
@@ -17,7 +17,7 @@ extension KnownServices {
         return (objects[service]?.ports ?? []).map { ($0.number, $0.name) } + external.map { ($0.number, $0.name) }
     }
 
-    /// A policy for the port precedes one for the whole service. If the ports have no known names, any policy applies.
+    /// Returns the port's policy, or else that of the whole service. If no port names are known, any policy applies.
     func backendTLS(of service: ServiceName, port: Int) -> BackendTLS? {
         let (policies, ports) = (backendTLS[service] ?? [], ports(of: service))
         let name = ports.first { $0.number == port }?.name
@@ -33,7 +33,7 @@ extension PolicyDraft {
         return services.declared.keys.filter { names.contains(String($0.prefix { $0 != ":" })) }.sorted()
     }
 
-    /// Returns whether the files define `Service`s in its namespace, but nothing for this one.
+    /// Returns whether the files define other `Service`s in the service's namespace, but not this service.
     func isUndefined(_ service: ServiceName) -> Bool {
         services.objects[service] == nil && service.namespace != nil
             && services.objects.values.contains { $0.namespace == service.namespace }

@@ -1,12 +1,12 @@
 import ApusDocuments
 import ApusTraffic
 
-/// What the files say about the services behind the gateway.
+/// The services behind the gateway, as the policy files describe them.
 struct KnownServices {
     var hasRegistry = false
-    /// From `services`.
+    /// The clusters that `services` declares, by name.
     var declared: [String: UpstreamCluster] = [:]
-    /// From the entries of `services` that have no endpoints.
+    /// The health checks of the entries in `services` that have no endpoints.
     var healthChecks: [String: UpstreamHealthCheck] = [:]
     var unusedHealthChecks: [(name: String, node: PolicyNode)] = []
     var entries: [ServiceEntry] = []
@@ -14,7 +14,7 @@ struct KnownServices {
     var objects: [ServiceName: KubernetesService] = [:]
     /// The documents of `EndpointSlice`s.
     var slices: [ServiceName: [PolicyNode]] = [:]
-    /// In order of precedence.
+    /// The `BackendTLSPolicy` targets of each service, in order of precedence.
     var backendTLS: [ServiceName: [BackendTLS]] = [:]
 }
 
@@ -58,7 +58,7 @@ extension PolicyDraft {
         return cluster
     }
 
-    /// From `services`, else a `ServiceEntry`, else an `ExternalName`, else the registry, else DNS.
+    /// Takes the endpoints from the first of: `services`, a `ServiceEntry`, an `ExternalName`, the registry, DNS.
     private func endpoints(
         of service: ServiceName, port: Int, entries: [ServiceEntry], at node: PolicyNode
     ) -> UpstreamCluster {

@@ -4,13 +4,13 @@ import ApusHTTP
 import ApusTraffic
 
 extension ListenerDraft {
-    /// Nil if all connections are handled the same way, so that the server name need not be read.
+    /// The SNI rules; nil if all connections are handled alike, so that the server name need not be read.
     var serverNameTable: ServerNameTable? {
         let isAlike = serverNames.allSatisfy { $0.action == .http(server: 0) }
         return isAlike ? nil : ServerNameTable(serverNames)
     }
 
-    /// Whether it serves HTTP or has a TCP route.
+    /// Whether the listener serves HTTP or has a TCP route.
     var isUsed: Bool { socket.servesHTTP || serverNames.contains(where: \.isTCP) }
 
     /// Assigns server names to an HTTPS server, or reserves them for the TCP routes of a server.
@@ -21,7 +21,7 @@ extension ListenerDraft {
         serverNames += hosts.map { ServerNameTable.Rule($0, action) }
     }
 
-    /// - Returns: a warning if an earlier rule takes all of its connections.
+    /// Adds a rule. Returns a warning if an earlier rule takes all of its connections.
     mutating func add(_ rule: ServerNameTable.Rule) -> String? {
         let earlier = serverNames.first { $0.host == rule.host && $0.scope == rule.scope && $0.action != .reject }
         guard let earlier else {

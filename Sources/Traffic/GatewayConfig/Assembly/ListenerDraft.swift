@@ -8,7 +8,7 @@ struct HostClaim {
     enum Order {
         /// Istio: the first match wins, and less specific hosts are not consulted.
         case asWritten
-        /// The Gateway API and our own format; rules of less specific hosts follow.
+        /// The Gateway API and the native format: most specific first, followed by the rules of less specific hosts.
         case bySpecificity
         /// After all other rules: the default route of a service.
         case last
@@ -23,12 +23,12 @@ struct HostClaim {
 
 /// One socket, which several servers and listeners of `Gateway`s can share.
 struct ListenerDraft {
-    /// A bound is needed because the rules of a wildcard are repeated for every host that it covers.
+    /// The maximum number of rules. A limit is needed because a wildcard's rules are repeated for each host it covers.
     private static let maxRules = 100_000
 
     var socket: GatewayListener
     var claims: [HostClaim] = []
-    /// The title of the `Gateway` that opened it.
+    /// The title of the first `Gateway` that uses the socket.
     var owner: String?
     /// The mode and the source location of the first server of a `Gateway`.
     var first: (mode: ServerMode, node: PolicyNode)?
@@ -69,7 +69,7 @@ struct ListenerDraft {
         return RuleTable(rules)
     }
 
-    /// The catch-all rule of one `VirtualService` must not hide the rules of the next.
+    /// Merges the rules with the catch-alls last, so that one `VirtualService` does not hide the rules of the next.
     private static func merged(_ claims: [HostClaim]) -> [RuleTable.Rule] {
         let isSpecific = { (rule: RuleTable.Rule) in rule.match != RequestMatch() }
         return claims.flatMap { $0.rules.prefix(while: isSpecific) }
@@ -107,7 +107,7 @@ extension PolicyDraft {
 
     /// Returns the certificate in a `Secret`, or those that ACME provides in its place.
     ///
-    /// - Parameter namesDecide: whether it is served for the names in the certificate instead of for `hosts`.
+    /// - Parameter namesDecide: whether the certificate is served for the names that it contains instead of `hosts`.
     func certificates(
         _ name: String, in namespace: String, hosts: [HostPattern], namesDecide: Bool = false, at node: PolicyNode
     ) throws -> [ServerTLS.Certificate] {

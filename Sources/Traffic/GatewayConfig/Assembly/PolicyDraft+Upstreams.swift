@@ -7,7 +7,7 @@ extension PolicyDraft {
     /// Whether the gateway has a workload identity.
     var isInMesh: Bool { isSidecar || site.settings.mutualTLS != nil }
 
-    /// Reads an entry of `services`. One with nothing but a health check leaves the endpoints to a `ServiceEntry`, the
+    /// Reads an entry of `services`. If it has only a health check, the endpoints come from a `ServiceEntry`, the
     /// registry or DNS.
     func readService(_ node: PolicyNode, name: String) throws {
         let fields: PolicyFields? = try? PolicyFields(node)

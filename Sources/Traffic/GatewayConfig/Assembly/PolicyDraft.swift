@@ -7,21 +7,21 @@ import Foundation
 final class PolicyDraft {
     let environment: PolicyEnvironment = PolicyEnvironment()
     var site = SiteSettings()
-    /// A sidecar opens no `Gateway`, and has its identity from the mesh instead of from files.
+    /// Whether this configures a sidecar, which opens no `Gateway` and gets its identity from the mesh, not from files.
     var isSidecar = false
     var services = KnownServices()
     var security: IstioSecurityReader = IstioSecurityReader(nil)
     var listeners: [ListenerDraft] = []
     /// The listeners of `listen`, then those of `tcp`.
     var ownListeners: [ListenerDraft] = []
-    /// For the listeners of `listen`: routes that name no `Gateway`.
+    /// The routes that name no `Gateway`. The listeners of `listen` serve them.
     var defaultClaims: [HostClaim] = []
-    /// The `Gateway` for which the default listener stands in.
+    /// The `Gateway` that is missing from the files, and whose routes the default listener serves instead.
     var absentGateway: String?
     var bindings: [RouteBinding] = []
-    /// The kind of each object that is not read.
+    /// The kind of each object that was skipped.
     var skipped: [String] = []
-    /// The indices of the routes that no file spells out.
+    /// The indices of the routes that were generated instead of read from a file.
     private(set) var implicitRoutes: Set<Int> = []
     private(set) var routes: [GatewayPolicy.Route] = []
     private(set) var warnings: [String] = []
@@ -97,7 +97,7 @@ final class PolicyDraft {
 
     func warn(_ node: PolicyNode, _ message: String) { warnings += node.error(message).problems }
 
-    /// Returns a path that never holds a certificate, so that an invalid reference behaves like a missing file.
+    /// Records a problem, and returns a path without a certificate, so that a bad reference acts like a missing file.
     func unusableFile(because problem: String, at node: PolicyNode) -> String {
         missingSecrets += node.error("\(problem), so what needs it is unavailable").problems
         return "/dev/null"

@@ -1,4 +1,4 @@
-/// What a listener of the Gateway API, or a server of Istio, does with its connections.
+/// The way in which a Gateway API listener or an Istio server handles its connections.
 enum ServerMode {
     case http, https, tcp, passthrough, terminate
 

@@ -25,7 +25,7 @@ struct ServiceName: Hashable {
     /// The path of the SPIFFE ID that a service of the cluster has by default; nil for other hosts.
     var meshIdentity: String? { namespace.map { "/ns/\($0)/sa/\(full.prefix { $0 != "." })" } }
 
-    /// The names by which a client in `namespace` knows it, the shortest first.
+    /// Returns the names by which a client in `namespace` can address the service, shortest first.
     func aliases(from namespace: String) -> [String] {
         let parts = full.dropLast(Self.suffix.count).split(separator: ".").map(String.init)
         guard full.hasSuffix(Self.suffix), parts.count == 2, parts[0] != "*" else { return [full] }

@@ -5,7 +5,7 @@ import ApusTraffic
 /// The routes of an object that a listener has accepted, and the hosts that it asks for.
 struct RouteBinding {
     let routes: Range<Int>
-    /// Each with all its spellings.
+    /// The hosts, each with the patterns of all its aliases.
     let hosts: [(node: PolicyNode, patterns: [HostPattern])]
 }
 

@@ -19,7 +19,7 @@ extension GatewayAPIReader {
     func admits(_ listener: PolicyNode, of owner: KubernetesObject, gateway: String) -> Bool {
         guard let name = listener.text(at: "protocol") else { return true }
         guard let transport = Self.transports[name] else {
-            // A typo must become an error in the reader, so that a reload does not close a port that is in use.
+            // Pass a likely typo on to the reader, which fails: skipping it would close a port that is in use.
             guard EditDistance.nearest(to: name, among: Self.transports.keys.sorted()) == nil else { return true }
             draft.warn(listener, "not opened: the protocol \(name.debugDescription) is not supported")
             return false

@@ -23,7 +23,7 @@ extension GatewayAPIReader {
         }
     }
 
-    /// Nil if the reference to the CA certificate is invalid.
+    /// Reads `validation`. Returns nil if the reference to the CA certificate is invalid.
     private func validation(_ fields: PolicyFields, of object: KubernetesObject) throws -> UpstreamTLS? {
         var tls = UpstreamTLS(serverName: try fields.require("hostname").hostName())
         tls.subjectAltNames = try fields.list("subjectAltNames").map { node in

@@ -4,7 +4,7 @@ import ApusTraffic
 
 extension GatewayAPIReader {
     func readGateway(_ object: KubernetesObject, _ spec: PolicyFields) throws {
-        // These concern the deployment.
+        // These fields concern only the deployment of the gateway in Kubernetes.
         spec.ignore("gatewayClassName", "infrastructure")
         var parent = Parent(gateway: object.title)
         if let node = spec["addresses"] {
@@ -103,7 +103,7 @@ extension GatewayAPIReader {
     {
         try fields["mode"]?.choice(["Terminate": ()])
         let secrets = try fields.require("certificateRefs").list().map { try secret($0, of: owner) }
-        // With several certificates, the names in them select one.
+        // With several certificates, the server name selects one by the names that they contain.
         return ServerTLS(
             certificates: try secrets.flatMap {
                 try draft.certificates(

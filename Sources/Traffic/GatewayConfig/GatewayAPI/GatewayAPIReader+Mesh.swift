@@ -6,7 +6,7 @@ import ApusTraffic
 extension GatewayAPIReader {
     struct ServiceRoute {
         let service: ServiceName
-        /// Nil for all.
+        /// The port that the route applies to; nil for all ports.
         let port: Int?
         let rules: [RuleTable.Rule]
         /// Whether the route is in the namespace of the clients instead of that of the service.
@@ -19,7 +19,7 @@ extension GatewayAPIReader {
     ) throws {
         let isConsumer = target.namespace != route.namespace
         var reader = RouteRuleReader(draft: draft, owner: route, grants: grants, identity: nil)
-        // A consumer route only changes calls that its namespace could make anyway.
+        // A consumer route needs no `ReferenceGrant`: it only changes calls that its namespace could make anyway.
         if isConsumer { reader.openNamespace = target.namespace }
         let rules = try reader.rules(spec)
         guard !isConsumer || route.namespace == draft.site.namespace else {

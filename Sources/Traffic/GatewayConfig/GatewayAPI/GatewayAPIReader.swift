@@ -10,7 +10,7 @@ final class GatewayAPIReader {
         let port: Int
         let hostname: HostPattern
         var namespaces: NamespaceRule
-        /// Empty for all kinds of routes.
+        /// The kinds of routes that may attach; empty allows all.
         var kinds: [String] = []
         var mode: ServerMode = .http
     }
@@ -24,10 +24,10 @@ final class GatewayAPIReader {
     struct Parent {
         /// The title of the `Gateway`, also for its `ListenerSet`s.
         var gateway = ""
-        /// Each with its index in the draft.
+        /// The listeners, each with its index in `PolicyDraft.listeners`.
         var listeners: [(rules: Listener, index: Int)] = []
         var listenerSets = NamespaceRule.nobody
-        /// By port; under nil for all other ports.
+        /// The rules for client certificates, by port. The key nil is for all other ports.
         var clientCertificates: [Int?: ServerTLS.ClientCertificates] = [:]
         var identity: ClientIdentity?
 

@@ -1,6 +1,6 @@
 import ApusDocuments
 
-/// `group`, `kind`, `namespace` and `name`, as one object refers to another.
+/// A reference from one object to another, by `group`, `kind`, `namespace` and `name`.
 struct ObjectReference {
     let node: PolicyNode
     let kind: String
@@ -8,7 +8,7 @@ struct ObjectReference {
     let name: String
     private let group: String
 
-    /// - Parameter kinds: those that are supported; the first is the default.
+    /// - Parameter kinds: the supported kinds; the first is the default.
     init(_ fields: PolicyFields, from owner: KubernetesObject, kinds: String...) throws {
         node = fields.node
         group = try fields["group"]?.string() ?? ""

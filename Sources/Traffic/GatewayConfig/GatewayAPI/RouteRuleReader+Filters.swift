@@ -3,7 +3,7 @@ import ApusGateway
 import ApusTraffic
 
 extension RouteRuleReader {
-    /// Named after the field that holds its settings.
+    /// The types of filter. Each case is named after the field that holds the filter's settings.
     private enum Filter: String {
         case requestHeaderModifier, responseHeaderModifier, requestRedirect, urlRewrite, requestMirror, cors
         case externalAuth
@@ -41,7 +41,7 @@ extension RouteRuleReader {
                 guard var mirror = try mirror(fields) else { return }
                 mirror.destination = index
                 route.traffic.mirrors.append(mirror)
-            // A preflight is answered before a backend is chosen.
+            // A preflight gets its response before a backend is chosen.
             case .cors where isOnly: route.options.cors = try fields.node.locating { try Self.cors(fields) }
             default: throw fields.node.error("not supported for one of several backends; move it to the rule")
             }

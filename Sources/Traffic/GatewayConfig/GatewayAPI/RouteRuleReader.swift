@@ -65,7 +65,7 @@ struct RouteRuleReader {
         try ObjectReference(fields, from: owner, kinds: "Service", "ServiceImport", "Hostname")
     }
 
-    /// Nil if the reference is invalid or not allowed.
+    /// Reads a backend reference. Returns nil if it is invalid or not allowed.
     func backend(_ fields: PolicyFields) throws -> UpstreamCluster? {
         if let node = fields["kind"], try !["Service", "ServiceImport", "Hostname"].contains(node.string()) {
             fields.ignore("group", "name", "namespace", "port")
@@ -134,7 +134,7 @@ struct RouteRuleReader {
         } else if let service = try service?.token().trimmingPrefix(".") {
             match.path = try method.map { .exact("/\(service)/\(try $0.token())") } ?? .segments("/\(service)")
         } else if let method {
-            // As a condition, it ranks below every match that names a service.
+            // A method without a service becomes a condition, so that it ranks below every match that names a service.
             match.conditions.append(RequestCondition(.path, .regex(try method.regex("/[^/]+/" + method.token()))))
         }
     }

@@ -11,12 +11,12 @@ struct IstioMatch {
 
     var request = RequestMatch()
     var port: Int?
-    /// These replace the `gateways` of the `VirtualService`.
+    /// The gateways of this match. If there are any, they override those of the `VirtualService`.
     var gateways: [String] = []
     /// Whether `sourceLabels` and `sourceNamespace` fit the gateway.
     var fitsSource = true
 
-    /// `mesh`, or `namespace/name`.
+    /// Reads `gateways`. Each result is `mesh` or `namespace/name`.
     static func gateways(_ fields: PolicyFields, namespace: String) throws -> [String] {
         try (fields["gateways"]?.strings() ?? []).map { text in
             let name = String(text.trimmingPrefix("./"))
@@ -26,7 +26,7 @@ struct IstioMatch {
         }
     }
 
-    /// Combines this match with a delegate's. Returns nil if that names another port or gateway.
+    /// Combines this match with a delegate's. Returns nil if the delegate's names another port or gateway.
     func narrowed(by child: IstioMatch) -> IstioMatch? {
         if let port, let other = child.port, port != other { return nil }
         guard gateways.isEmpty || child.gateways.allSatisfy(gateways.contains) else { return nil }

@@ -8,7 +8,7 @@ final class IstioReader {
 
     /// The name of the secret with the gateway's identity for `ISTIO_MUTUAL`.
     static let meshSecret = "istio"
-    /// A bound is needed because delegation multiplies matches.
+    /// The maximum number of rules. A limit is needed because delegation multiplies matches.
     private static let maxRules = 10_000
 
     private let draft: PolicyDraft
@@ -77,7 +77,7 @@ final class IstioReader {
                 bindToMesh(own, hosts: patterns)
             }
         }
-        // A warning about a gateway explains its hosts and routes too, and TCP and TLS routes have hosts of their own.
+        // Skip the host check after a warning about a gateway, and for TCP and TLS routes, which have their own hosts.
         guard draft.warnings.count == warningCount, spec["tcp"] == nil, spec["tls"] == nil else { return }
         let spellings = hosts.map { $0.aliases(from: draft.site.namespace).map { HostPattern($0) } }
         draft.bindings.append(
@@ -214,7 +214,7 @@ final class IstioReader {
 }
 
 extension RequestMatch {
-    /// The mesh has one listener, so the port of a service is the one in `Host`.
+    /// Limits the match to a port. All mesh routes share one listener, so the port is taken from `Host`.
     func onPort(_ port: Int?) -> Self {
         var match = self
         if let port { match.conditions.append(RequestCondition(.port, .exact("\(port)"))) }

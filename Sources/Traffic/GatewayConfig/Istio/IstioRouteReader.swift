@@ -4,7 +4,7 @@ import ApusPatterns
 import ApusTraffic
 import Foundation
 
-/// Reads what an entry of `http` does. Absent fields leave the route as it is, so a delegate inherits them.
+/// Reads the actions of an entry of `http`. Absent fields leave the route unchanged, so a delegate inherits them.
 struct IstioRouteReader {
     private static let grpcStatuses = [
         "OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND", "ALREADY_EXISTS",

@@ -15,7 +15,7 @@ struct IstioSecurityReader {
 
     init(_ parse: SecurityParser?) { self.parse = parse }
 
-    /// Returns whether the document is for this reader alone.
+    /// Keeps the document if it concerns security. Returns true if no other reader needs it.
     mutating func take(_ document: PolicyNode) throws -> Bool {
         guard parse != nil else { return false }
         let fields = try PolicyFields(document)
@@ -67,7 +67,7 @@ struct IstioSecurityReader {
     {
         func listeners(of owners: [String]) -> [String] {
             let owned = draft.listeners.filter { owners.contains($0.owner ?? "") }.map(\.socket.name)
-            // A port of merged gateways records only its first owner.
+            // A port that merged gateways share records only its first owner, so apply the policy to all listeners.
             return draft.site.mergesGateways ? draft.listeners.map(\.socket.name) : owned
         }
         try spec.allowOne(of: "selector", "targetRef", "targetRefs")

@@ -8,7 +8,7 @@ struct IstioServer {
     let listener: Int
     let mode: ServerMode
     private(set) var redirectsToHTTPS = false
-    /// Each host has the namespace whose routes may use it; `*` for any.
+    /// The hosts, each with the namespace whose routes may use it; `*` allows any namespace.
     let hosts: [(namespace: String, pattern: HostPattern)]
 
     /// Returns nil for `AUTO_PASSTHROUGH`, which would let a client reach any service.

@@ -6,7 +6,7 @@ import ApusTraffic
 struct IstioTCPReader {
     private struct Match {
         var source: IstioMatch = IstioMatch()
-        /// Nil in a `tcp` route.
+        /// The `sniHosts` of a `tls` route; nil in a `tcp` route.
         var serverNames: [HostPattern]?
     }
 
@@ -14,7 +14,7 @@ struct IstioTCPReader {
     let object: KubernetesObject
     let hosts: [HostPattern]
     let gateways: [String]
-    /// By the qualified name of the `Gateway`.
+    /// The servers, by the qualified name of their `Gateway`.
     let servers: [String: [IstioServer]]
 
     func read(_ spec: PolicyFields) throws {

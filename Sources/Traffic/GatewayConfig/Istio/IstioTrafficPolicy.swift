@@ -2,8 +2,8 @@ import ApusDocuments
 import ApusResilience
 import ApusTraffic
 
-/// A `trafficPolicy`. A section of a subset replaces the whole section of the rule, so sections stay apart until a route
-/// names a subset and a port.
+/// A `trafficPolicy`. A subset's section replaces the rule's whole section, so the sections are kept separate until a
+/// route names a subset and a port.
 struct IstioTrafficPolicy {
     private enum Section: String, CaseIterable {
         case connectionPool, outlierDetection, loadBalancer, tls, retryBudget
@@ -35,7 +35,7 @@ struct IstioTrafficPolicy {
     private static func sections(_ fields: PolicyFields) throws -> [Section: PolicyNode] {
         var sections: [Section: PolicyNode] = [:]
         for section in Section.allCases { sections[section] = fields[section.rawValue] }
-        // Errors must show even if no route uses the policy.
+        // Apply the policy to a dummy cluster, so that its errors are reported even if no route uses it.
         var trial = UpstreamCluster(name: "", source: .fixed([]))
         try apply(sections, to: &trial, draft: PolicyDraft())
         return sections

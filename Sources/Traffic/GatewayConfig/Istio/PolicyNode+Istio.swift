@@ -8,7 +8,7 @@ extension PolicyNode {
 
     func portSelector() throws -> Int { try fields { try $0.require("number").port() } }
 
-    /// Nil for 0, which means no limit.
+    /// Reads a limit. Returns nil for 0, which means no limit.
     func limit() throws -> Int? {
         let count = try int(in: 0...Int(UInt32.max))
         return count == 0 ? nil : count
@@ -16,7 +16,7 @@ extension PolicyNode {
 
     func percentValue() throws -> Double { try fields { try $0["value"]?.share() ?? 0 } }
 
-    /// An empty match tests for presence.
+    /// Reads Istio's `StringMatch`. An empty one tests for presence.
     func stringMatch() throws -> TextMatch {
         try fields { fields in
             try fields.allowOne(of: "exact", "prefix", "regex")
@@ -26,7 +26,7 @@ extension PolicyNode {
         }
     }
 
-    /// `set` and `add` as mappings, and `remove` as a list.
+    /// Reads `set` and `add`, which are mappings, and `remove`, which is a list.
     func readHeaderOperations(into changes: inout HeaderChanges, _ syntax: HeaderSyntax) throws {
         try fields { fields in
             for (name, node) in try fields["set"]?.entries() ?? [] { try changes.set(name, to: node, syntax) }

@@ -12,7 +12,7 @@ extension RetryPlan {
 
     init(istio fields: PolicyFields) throws {
         self = .istioDefault
-        // A retry prefers an endpoint that has not been tried, in any zone.
+        // These fields are not needed: a retry always prefers an untried endpoint, in any zone.
         fields.ignore("retryRemoteLocalities", "retryIgnorePreviousHosts")
         maxAttempts = 1 + (try fields["attempts"]?.int(in: 0...Self.maxRetries) ?? 0)
         perTryTimeout = try fields["perTryTimeout"]?.timeout()
@@ -20,7 +20,7 @@ extension RetryPlan {
         if let node = fields["retryOn"] { try readConditions(node) }
     }
 
-    /// Envoy's conditions, and status codes.
+    /// Reads `retryOn`, which lists Envoy's retry conditions and status codes.
     private mutating func readConditions(_ node: PolicyNode) throws {
         (onConnectFailure, grpcStatuses) = (false, [])
         let grpc = ["cancelled": 1, "deadline-exceeded": 4, "resource-exhausted": 8, "internal": 13, "unavailable": 14]

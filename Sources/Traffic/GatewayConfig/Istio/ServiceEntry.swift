@@ -1,7 +1,7 @@
 import ApusDocuments
 import ApusTraffic
 
-/// Hosts outside the registry.
+/// Istio's `ServiceEntry`, which defines hosts outside the registry.
 struct ServiceEntry {
     struct Port {
         let number: Int
@@ -68,7 +68,7 @@ struct ServiceEntry {
 
     var defaultPort: Int? { (ports.first(where: \.isHTTP) ?? ports.first)?.number }
 
-    /// The hosts that lead somewhere without a route. The gateway never connects to a host that only a client names.
+    /// The hosts that are reachable without a route. The gateway never connects to a host that only a client names.
     var reachableHosts: [ServiceName] { hosts.filter { !$0.pattern.isWildcard || !workloads.isEmpty } }
 
     func fill(_ cluster: inout UpstreamCluster, port number: Int, hasRegistry: Bool) {

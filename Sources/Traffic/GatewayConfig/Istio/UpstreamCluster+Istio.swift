@@ -38,7 +38,7 @@ extension UpstreamCluster {
         let any = try fields["consecutive5xxErrors"].map { try $0.limit() ?? .max } ?? (legacy == nil ? 5 : .max)
         ejectsForGatewayErrorsOnly = gateway < any
         let healthy = try fields["minHealthPercent"]?.share() ?? 0
-        // Istio does not compare success rates, which a margin of 1 turns off.
+        // Istio does not eject by success rate. A margin of 1 turns that off here.
         outliers = OutlierConfiguration(
             consecutiveFailures: min(gateway, any), interval: try fields["interval"]?.duration() ?? .seconds(10),
             successRateMargin: 1, baseEjection: try fields["baseEjectionTime"]?.duration() ?? .seconds(30),
@@ -62,7 +62,7 @@ extension UpstreamCluster {
         try fields["localityLbSetting"]?.fields { try readLocality($0, zone: zone) }
     }
 
-    /// Call it after `readOutlierDetection`, whose slow start it sets.
+    /// Reads the warm-up time. Call this after `readOutlierDetection`, because it sets the slow start in `outliers`.
     mutating func readWarmup(_ fields: PolicyFields, draft: PolicyDraft) throws {
         try fields.allowOne(of: "warmup", "warmupDurationSecs")
         let nested = try fields["warmup"]?.fields { warmup in
@@ -80,7 +80,7 @@ extension UpstreamCluster {
             maxEjectedShare: base.maxEjectedShare, slowStart: try node.duration())
     }
 
-    /// The gateway's own locality from narrow to wide, then the region that it fails over to.
+    /// Returns the zones in failover order: the gateway's own locality from narrow to wide, then its failover region.
     private static func failoverZones(_ fields: PolicyFields, zone: String?) throws -> [String] {
         let own = (zone ?? "").split(separator: "/").map(String.init)
         let regions = try fields.list("failover").map { node in
@@ -120,7 +120,7 @@ extension UpstreamCluster {
     }
 
     private static func hashKey(_ fields: PolicyFields) throws -> HashKey {
-        // These tune Envoy's tables; a key keeps its endpoint with any of them.
+        // These fields only tune Envoy's hash tables. Here a key keeps its endpoint regardless of them.
         fields.ignore("ringHash", "maglev", "minimumRingSize")
         try fields.allowOne(of: "httpHeaderName", "httpCookie", "useSourceIp", "httpQueryParameterName")
         if let name = fields["httpHeaderName"] { return try name.string() == ":path" ? .path : .header(name.token()) }

@@ -2,7 +2,7 @@ import ApusDocuments
 import ApusGateway
 import ApusTraffic
 
-/// Reads our own format. Routes are read last, since they can name services of any file.
+/// Reads the native format. Routes are read last, since they can name services of any file.
 struct NativeReader {
     private static let defaultTimeout = Duration.seconds(60)
 

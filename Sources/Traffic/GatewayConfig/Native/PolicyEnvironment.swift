@@ -10,7 +10,7 @@ struct PolicyEnvironment {
 
     func expand(_ document: PolicyNode) throws -> PolicyNode {
         try document.replacingTexts { node, keys in
-            // `HeaderSyntax` reads these, so that a dollar sign from the environment cannot begin a variable.
+            // Leave header values to `HeaderSyntax`, so that a `$` from the environment cannot begin a variable.
             let isHeader =
                 keys.count >= 3 && ["requestHeaders", "responseHeaders"].contains(keys[keys.count - 3])
                 && ["set", "add"].contains(keys[keys.count - 2])

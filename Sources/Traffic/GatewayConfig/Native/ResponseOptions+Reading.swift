@@ -2,7 +2,7 @@ import ApusDocuments
 import ApusGateway
 
 extension ResponseCompression {
-    /// `true`, `false`, or a mapping.
+    /// Reads `compression`, which is `true`, `false` or a mapping.
     static func read(_ node: PolicyNode) throws -> ResponseCompression? {
         var settings = ResponseCompression()
         guard !node.isScalar else { return try node.bool() ? settings : nil }
@@ -16,7 +16,7 @@ extension ResponseCompression {
 }
 
 extension ResponseCache {
-    /// `true`, `false`, or a mapping.
+    /// Reads `cache`, which is `true`, `false` or a mapping.
     static func read(_ node: PolicyNode) throws -> ResponseCache? {
         guard !node.isScalar else { return try node.bool() ? ResponseCache() : nil }
         return try node.fields { fields in

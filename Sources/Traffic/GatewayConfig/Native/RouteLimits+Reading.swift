@@ -16,7 +16,7 @@ extension RouteLimits {
         streamIdleTimeout = try node("streamIdleTimeout")?.timeLimit() ?? streamIdleTimeout
     }
 
-    /// Istio and the Gateway API have no fields for these limits.
+    /// Reads the limits from annotations, because Istio and the Gateway API have no fields for them.
     mutating func read(annotationsOf object: KubernetesObject, draft: PolicyDraft) throws {
         guard let fields = try object.annotations.map({ try PolicyFields($0) }) else { return }
         try read(draft: draft) { name in Self.annotations[name].flatMap { fields[$0] } }
@@ -36,7 +36,7 @@ extension PolicyNode {
 }
 
 extension PolicyDraft {
-    /// In nginx, 0 means no limit.
+    /// Warns about a body limit of 0, which rejects every body here but means no limit in nginx.
     func warnOfZeroBodyLimit(_ node: PolicyNode?) {
         guard let node, (try? node.byteCount()) == 0 else { return }
         warn(node, "0 rejects every request that has a body; write 'unlimited' for no limit")

@@ -5,7 +5,7 @@ import ApusPlacement
 import ApusPrimitives
 import ApusTraffic
 
-/// The top level of our own format, apart from routes and services.
+/// The top level of the native format, apart from routes and services.
 struct SiteSettings {
     static let defaultListener = "default"
 
@@ -15,14 +15,14 @@ struct SiteSettings {
     var bodyRule = MirrorRule.BodyRule.ignored
     var listen: [GatewayListener] = []
     var admin: GatewayListener?
-    /// Where the ports of `Gateway`s listen, unless they are in `ports`.
+    /// The host on which the ports of `Gateway`s listen, unless they are in `ports`.
     var bindHost = "127.0.0.1"
     var ports: [Int: GatewayListener] = [:]
     /// Whether different `Gateway`s may share a port, and with it their routes.
     var mergesGateways = false
     var secretsFolder: String?
     var acme: AutomaticCertificates?
-    /// The gateway as a Kubernetes workload.
+    /// The Kubernetes namespace of the gateway as a workload.
     var namespace = "default"
     var labels: [String: String] = [:]
 

@@ -7,7 +7,7 @@ enum HeaderSyntax {
     case native(PolicyDraft)
     /// Envoy's `%NAME%`. A literal percent sign is `%%`.
     case istio
-    /// The variables of `istio`, as implementations on Envoy have them. Other percent signs are text.
+    /// The same variables as `istio`, as in Envoy-based implementations. Other percent signs are literal.
     case gatewayAPI
 
     func header(named name: String, _ node: PolicyNode) throws -> HeaderChanges.Header {

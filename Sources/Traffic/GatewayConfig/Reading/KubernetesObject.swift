@@ -30,7 +30,7 @@ struct KubernetesObject {
     let created: String?
     let spec: PolicyNode
 
-    /// Nil for any other kind.
+    /// Reads a document. Returns nil if its kind is not one of `Kind`.
     init?(_ document: PolicyNode, defaultNamespace: String) throws {
         let fields = try PolicyFields(document)
         let type = try ForeignObject(fields)

@@ -58,7 +58,7 @@ struct KubernetesService {
         if !listed.isEmpty {
             cluster.source = .fixed(listed)
         } else if isHeadless, let target = port.target {
-            // The name resolves to the pods, and nothing translates the port.
+            // The name of a headless service resolves to its pods, so connect to the target port directly.
             cluster.source = .fixed([.init(host: cluster.name, port: target)])
         }
     }
