@@ -23,7 +23,7 @@ enum AuthorityProtocol {
         /// The signature of `content(for:)`, made with the certificate's key.
         var signature: Data
 
-        /// The prefix prevents the replay of a signature made for another purpose, such as a TLS handshake.
+        /// Returns the bytes to sign. The prefix prevents replaying another signature, such as a TLS handshake's.
         static func content(for signingRequest: Data) -> Data { Data("apus mesh renewal 1\0".utf8) + signingRequest }
     }
 
@@ -31,14 +31,14 @@ enum AuthorityProtocol {
         var chain: [Data]
         var roots: [Data]
         var lifeSeconds: Int64
-        /// By the authority's clock, in seconds since 1970.
+        /// The time of issue by the authority's clock, in seconds since 1970.
         var issuedAt: Int64
     }
 
     /// The response of the `Bundle` method, which requires no proof.
     struct Bundle: Codable, Sendable {
         var roots: [Data]
-        /// By the authority's clock, in seconds since 1970.
+        /// The current time by the authority's clock, in seconds since 1970.
         var now: Int64
     }
 

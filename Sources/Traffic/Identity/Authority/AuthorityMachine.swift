@@ -15,7 +15,7 @@ struct AuthorityMachine {
 
     private var sight: Sight?
 
-    /// Records a read of the store that began at `asked` and completed at `answered`.
+    /// Records a read of the store that began at `started` and ended at `completed`.
     mutating func read(_ trust: Trust, asked: MonotonicTime, answered: MonotonicTime) {
         if let sight, asked < sight.confirmed { return }
         if signing(at: answered) == trust {

@@ -11,7 +11,7 @@ public struct AuthoritySettings: Sendable {
 
     /// The directory that contains `authority.key`.
     public var folder: String
-    /// Creates a missing trust domain with these settings, and its root key in `folder`. If nil, that is an error.
+    /// The settings for creating a missing trust domain, with its root key in `folder`. With nil, `run` throws instead.
     public var creating: TrustSettings?
     /// The address of the TLS listener, or nil for none. Port 0 lets the system choose.
     public var listen: (host: String, port: Int)?

@@ -31,7 +31,7 @@ extension MeshAuthority {
             logger.warning("rejected a certificate request", metadata: ["reason": "\(error)"])
             throw error
         } catch {
-            // No other error is the workload's fault, so it should retry.
+            // Other errors are not the workload's fault, so it should retry.
             outcome = "failed"
             throw IdentityError(.unavailable, "\(error)")
         }

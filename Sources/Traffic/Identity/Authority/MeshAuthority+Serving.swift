@@ -8,7 +8,7 @@ import NIOSSL
 extension MeshAuthority {
     func networkServer() -> GRPCServer? {
         guard let listen = settings.listen else { return nil }
-        // Only the client configuration can be made without a certificate. Ours changes with the intermediate.
+        // Only a client configuration can lack a certificate. The callback adds one, which follows the intermediate.
         var tls = ClientTLS.standard()
         (tls.minimumTLSVersion, tls.certificateVerification, tls.trustRoots) = (.tlsv13, .none, .certificates([]))
         tls.sslContextCallback = { _, promise in promise.succeed(self.lastMaterial?.server ?? .noChanges) }

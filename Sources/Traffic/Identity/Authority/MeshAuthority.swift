@@ -148,7 +148,7 @@ public final class MeshAuthority: Service {
 
     private func readRecord() async throws -> TrustRecord {
         if let found = try await limited({ try await domain.find() }) { return found.record }
-        // Create it only at startup, so that a trust domain that an operator destroyed does not come back.
+        // Create the trust domain only at startup, so that it does not come back after an operator destroyed it.
         guard let trust = settings.creating, lastMaterial == nil else { throw IdentityError.noTrustDomain }
         try await domain.create(trust, folder: settings.folder)
         return try await domain.read().record

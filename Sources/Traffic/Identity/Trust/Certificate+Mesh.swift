@@ -26,7 +26,7 @@ extension Certificate {
         return uris.count == 1 ? try? SPIFFEID(uris[0]) : nil
     }
 
-    /// See `TrustRecord.generations`.
+    /// The revocation generation of the identity when the certificate was issued; see `TrustRecord.generations`.
     var generation: Int? {
         let texts = subject.flatMap { $0 }.compactMap { String($0.value) }
         return texts.first { $0.hasPrefix(Self.generationPrefix) }.flatMap {

@@ -13,7 +13,7 @@ struct Issuer: Sendable {
     let certificate: Certificate
     let key: P256.Signing.PrivateKey
 
-    /// The root's name depends only on its key, so a root recreated from the key verifies what the original signed.
+    /// Creates a root. Its name depends only on the key, so a recreated root verifies what the original signed.
     static func root(of domain: String, key: P256.Signing.PrivateKey, now: Int64) throws -> Issuer {
         let certificate = try sign(
             key.publicKey, named: name("root", key.publicKey), valid: (now - day)...(now + rootSeconds),

@@ -52,7 +52,7 @@ enum VersionedJSON {
         return try encoder.encode(value)
     }
 
-    /// - Parameter place: the source of the bytes, for error messages.
+    /// - Parameter source: where the bytes come from, for error messages.
     static func decode<Value: Decodable>(_ bytes: some Sequence<UInt8>, from place: String) throws(IdentityError)
         -> Value
     {

@@ -6,9 +6,9 @@ import X509
 struct HeldIdentity: Codable, Sendable {
     var version = 1
     let grant: AuthorityProtocol.Grant
-    /// PKCS #8.
+    /// The private key, in PKCS #8.
     let key: Data
-    /// By the workload's clock, in seconds since 1970.
+    /// The time of receipt by the workload's clock, in seconds since 1970.
     let receivedAt: Int64
     /// The `AuthorityClient.origin` of the proof, to detect a restart with a different one.
     let origin: String?

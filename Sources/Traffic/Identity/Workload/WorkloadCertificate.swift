@@ -5,7 +5,7 @@ public struct WorkloadCertificate: Hashable, Sendable, CustomStringConvertible {
     public let id: SPIFFEID
     /// The workload's certificate, then its intermediate.
     public let chain: [[UInt8]]
-    /// PKCS #8.
+    /// The private key, in PKCS #8.
     public let key: [UInt8]
     public let roots: [[UInt8]]
     public let expires: Date
