@@ -2,7 +2,7 @@ public import ApusCoordination
 
 /// Where a workload's policies come from.
 public struct MeshPolicySource: Sendable {
-    /// Nil for the policies of the store.
+    /// The policy files and directories; nil uses the policies in the store.
     let paths: [String]?
     let store: (any CoordinationStore)?
 

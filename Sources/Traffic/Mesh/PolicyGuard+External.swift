@@ -6,7 +6,7 @@ extension PolicyGuard {
     /// the other policies then decide on it with the providers' changes.
     func decide(_ request: MeshRequest, asking gate: ExternalGate, by enforcement: Enforcement) async -> MeshVerdict {
         var grant = gate.removingForged(from: request)
-        // Such a request is rejected below, so no provider is asked.
+        // A plaintext request to a strict port is rejected below, so no provider is asked.
         let lacksTLS: Bool = request.principal == nil && enforcement.peers.strictPolicy(port: request.port) != nil
         let matches: [Authorizer.CustomMatch] =
             lacksTLS ? [] : gate.matches(grant.applied(to: request), trustedProxies: trustedProxies)

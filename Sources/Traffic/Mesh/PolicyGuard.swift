@@ -94,7 +94,7 @@ public final class PolicyGuard: Service {
         await reporter?.reportStop()
     }
 
-    /// - Throws: what `run` throws; `CancellationError`.
+    /// - Throws: the errors of `run`, or `CancellationError`.
     public func waitUntilLoaded() async throws { try await loaded.value }
 
     /// Records the workload's certificate. Call it at startup and after each renewal.
@@ -111,7 +111,7 @@ public final class PolicyGuard: Service {
         state.withLock { $0.enforcement }.map { $0.peers.strictPolicy(port: port) == nil } ?? false
     }
 
-    /// Never waits. Call it once for each request, and once for each connection that does not speak HTTP.
+    /// Decides without waiting. Call it once for each request, and once for each connection that does not speak HTTP.
     public func check(_ request: MeshRequest) -> MeshVerdict {
         let enforcement = state.withLock { $0.enforcement }
         guard let gate = enforcement?.external else { return judge(request, by: enforcement) }
@@ -122,8 +122,8 @@ public final class PolicyGuard: Service {
         return judge(cleaned, by: enforcement).after(grant)
     }
 
-    /// As `check`, but asks external authorization services, verifies tokens, and waits for their issuer's keys if it
-    /// must. Never `.pending`.
+    /// Decides like `check`, but asks external authorization services, verifies tokens, and waits for their issuer's
+    /// keys if necessary. It never returns `.pending`.
     @concurrent
     public func decide(_ request: MeshRequest) async -> MeshVerdict {
         let enforcement = state.withLock { $0.enforcement }
@@ -137,7 +137,7 @@ public final class PolicyGuard: Service {
         return judge(request, by: enforcement, tokens: await enforcement.tokens.verify(http))
     }
 
-    /// Returns the denial of an allowed request by the paths of the RPC method that it calls, or nil if there is none.
+    /// Checks an allowed RPC request against all the paths of its method. Returns the denial, if there is one.
     func denial(of arrived: MeshRequest, calling paths: [CallPath]) async -> MeshVerdict.Denial? {
         guard let enforcement = state.withLock({ $0.enforcement }), let http = arrived.http,
             let sent = http.normalizedPath
@@ -203,7 +203,7 @@ public final class PolicyGuard: Service {
     private func follow() async throws {
         let receive: @Sendable (PolicyNews) -> Void = { self.receive($0) }
         if let paths = source.paths {
-            // It only reports: the follower applies a valid change within a second.
+            // A reload only validates the files. `PolicyFileFollower` applies a valid change within a second.
             let handler = ReloadHandler("mesh policies", isWatched: true) {
                 _ = try MeshDocument.read(PolicyText.read(paths))
             }

@@ -21,7 +21,7 @@ final class DecisionLog: Sendable {
     }
 
     static let window = Duration.seconds(60)
-    /// The limit for each kind of event in one window.
+    /// The maximum number of log lines for each kind of event in one window.
     static let maxLines = 200
     /// The limit for each rule and caller in one window, so that one caller's flood does not hide the others.
     static let maxLinesOfCaller = 20
@@ -60,7 +60,7 @@ final class DecisionLog: Sendable {
             "source": "\(request.sourceAddress)", "port": "\(request.port)",
         ]
         if let http = request.http {
-            // The query may hold a token.
+            // Omit the query, which may hold a token.
             metadata["request"] = "\(Self.shown("\(http.method) \(http.path.prefix { $0 != "?" })"))"
         }
         if omitted > 0 { metadata["lines_omitted"] = "\(omitted)" }

@@ -12,7 +12,7 @@ final class Enforcement: Sendable {
     let external: ExternalGate?
     private let authorizer: Authorizer
     private let noMatch: MeshVerdict.Denial
-    /// One for each rule of the authorizer, so that recording a match needs no lookup by name.
+    /// The ledger's entry for each rule of the authorizer, so that recording a match needs no lookup by name.
     let places: [WorkloadLedger.RulePlace]
 
     /// - Parameter previous: its keys and verified tokens are reused for unchanged rules.
@@ -73,7 +73,7 @@ final class Enforcement: Sendable {
 }
 
 extension MeshRequest.HTTP {
-    /// Nil for a request that Istio rejects with 400.
+    /// The normalized path; nil for a request that Istio rejects with 400.
     var normalizedPath: RequestPath? {
         method.utf8.contains { $0 &- UInt8(ascii: "a") < 26 } ? nil : RequestPath(path)
     }

@@ -2,9 +2,9 @@ import ApusAuthorization
 
 /// The `CUSTOM` policies of a workload, with the providers that they name.
 struct ExternalGate: Sendable {
-    /// By name. A policy whose provider is missing denies the requests that it matches.
+    /// The providers by name. A policy whose provider is missing denies the requests that it matches.
     let providers: [String: ExtensionProvider]
-    /// The names that policies use and no provider has.
+    /// The provider names that policies use, but that are not defined.
     let missing: [String]
     private let authorizer: Authorizer
     private let reserving: [ExternalCheck]
@@ -24,7 +24,7 @@ struct ExternalGate: Sendable {
         !reserving.isEmpty && request.http.map { $0.headerNames == nil } == true
     }
 
-    /// Returns the removal of the headers that only a provider may set. It applies to unchecked requests too.
+    /// Returns changes that remove the headers that only a provider may set. They apply to unchecked requests too.
     func removingForged(from request: MeshRequest) -> ExternalGrant {
         var grant = ExternalGrant()
         guard !reserving.isEmpty, let http = request.http else { return grant }

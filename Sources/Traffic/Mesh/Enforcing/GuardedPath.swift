@@ -35,7 +35,7 @@ struct GuardedPath: Sendable {
         }
     }
 
-    /// Returns the rules for the caller of `facts`: the methods that the policy denies here, and then the others.
+    /// Returns the header's rules for the caller in `facts`: the denied methods of this path, then the allowed ones.
     ///
     /// - Parameter namesMethod: whether the path of the request names the method, as in gRPC.
     func rules(for facts: RequestFacts, namesMethod: Bool, by enforcement: Enforcement) -> [GatewayRulesHeader.Rule] {

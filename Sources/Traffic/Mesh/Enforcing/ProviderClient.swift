@@ -54,7 +54,7 @@ final class ProviderClient: Sendable {
         for entry in connections.withLock({ $0 }) { entry.connection.close() }
     }
 
-    /// Watches the registry only after the first check, so that workloads without checks pay nothing.
+    /// Watches the registry, but only from the first check on, so that workloads without checks have no overhead.
     func run() async throws {
         try await isNeeded.value
         try await directory?.run()
@@ -88,7 +88,7 @@ final class ProviderClient: Sendable {
         var found = directory.instances(of: provider.host)
         let labels = provider.host.split(separator: ".").map(String.init)
         if labels.count <= 2 || labels[2] == "svc" {
-            // A service of the same name in another namespace must not stand in for it.
+            // A service of the same name in another namespace must not be used as the provider.
             let wanted = labels.dropFirst().first ?? provider.namespace ?? namespace
             found = (found.isEmpty ? directory.instances(of: labels[0]) : found).filter {
                 $0.metadata[MutualTLS.metadataKey]?.contains("/ns/\(wanted)/")
@@ -159,7 +159,7 @@ final class ProviderClient: Sendable {
         let client = HTTPClient.make { configuration in
             configuration.httpVersion = .http1Only
             configuration.timeout.connect = connectTimeout
-            // Shorter than the 5 seconds of Node.js, or a check could be sent into a connection that is being closed.
+            // Node.js closes idle connections after 5 seconds. Close earlier, so that no check races with that.
             configuration.connectionPool.idleTimeout = .seconds(4)
             configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = maxConnectionsPerEndpoint
             if let mesh { configuration.http1_1ConnectionDebugInitializer = { mesh.secure($0) } }

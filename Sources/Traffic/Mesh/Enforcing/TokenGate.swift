@@ -13,7 +13,7 @@ struct TokenGate: Sendable {
         var readers: [(location: TokenRule.Location, issuer: TokenIssuer)] = []
     }
 
-    /// The token in one place as each rule reads it; nil for a header without the rule's prefix.
+    /// The token at one location, as each rule reads it. The text is nil if a header lacks the rule's prefix.
     private typealias Presented = (place: TokenRule.Location, readings: [(text: String?, issuer: TokenIssuer)])
 
     private var issuers: [TokenIssuer] = []
@@ -41,7 +41,7 @@ struct TokenGate: Sendable {
             .sorted()
     }
 
-    /// `.pending` unless every token of the request is known to be valid.
+    /// Checks the request's tokens against the cache. Returns `.pending` unless every token is known to be valid.
     func remembered(_ http: MeshRequest.HTTP, path: RequestPath) -> MeshVerdict {
         var admission = Admitting(path: path, removing: outputHeaders)
         for (place, readings) in presented(in: http, path: path) {

@@ -21,13 +21,13 @@ final class TokenIssuer: Sendable {
     static let maxCheckedBytes = 256 << 10
 
     let rule: TokenRule
-    /// The title of its policy.
+    /// The title of the policy that contains the rule.
     let policy: String
     private let keys: PublishedKeys
     private let checked = CheckedTokens<Verified>(maxBytes: maxCheckedBytes)
     private let clock: WallClock
 
-    /// - Parameter previous: the keys of one with the same key source are reused, since the issuer may be down now.
+    /// - Parameter previous: earlier verifiers. Keys from the same source are reused, since the issuer may be down now.
     init(
         _ rule: TokenRule, policy: String, after previous: [TokenIssuer], time: TimeSource, clock: WallClock,
         logger: Logger
@@ -49,7 +49,7 @@ final class TokenIssuer: Sendable {
             }
     }
 
-    /// Nil unless its signature has been checked and it is still valid.
+    /// Returns a token from the cache; nil unless its signature has been checked and it is still valid.
     func remembered(_ text: String) -> Verified? {
         checked[text].flatMap { keys.holds($0.key) && refusal(of: $0) == nil ? $0 : nil }
     }
@@ -102,7 +102,7 @@ final class TokenIssuer: Sendable {
         return values.sorted { $0.key < $1.key }.map { .init(name: $0.key, value: $0.value) }
     }
 
-    /// Dots separate nested claims, unless a claim has the whole name, as those that are URLs do.
+    /// Splits a name into nested claims at its dots, unless the token has a claim with the whole name, such as a URL.
     private static func path(of name: String, in claims: TokenClaims) -> [String] {
         claims[[name]] == nil ? name.split(separator: ".").map(String.init) : [name]
     }

@@ -5,13 +5,13 @@ import ApusPrimitives
 
 /// The store keys of policies and reports. `v1` is the version of their formats.
 enum MeshKeys {
-    /// Followed by `NAMESPACE/KIND/NAME`; the value is the policy's YAML.
+    /// The prefix of policies. It is followed by `NAMESPACE/KIND/NAME`, and the value is the policy's YAML.
     static let policies: Bytes = "apus/mesh/policies/v1/"
     /// A random value that is written once. If it disappears or changes, the store has lost its data.
     static let marker = policies + "marker"
     /// The `extensionProviders` of the mesh. Workloads of earlier releases do not read it.
     static let providers: Bytes = policies + "providers"
-    /// Followed by `NAMESPACE/NAME/INSTANCE`; the value is a `WorkloadReport` in JSON.
+    /// The prefix of reports. It is followed by `NAMESPACE/NAME/INSTANCE`, and the value is a `WorkloadReport` in JSON.
     static let reports: Bytes = "apus/mesh/reports/v1/"
     /// Writing this key asks all workloads to update their reports.
     static let question: Bytes = "apus/mesh/question/v1"
@@ -27,7 +27,7 @@ extension MeshDocument {
             ? MeshKeys.policy(policy.kind, namespace: policy.namespace, name: policy.name) : MeshKeys.providers
     }
 
-    /// - Throws: `PolicyError`, with the key in the place of a file.
+    /// - Throws: `PolicyError`, with the key instead of a file name.
     init(stored pair: KeyValue) throws {
         let key = pair.key.text
         let namespace = String(key.dropFirst(MeshKeys.policies.count).prefix { $0 != "/" })

@@ -9,9 +9,9 @@ struct StoredPolicyFollower: Sendable {
     private struct Entry {
         let created: Revision
         let value: Bytes
-        /// Cached, so that a change to another policy does not parse this one again.
+        /// The parsed policy. It is cached so that a change to another policy does not parse this one again.
         let document: Result<MeshDocument, any Error>
-        /// Whether it vanished through data loss rather than by a deletion.
+        /// Whether the policy vanished through data loss rather than by a deletion.
         var isLost = false
     }
 

@@ -65,7 +65,7 @@ extension HostMesh.Reply {
 }
 
 extension HostMesh.Verdict {
-    /// Nil while it is pending.
+    /// Returns nil if the verdict is pending.
     fileprivate init?(_ verdict: MeshVerdict) {
         switch verdict {
         case .pending: return nil

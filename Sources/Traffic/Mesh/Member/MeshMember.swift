@@ -58,18 +58,18 @@ public final class MeshMember: Service {
         }
     }
 
-    /// Returns when it has a certificate and its policies.
+    /// Waits until the member has a certificate and its policies.
     ///
     /// - Throws: as `run`; `CancellationError`.
     public func waitUntilReady() async throws {
         try await identity.waitForCertificate()
         if let error = identity.certificate.flatMap({ Self.mismatch($0.id, policy.workload) }) { throw error }
-        // Otherwise it would register without an identity, and be called in plaintext.
+        // Without this check, the workload would register without an identity and be called in plaintext.
         guard tls.identity != nil else { throw MeshError("the first certificate cannot be used; the log says why") }
         try await policy.waitUntilLoaded()
     }
 
-    /// The policies of the wrong namespace would leave the workload open.
+    /// Returns an error if the namespaces differ, since the wrong namespace's policies would not protect the workload.
     private static func mismatch(_ id: SPIFFEID, _ workload: MeshWorkload) -> MeshError? {
         guard id.namespace != workload.namespace else { return nil }
         return MeshError(

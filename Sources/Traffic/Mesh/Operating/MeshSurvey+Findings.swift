@@ -3,13 +3,13 @@ import ApusCoordination
 import ApusHTTP
 
 extension MeshSurvey {
-    /// What `apus mesh check` looks for.
+    /// The kinds of problem that `apus mesh check` looks for.
     package enum Topic: String, CaseIterable, Sendable {
         /// Callers that use plaintext, and instances that are called in plaintext.
         case clear
         /// Certificates that should have been renewed.
         case expiry
-        /// Rules that never matched, and policies that apply to nobody.
+        /// Rules that never matched, and policies that apply to no workload.
         case rules
         /// Invalid policies, and instances that evade policies by using the identity of another service.
         case policies

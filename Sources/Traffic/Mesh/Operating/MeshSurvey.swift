@@ -9,7 +9,7 @@ import Foundation
 
 /// A status snapshot of the mesh: the stored policies, the workloads' reports and the registry.
 package struct MeshSurvey: Sendable {
-    /// Two ticks of the reporters, and time for their writes.
+    /// The time to wait for fresh reports: two ticks of the reporters, and time for their writes.
     package static let answerTime = Duration.milliseconds(2500)
     /// The number of keys in one range request.
     static let pageSize = 500
@@ -17,11 +17,11 @@ package struct MeshSurvey: Sendable {
     package let stored: StoredPolicies.Listing
     let reports: [WorkloadReport]
     let instances: [ServiceInstance]
-    /// Seconds since 1970.
+    /// The time of the snapshot, in seconds since 1970.
     let now: Int64
     private let question: Revision
 
-    /// Asks the workloads for fresh reports, and waits `answerTime` for them.
+    /// Asks the workloads for fresh reports, and waits `reportWait` for them.
     ///
     /// - Throws: `CoordinationError`.
     package init(store: any CoordinationStore, time: TimeSource = .continuous, clock: WallClock = .system) async throws
@@ -43,7 +43,7 @@ package struct MeshSurvey: Sendable {
         let peers = policies.filter { $0.kind == .peerAuthentication }
         let before = stored.documents.map(\.policy).filter { $0.kind == .peerAuthentication }
         return clearCalls(within: window) { report, caller in
-            // Port 0 has no setting of its own, and so stands for any.
+            // No policy can name port 0, so it gets the workload's general mode.
             func isStrict(_ all: [MeshPolicy]) -> Bool {
                 PeerModes(all, for: report.workload).strictPolicy(port: caller.port ?? 0) != nil
             }
@@ -65,7 +65,7 @@ package struct MeshSurvey: Sendable {
             .mapValues { Set($0.map(\.service)).sorted().abridged }
         var calls: [String: WorkloadReport.ClearCaller] = [:]
         for report in reports {
-            // A report that answers this survey is fresh, whatever the workload's clock says.
+            // A report written in response to this snapshot's request is fresh, whatever the workload's clock says.
             let age = report.answers >= question.rawValue ? 0 : max(0, Double(now) - Double(report.madeAt))
             for var caller in report.clearCallers {
                 let secondsAgo = Double(caller.secondsAgo) + age

@@ -10,7 +10,7 @@ package struct StoredPolicies: Sendable {
     package enum Change: String, Sendable { case created, configured, unchanged }
 
     package struct Listing: Sendable {
-        /// The oldest first.
+        /// The valid policies, oldest first.
         package var documents: [MeshDocument] = []
         /// The errors of invalid policies, which were written to the store directly.
         package var problems: [String] = []
@@ -76,12 +76,12 @@ package struct StoredPolicies: Sendable {
         return changes
     }
 
-    /// Removes all of them at one revision, or none if one is not there.
+    /// Removes the named policies at one revision. If any of them does not exist, nothing is removed.
     package func delete(_ names: [(kind: MeshPolicy.Kind, namespace: String, name: String)]) async throws {
         try await delete(names, documents: [])
     }
 
-    /// Removes the named policies and those with the titles of `documents` at one revision, or none if one is not there.
+    /// Removes the named policies and those of `documents` at one revision. If any is missing, nothing is removed.
     package func delete(_ names: [(kind: MeshPolicy.Kind, namespace: String, name: String)], documents: [MeshDocument])
         async throws
     {
@@ -107,8 +107,8 @@ package struct StoredPolicies: Sendable {
 }
 
 extension StoredPolicies.Listing {
-    /// Returns the `PeerAuthentication` that sets the mode of a namespace, and all policies with it applied. It updates
-    /// the active one, if there is one. The root namespace sets the mode of the whole mesh.
+    /// Returns the `PeerAuthentication` that sets a namespace's mode, and all policies as they would be with it. An
+    /// existing one that is in effect is updated. The root namespace sets the mode of the whole mesh.
     package func setting(strict: Bool, in namespace: String) throws -> (document: MeshDocument, all: [MeshPolicy]) {
         var all = documents.map(\.policy)
         let peers = all.filter { $0.kind == .peerAuthentication && $0.namespace == namespace }

@@ -46,7 +46,7 @@ extension ExtensionProvider {
                 try node.fields { body in
                     check.maxBodyBytes = try body.require("maxRequestBytes").int(in: 1...ExternalCheck.bodyLimit)
                     check.allowsPartialBody = try body["allowPartialMessage"]?.bool() ?? false
-                    // A check has the body both as text and as bytes.
+                    // This field is not needed, because a check always carries the body both as text and as bytes.
                     body.ignore("packAsBytes")
                 }
             }

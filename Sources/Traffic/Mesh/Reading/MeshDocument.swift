@@ -10,7 +10,7 @@ package struct MeshDocument: Hashable, Sendable {
     package let policy: MeshPolicy
     /// Equivalent YAML, without the fields that the mesh does not use.
     package let text: String
-    /// What is valid but probably not meant, each with file and line.
+    /// Warnings about settings that are valid but probably unintended, each with file and line.
     package let warnings: [String]
     private let created: String?
 
@@ -41,7 +41,7 @@ package struct MeshDocument: Hashable, Sendable {
             do {
                 read = try Self.read(fields, namespace: namespace, isForGateway: false)
             } catch let error where (try? fields["kind"]?.string()) == "ConfigMap" {
-                // It may be meant only for Istio. Skipping is safe: a policy with a missing provider denies.
+                // The ConfigMap may be meant only for Istio. Skipping is safe: a missing provider denies requests.
                 return skipped.append("\(node.origin): skipped ConfigMap: \(error)")
             }
             guard let document = read else {
@@ -56,8 +56,8 @@ package struct MeshDocument: Hashable, Sendable {
         for text in texts {
             attempt {
                 let nodes = try PolicyNode.documents(in: text.text, file: text.name)
-                // A file that a full disk or an editor left empty must not open the workload. Helm writes one with
-                // only a separator and a comment for a template that is turned off.
+                // A file that a full disk or an editor left empty must not remove the workload's protection. Helm,
+                // however, writes a file with only a separator and a comment for a template that is turned off.
                 guard !nodes.isEmpty || texts.count > 1 && text.text.hasPrefix("---") else {
                     throw PolicyError("there is no policy in it; remove it", file: text.name)
                 }
@@ -100,7 +100,7 @@ package struct MeshDocument: Hashable, Sendable {
         created = nil
     }
 
-    /// Nil for an object that is skipped.
+    /// Returns the kind of a policy, or nil for an object that is skipped.
     private static func kind(of fields: PolicyFields) throws -> MeshPolicy.Kind? {
         let (kindNode, versionNode) = (try fields.require("kind"), try fields.require("apiVersion"))
         let (name, version) = (try kindNode.string(), try versionNode.string())
@@ -147,7 +147,7 @@ package struct MeshDocument: Hashable, Sendable {
             """
     }
 
-    /// The fields of Kubernetes. Others are rejected, since a mistyped `namespace` would leave a workload unguarded.
+    /// The metadata fields of Kubernetes. Others are rejected: a mistyped `namespace` would leave a workload unguarded.
     private static let metadataFields = [
         "name", "namespace", "labels", "annotations", "creationTimestamp", "uid", "resourceVersion", "generation",
         "managedFields", "ownerReferences", "finalizers", "selfLink", "generateName", "deletionTimestamp",

@@ -23,7 +23,7 @@ extension PolicyNode {
 }
 
 extension String {
-    /// In quotes, unless it is a plain word.
+    /// The string as a YAML scalar, which is quoted unless it is a plain word.
     var yamlScalar: String {
         let isWord = allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-._/".contains($0)) }
         if isWord, first?.isLetter == true, lowercased() != "null" { return self }

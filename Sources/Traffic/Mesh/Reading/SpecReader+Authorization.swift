@@ -101,7 +101,7 @@ extension SpecReader {
             "unknown key (supported: \(keys.joined(separator: ", ")))\(EditDistance.hint(for: key, among: keys))")
     }
 
-    /// A field and its `not…` form. An empty list is no condition, as in Istio.
+    /// Reads a field and its `not…` form. As in Istio, an empty list adds no condition.
     private func pair(_ attribute: RequestAttribute, _ values: PolicyNode?, not: PolicyNode?) throws -> [RuleCondition]
     {
         try [(values, false), (not, true)].compactMap { node, isNegated in

@@ -4,7 +4,7 @@ import ApusDocuments
 final class SpecReader {
     let namespace: String
     private(set) var warnings: [String] = []
-    /// A gateway reads `targetRef` and `targetRefs` itself.
+    /// Whether the policy is for a gateway, which reads `targetRef` and `targetRefs` itself.
     private let isForGateway: Bool
 
     init(namespace: String, isForGateway: Bool) {

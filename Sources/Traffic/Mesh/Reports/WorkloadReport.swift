@@ -3,9 +3,9 @@ import ApusAuthorization
 /// The report of one running instance of a workload to the control plane.
 struct WorkloadReport: Codable, Hashable, Sendable {
     struct ClearCaller: Codable, Hashable, Sendable {
-        /// Nil in an entry that aggregates the callers beyond the limit.
+        /// The caller's address; nil in an entry that aggregates the callers beyond the limit.
         var address: String?
-        /// Nil in the entry that aggregates all ports.
+        /// The port that was called; nil in the entry that aggregates all ports.
         var port: Int?
         var calls: Int
         /// The age of its last call when the report was made.
@@ -15,13 +15,13 @@ struct WorkloadReport: Codable, Hashable, Sendable {
 
     /// An `AuthorizationPolicy` in force.
     struct Policy: Codable, Hashable, Sendable {
-        /// `MeshDocument.version`.
+        /// The policy's `MeshDocument.version`.
         var version: String
         /// The rules that have decided no request.
         var unmatched: [Int]
     }
 
-    /// Seconds since 1970.
+    /// The times of the workload's certificate, in seconds since 1970.
     struct Certificate: Codable, Hashable, Sendable {
         var receivedAt: Int64
         var expiresAt: Int64
@@ -31,9 +31,9 @@ struct WorkloadReport: Codable, Hashable, Sendable {
     var namespace: String
     var labels: [String: String]
     var followsStore: Bool
-    /// Seconds since 1970.
+    /// The time of the report, in seconds since 1970.
     var madeAt: Int64 = 0
-    /// The revision of the last `MeshKeys.question` that the instance had seen.
+    /// The revision of the last `MeshKeys.reportRequest` that the instance had seen.
     var answers: Int64 = 0
     var hasStopped = false
     var certificate: Certificate?

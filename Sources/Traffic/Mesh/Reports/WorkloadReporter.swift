@@ -9,11 +9,11 @@ import Logging
 final class WorkloadReporter: Sendable {
     private struct State {
         var lease: LeaseID?
-        /// The revision of the newest question.
+        /// The revision of the latest write to `MeshKeys.reportRequest`.
         var question = Revision.zero
     }
 
-    /// How soon a question is answered.
+    /// The interval at which the reporter checks whether a report is requested or due.
     static let tick = Duration.seconds(1)
     /// The minimum time after a report, or a failed one, before an unrequested update is written.
     static let minInterval = Duration.seconds(30)
@@ -21,7 +21,7 @@ final class WorkloadReporter: Sendable {
     /// How long a report outlives its instance.
     static let leaseSeconds: Int64 = 600
     private static let timeout = Duration.seconds(5)
-    /// For the last report, which holds up the shutdown.
+    /// The timeout of the last report, which delays the shutdown.
     private static let lastTimeout = Duration.seconds(1)
 
     private let ledger: WorkloadLedger
@@ -45,7 +45,7 @@ final class WorkloadReporter: Sendable {
         }
     }
 
-    /// The report stays until its lease expires, so that a restart does not hide recent plaintext callers.
+    /// Writes the last report. It stays until its lease expires, so a restart does not hide recent plaintext callers.
     func reportStop() async { _ = await write(hasStopped: true, timeout: Self.lastTimeout) }
 
     private func listen() async throws {
