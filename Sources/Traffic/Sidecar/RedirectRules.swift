@@ -6,13 +6,13 @@ import Foundation
 /// They remain if the sidecar is killed or fails, so connections are refused instead of bypassing it.
 struct RedirectRules {
     private static let table = "inet apus_sidecar"
-    /// Adds the table first, because deleting a missing table is an error.
+    /// The script that deletes the table. It adds the table first, because deleting a missing one is an error.
     private static let removal = "add table \(table); delete table \(table);"
 
     /// The service's port and the sidecar's port that replaces it; nil for a service that only makes calls.
     let inbound: (from: Int, to: Int)?
 
-    /// One transaction, so that the rules of a previous sidecar are replaced atomically.
+    /// The script that installs the rules. It is one transaction, so it replaces a previous sidecar's rules atomically.
     private var script: String {
         var chains = [
             """

@@ -14,7 +14,7 @@ final class ServiceNames: Sendable {
 
     private let directory: ServiceDirectory
     private let namespace: String
-    /// The hosts that have resolved to a service. One that loses all its instances must not become an external host.
+    /// The hosts that have resolved to a service, so that a service without instances is not treated as external.
     private let known = Locked<[String: OutboundDestination]>([:])
     private let ownPorts = Locked<Set<Int>>([])
 

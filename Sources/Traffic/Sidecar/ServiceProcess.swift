@@ -6,7 +6,7 @@ import ServiceLifecycle
 /// Runs the service as a child process, which ends with the sidecar even if the sidecar is killed.
 struct ServiceProcess {
     private static let proxyVariables = ["http_proxy", "HTTP_PROXY", "grpc_proxy"]
-    /// Go's gRPC reads only these. An existing value, such as a corporate proxy, is kept.
+    /// The only proxy variables that Go's gRPC reads. An existing value, such as a corporate proxy, is kept.
     private static let tunnelVariables = ["https_proxy", "HTTPS_PROXY"]
 
     let settings: SidecarSettings

@@ -165,7 +165,7 @@ package final class Sidecar: Service {
         try await Task.sleep(for: settings.deregistrationDelay)
     }
 
-    /// Takes the place of `announce` for a service that only makes calls.
+    /// Delays the shutdown instead of `announce`, for a service that only makes calls.
     private func delayShutdown() async throws {
         try await gracefulShutdown()
         health.beginDraining()

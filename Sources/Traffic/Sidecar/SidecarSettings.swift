@@ -14,7 +14,7 @@ package struct SidecarSettings: Sendable {
     package struct Address: Hashable, Sendable {
         /// Nil means 0.0.0.0 for the inbound port, and 127.0.0.1 for the others.
         package var host: String?
-        /// 0 selects a free port.
+        /// The port; 0 selects a free one.
         package var port: Int
 
         package init(_ host: String? = nil, port: Int = 0) {
