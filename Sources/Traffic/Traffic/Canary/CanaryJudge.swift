@@ -27,7 +27,7 @@ package struct CanaryJudge: Sendable {
     package private(set) var history: [String] = []
     private(set) var step = 0
     private var attempt: Int = 0
-    /// Kept across steps, since the stable version gets no requests in the last one.
+    /// The samples of the stable version. They are kept across steps, since it gets no requests in the last step.
     private var stable = SampleWindow()
     private var canary = SampleWindow()
     private var stepBegan: MonotonicTime?
@@ -55,7 +55,7 @@ package struct CanaryJudge: Sendable {
         return progress
     }
 
-    /// Adopts the progress of an earlier process or another gateway, and returns true, if that supersedes its own.
+    /// Adopts the progress of an earlier process or another gateway if it supersedes the current one, and returns true.
     package mutating func adopt(_ stored: CanaryProgress) -> Bool {
         guard stored.supersedes(progress) else { return false }
         if stored.attempt > attempt { self = CanaryJudge(plan) }

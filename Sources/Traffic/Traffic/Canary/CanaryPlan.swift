@@ -8,7 +8,7 @@ package struct CanaryPlan: Hashable, Sendable {
     package var interval = Duration.seconds(60)
     /// The responses that each version needs before a step is evaluated; at most `SampleWindow.capacity`.
     package var minimumRequests = 100
-    /// By how much the canary's share of failures may exceed the stable version's, from 0 to 1.
+    /// The maximum by which the canary's failure rate may exceed the stable version's, from 0 to 1.
     package var maxExtraErrors = 0.01
     /// The canary's latency quantiles may be this multiple of the stable version's, plus `latencySlack`.
     package var maxSlowdown = 1.5

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The progress of a canary, as it is stored and shared between gateways.
 package struct CanaryProgress: Codable, Hashable, Sendable {
-    /// How often an operator has resumed it.
+    /// The number of times that an operator has resumed the canary.
     package var attempt: Int = 0
     package var passedSteps: Int = 0
     package var isStopped: Bool = false

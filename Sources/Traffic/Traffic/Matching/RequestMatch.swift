@@ -2,7 +2,7 @@
 package struct RequestMatch: Hashable, Sendable, CustomStringConvertible {
     package var path: TextMatch
     package var conditions: [RequestCondition] = []
-    /// Unlike a condition on the method, this leads to 405 instead of 404 if no other rule applies.
+    /// The allowed methods. Unlike a condition, a mismatch gives 405 instead of 404 if no other rule applies.
     package var methods: [String]?
     /// Whether the rule matches only CONNECT. Other rules never match CONNECT.
     package private(set) var isTunnel = false

@@ -1,7 +1,7 @@
 /// Decides by the TLS server name (SNI) what one listener does with a connection.
 package struct ServerNameTable: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
-        /// Terminates TLS and serves HTTP. A connection to one server gets no responses from another.
+        /// Terminates TLS and serves HTTP. The connection can reach only the hosts of this server.
         case http(server: Int)
         /// Forwards the bytes without terminating TLS. The route is an index into the policy's routes.
         case forward(route: Int)

@@ -30,7 +30,7 @@ extension TextMatch {
         return prefix
     }
 
-    /// Returns whether it accepts every text that `other` accepts.
+    /// Returns whether this match accepts every text that `other` accepts.
     ///
     /// - Parameter start: the text with which all texts begin, such as the slash of a path.
     package func includes(_ other: TextMatch, start: String = "") -> Bool {
@@ -41,7 +41,7 @@ extension TextMatch {
         return spellings.allSatisfy { spelling in tails.allSatisfy { accepts(spelling + $0) } }
     }
 
-    /// Returns whether it accepts no text that `other` accepts.
+    /// Returns whether this match accepts no text that `other` accepts.
     package func excludes(_ other: TextMatch) -> Bool {
         if kind == .exact, !ignoresCase { return !other.accepts(literalPrefix) }
         if other.kind == .exact, !other.ignoresCase { return !accepts(other.literalPrefix) }

@@ -3,7 +3,7 @@ package struct HeaderChanges: Hashable, Sendable {
     package struct Header: Hashable, Sendable {
         package let name: String
         package let value: String
-        /// Nil unless the value has variables; `value` is then the text as it was written.
+        /// The parsed value if it has variables, and otherwise nil. With a template, `value` is the text as written.
         package private(set) var template: HeaderTemplate?
 
         package init(name: String, value: String) {

@@ -15,13 +15,13 @@ package struct HeaderTemplate: Hashable, Sendable {
         case port(Party)
         case addressAndPort(Party)
         case scheme, method, version
-        /// In lower case, without the port.
+        /// The host of the request, in lower case and without the port.
         case host
         case authority
         /// The path with the query, the path, and the query, as the client sent them.
         case target, path, query
         case requestID, traceID, route, service, hostName
-        /// Known only in a response.
+        /// The status, which is known only in a response.
         case status
         case requestHeader(String)
         case responseHeader(String)

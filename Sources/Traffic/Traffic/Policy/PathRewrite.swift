@@ -8,7 +8,7 @@ package enum PathRewrite: Hashable, Sendable {
     case matched(String)
     case regex(LinearRegex, template: String)
 
-    /// Whether it refers to groups of the rule's regular expression.
+    /// Whether the rewrite refers to groups of the rule's regular expression.
     package var usesGroups: Bool { if case .matched(let new) = self { new.contains("${") } else { false } }
 
     /// Returns the rewritten path, or nil if a regular expression matches too many times.

@@ -6,7 +6,7 @@ package struct RetryPlan: Hashable, Sendable {
     /// The maximum number of attempts, including the first.
     package var maxAttempts = 3
     /// Whether a request is resent, without using up an attempt, if the instance has just closed a reused connection or
-    /// refused the stream. Set only if the user has not configured `maxAttempts`.
+    /// sent REFUSED_STREAM. Set only if the user has not configured `maxAttempts`.
     package var resendsAfterIdleClose: Bool = false
     package var honoursIdempotencyKey = false
     package var repeatsAnyMethod = false

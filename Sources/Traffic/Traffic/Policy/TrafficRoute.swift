@@ -1,7 +1,7 @@
-/// What happens to the requests that a rule matches.
+/// The handling of the requests that a rule matches: their destinations, edits, timeout and retries.
 package struct TrafficRoute: Hashable, Sendable {
     package struct Destination: Hashable, Sendable {
-        /// Nil for an invalid reference, whose share of the requests gets 500.
+        /// The cluster; nil for an invalid reference, whose share of the requests gets 500.
         package var cluster: UpstreamCluster?
         package var weight = 1
         /// Applied after the route's own header changes.
@@ -9,7 +9,7 @@ package struct TrafficRoute: Hashable, Sendable {
         package var responseHeaders = HeaderChanges()
         /// Used only in a route that has no `pathRewrite` of its own.
         package var pathRewrite: PathRewrite?
-        /// Sent for its share of the requests instead of forwarding them.
+        /// A redirect that this destination's share of the requests gets instead of being forwarded.
         package var redirect: Redirection?
         /// Whether the files suggest that the service does not exist. Without endpoints, requests get 500, not 503.
         package var isUndefined: Bool = false

@@ -35,14 +35,14 @@ package struct UpstreamCluster: Hashable, Sendable {
 
     /// The limits, which apply to each event loop separately.
     package struct Limits: Hashable, Sendable {
-        /// Further requests wait for a connection.
+        /// The maximum number of connections. Further requests wait for one.
         package var maxConnections: Int?
-        /// Requests that wait for a connection; further ones get 503.
+        /// The maximum number of requests that wait for a connection; further ones get 503.
         package var maxPendingRequests: Int?
-        /// Requests in flight; further ones get 503.
+        /// The maximum number of requests in flight; further ones get 503.
         package var maxRequests: Int?
         package var maxRequestsPerConnection: Int?
-        /// Retries in flight.
+        /// The maximum number of retries in flight.
         package var maxRetries: Int?
         package var connectTimeout: Duration?
         package var idleTimeout: Duration?

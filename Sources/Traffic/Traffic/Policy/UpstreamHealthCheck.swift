@@ -13,7 +13,7 @@ public struct UpstreamHealthCheck: Hashable, Sendable {
         case grpc(service: String)
     }
 
-    /// The protocol, and what is requested by it.
+    /// The protocol of the probe, with the path or service that it requests.
     public var probe: Probe
     /// The statuses with which an HTTP probe passes, within 200...599.
     public var expectedStatuses: [ClosedRange<Int>] = [200...399]
