@@ -40,7 +40,7 @@ package struct Authorizer: Sendable {
     private struct Layers {
         var deny: [Int] = []
         var allow: [Int] = []
-        /// Kept apart from `allow`, because an ALLOW policy without rules rejects everything.
+        /// The titles of the ALLOW policies. `allow` is not enough: a policy without rules rejects everything.
         var allowPolicies: [String] = []
     }
 
@@ -101,7 +101,7 @@ package struct Authorizer: Sendable {
         }?.position
     }
 
-    /// Checks an RPC call that was allowed as it was sent against all the paths that lead to its method.
+    /// Decides an RPC call by all the paths that lead to its method, after the path that was sent has been allowed.
     ///
     /// A policy need not list every path of a method, so a missing ALLOW counts only if a rule names the path.
     package func decide(paths: [(facts: RequestFacts, isREST: Bool)]) -> Outcome {

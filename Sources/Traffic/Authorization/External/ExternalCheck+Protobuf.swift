@@ -32,7 +32,7 @@ extension ExternalCheck {
     }
 
     private func decision(_ response: WireMessage, about subject: Subject) throws -> ExternalDecision {
-        // Envoy also requires a status other than OK, but a service that forgets that does not mean to allow.
+        // An error response is never an allow, even if the service omitted the non-OK status that Envoy requires.
         guard try response.messages(5).isEmpty else {
             var reply: ExternalResponse = try Self.reply(response.message(5), defaultStatus: statusOnError)
             reply.isFailure = true
@@ -42,7 +42,7 @@ extension ExternalCheck {
             return .deny(try Self.reply(response.message(2), defaultStatus: 403))
         }
         let allowed = try response.message(3)
-        // The default `append_action` looks the same as an absent one. Appending would keep a forged header.
+        // The default `append_action` cannot be distinguished from none. Use `.set`: appending keeps a forged header.
         let changes = try Self.changes(allowed.messages(2), defaultAction: .set)
         let own: [Header] = subject.headers.filter { header in
             changes.contains { $0.header.name == header.name } && !reserves(header.name)
@@ -56,7 +56,7 @@ extension ExternalCheck {
         removal.removed = try allowed.messages(5).map { $0.text.lowercased() }
         removal.clientChanges = try Self.changes(allowed.messages(6), defaultAction: .append)
         grant.merge(removal)
-        // The service allowed the request only with all of its changes, so one that cannot be applied fails it.
+        // The request is allowed only with all the changes, so a change that cannot be applied fails the request.
         guard try (allowed.messages(7) + allowed.messages(8)).isEmpty,
             (grant.added + grant.clientChanges.map(\.header)).allSatisfy(Self.isValid)
         else {
@@ -120,7 +120,7 @@ private struct WireMessage {
 
     func number(_ field: UInt64) throws -> UInt64 { try values(field).numbers.last ?? 0 }
     func messages(_ field: UInt64) throws -> [Self] { try values(field).messages }
-    /// Repeated occurrences are merged, and a missing one is empty.
+    /// Returns a nested message. Repeated occurrences are merged, and a missing field yields an empty message.
     func message(_ field: UInt64) throws -> Self { Self(bytes: try messages(field).flatMap(\.bytes)) }
 
     private func values(_ field: UInt64) throws -> (numbers: [UInt64], messages: [Self]) {

@@ -1,4 +1,4 @@
-/// How an external authorization service is asked about a request, and what is taken from its response.
+/// The settings for calling an external authorization service, and for using its response.
 ///
 /// Header lists are case-insensitive. A name can begin or end with `*`, and `*` alone matches every header.
 public struct ExternalCheck: Hashable, Sendable {

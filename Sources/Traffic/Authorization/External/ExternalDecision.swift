@@ -1,4 +1,4 @@
-/// The response with which an external authorization service has denied a request. The client gets it as it is.
+/// The response with which an external authorization service has denied a request. The client gets it unchanged.
 public struct ExternalResponse: Hashable, Sendable {
     /// Any status from 200 to 599; often a redirect to a sign-in page.
     public var status: Int

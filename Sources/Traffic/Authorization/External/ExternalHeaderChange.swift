@@ -1,4 +1,4 @@
-/// A header from an authorization service, with what to do if the message has one of that name.
+/// A header from an authorization service, and the action to take if the message already has that header.
 package struct ExternalHeaderChange: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
         case append, addIfAbsent, set, replaceIfPresent

@@ -3,7 +3,7 @@ import ApusPrimitives
 /// A request after its path is normalized and its token is verified.
 package struct RequestFacts: Sendable {
     package let request: MeshRequest
-    /// Nil for plain TCP.
+    /// The normalized path; nil for plain TCP.
     package let path: RequestPath?
     /// The header changes, which override the headers that the client sent.
     package let admission: MeshVerdict.Admission
@@ -35,11 +35,11 @@ package struct RequestFacts: Sendable {
         return IPAddress(droppingZone: String(hop)) == nil ? request.sourceAddress : String(hop)
     }
 
-    /// Calls `body` with a part of `[spiffe://]DOMAIN/ns/NAMESPACE/sa/ACCOUNT`; false if there is none.
+    /// Calls `body` with a part of the peer's `[spiffe://]DOMAIN/ns/NAMESPACE/sa/ACCOUNT`; returns false without one.
     func peer(_ part: RequestAttribute, _ body: (UnsafeBufferPointer<UInt8>) -> Bool) -> Bool {
         guard var principal = request.principal else { return false }
         return principal.withUTF8 { id in
-            // Skips the scheme, recognized by its colon: a SPIFFE ID has no other.
+            // Skip the scheme. It is recognized by its colon, which is the only one in a SPIFFE ID.
             let whole = id[(id.count > 9 && id[6] == UInt8(ascii: ":") ? 9 : 0)...]
             if case .principal = part { return body(.init(rebasing: whole)) }
             let domain = whole.prefix { $0 != .slash }

@@ -11,7 +11,7 @@ package struct RuleCondition: Hashable, Sendable {
         (self.attribute, self.values, self.isNegated) = (attribute, values, isNegated)
     }
 
-    /// - Parameter allows: whether this is an ALLOW rule. An ambiguous path is resolved against the request.
+    /// - Parameter allows: whether this is an ALLOW rule. An ambiguous path is read in the way that denies the request.
     func holds(for facts: RequestFacts, allows: Bool) -> Bool {
         // ALLOW rules never get here with plain TCP. For the other rules, a missing attribute matches.
         if facts.path == nil, attribute.needsHTTP { return true }
@@ -40,7 +40,7 @@ package struct RuleCondition: Hashable, Sendable {
         }
     }
 
-    /// Returns whether one of its values is a pattern for this path, other than `*`.
+    /// Returns whether the condition has a pattern other than `*` that matches this path.
     func names(_ path: RequestPath) -> Bool {
         attribute == .path && !values.contains(.present) && matches(path.normalized)
     }
@@ -70,7 +70,7 @@ package struct RuleCondition: Hashable, Sendable {
             $0.uppercased().split { $0 == "," || $0 == " " }.map(String.init)
         }
         guard !inFavour else { return matches(http.method) && overrides.allSatisfy { matches($0) } }
-        // Servers answer HEAD by running the handler of GET.
+        // Servers handle HEAD by running the handler of GET.
         return matches(http.method) || http.method == "HEAD" && !isNegated && matches("GET")
             || overrides.contains { matches($0) }
     }

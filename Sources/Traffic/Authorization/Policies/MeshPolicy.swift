@@ -25,9 +25,9 @@ package struct MeshPolicy: Hashable, Sendable {
     /// The labels that a workload must have.
     package let selector: [String: String]
     package let spec: Spec
-    /// The provider of a `CUSTOM` policy. Its action is `deny`: what it matches is denied unless the provider allows it.
+    /// The provider of a `CUSTOM` policy. Such a policy has the action `deny`, unless the provider allows the request.
     package var provider: String?
-    /// Set only for Istio's mesh configuration, which is stored and distributed like a policy without rules.
+    /// The extension providers. Only Istio's mesh configuration has any; it is stored like a policy without rules.
     package private(set) var providers: [ExtensionProvider]?
 
     package init(namespace: String, name: String, selector: [String: String] = [:], spec: Spec) {
@@ -48,7 +48,7 @@ package struct MeshPolicy: Hashable, Sendable {
         }
     }
 
-    /// Such as `AuthorizationPolicy shop/payment`.
+    /// The name in messages, such as `AuthorizationPolicy shop/payment`.
     package var title: String { providers == nil ? "\(kind.rawValue) \(namespace)/\(name)" : "MeshConfig \(name)" }
 
     package func selects(_ workload: MeshWorkload) -> Bool {

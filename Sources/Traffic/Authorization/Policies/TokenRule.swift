@@ -11,7 +11,7 @@ package struct TokenRule: Hashable, Sendable {
     package enum Location: Hashable, Sendable {
         /// `Authorization: Bearer`. Other schemes are ignored.
         case bearer
-        /// The name is in lower case.
+        /// A header, by its lowercase name, whose value is `prefix` followed by the token.
         case header(String, prefix: String)
         case parameter(String)
         case cookie(String)

@@ -28,7 +28,7 @@ public struct MeshRequest: Sendable {
     public var destinationAddress: String
     /// The port of the workload.
     public var port: Int
-    /// Nil for plain TCP.
+    /// The HTTP request; nil for plain TCP.
     public var http: HTTP?
 
     public init(

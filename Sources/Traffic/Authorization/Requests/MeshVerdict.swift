@@ -1,6 +1,6 @@
 /// The result of checking a request against the policies.
 public enum MeshVerdict: Hashable, Sendable {
-    /// How an allowed request is passed on. The verdict holds only for the request with all these changes.
+    /// The changes to make before an allowed request is forwarded. The verdict holds only with all of them.
     public struct Admission: Hashable, Sendable {
         public struct Header: Hashable, Sendable {
             /// The name, in lowercase.
