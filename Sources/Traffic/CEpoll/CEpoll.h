@@ -1,4 +1,4 @@
-// What the gateway needs to park idle connections and to read busy ones, and Swift's modules of the C library leave out.
+// The epoll and malloc functions that the gateway needs for idle and busy connections, and that Swift cannot import.
 #ifdef __linux__
 #include <malloc.h>
 #include <sys/epoll.h>
@@ -9,7 +9,7 @@ static inline int apus_epoll_add(int epoll, int socket) {
     return epoll_ctl(epoll, EPOLL_CTL_ADD, socket, &event);
 }
 
-// The next socket that is reported, or -1. Does not wait.
+// Returns the next ready socket, or -1. Does not wait.
 static inline int apus_epoll_next(int epoll) {
     struct epoll_event event;
     return epoll_wait(epoll, &event, 1, 0) == 1 ? event.data.fd : -1;
@@ -24,7 +24,7 @@ static inline int apus_epoll_follow(int epoll, int socket) {
 // The structure is packed, so Swift cannot read its fields.
 static inline int apus_epoll_socket(const struct epoll_event *event) { return event->data.fd; }
 
-// Glibc keeps free pages in the middle of its heaps until it is asked.
+// Returns free pages to the system. Glibc otherwise keeps those in the middle of its heaps.
 static inline void apus_release_free_pages(void) {
 #ifdef __GLIBC__
     malloc_trim(0);
