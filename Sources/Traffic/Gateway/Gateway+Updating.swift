@@ -7,7 +7,6 @@ import Logging
 import NIOCore
 
 extension Gateway {
-    /// The active configuration.
     struct Configuration: Sendable {
         var routing: Routing
         var settings: GatewaySettings

@@ -26,7 +26,6 @@ final class GatewayMetrics {
         ejections[service]?.increment()
     }
 
-    /// Counts a retry that the service's retry budget denied.
     func retryRefused(service: String) {
         if refusedRetries[service] == nil {
             refusedRetries[service] = Counter(

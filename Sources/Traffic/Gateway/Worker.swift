@@ -18,7 +18,6 @@ import NIOCore
 
 /// The state of one event loop: its pools, connections and metrics. It is confined to that loop, and needs no locks.
 final class Worker {
-    /// The maximum size of one read.
     static let readBytes = 64 << 10
     /// The allocator of read buffers. NIO's default shrinks to recent reads, so a longer message would take two reads.
     static let receiveBuffers = AdaptiveRecvByteBufferAllocator(minimum: 2048, initial: 2048, maximum: readBytes)
@@ -257,9 +256,9 @@ final class Worker {
     // MARK: Instances
 
     func record(
-        _ placed: EndpointSet.Placed, _ outcome: EndpointTable.Outcome, in set: EndpointSet, at now: NIODeadline
+        _ selection: EndpointSet.Placed, _ outcome: EndpointTable.Outcome, in set: EndpointSet, at now: NIODeadline
     ) {
-        for id in set.record(placed, outcome, at: now) {
+        for id in set.record(selection, outcome, at: now) {
             metrics.ejected(service: set.service)
             core.logger.warning(
                 "instance ejected", metadata: ["service": "\(set.service)", "instance": "\(id)"])

@@ -78,7 +78,7 @@ package final class ConfiguredGateway: Service {
 
     private func follow() async throws {
         var seen = initial
-        var (unchangedPolls, complaint) = (0, String?.none)
+        var (unchangedPolls, lastError) = (0, String?.none)
         while true {
             try await time.sleep(for: Self.pollInterval)
             do {
@@ -91,15 +91,15 @@ package final class ConfiguredGateway: Service {
                     guard unchangedPolls % Self.pollsUntilRetry == 1 else { continue }
                     try await apply(texts)
                 }
-                complaint = nil
+                lastError = nil
             } catch {
                 try Task.checkCancellation()
-                if complaint != "\(error)" {
+                if lastError != "\(error)" {
                     logger.error("the policy was rejected, keeping the previous one: \(error)")
                 }
-                complaint = "\(error)"
+                lastError = "\(error)"
             }
-            isRefused.record(complaint == nil ? 0 : 1)
+            isRefused.record(lastError == nil ? 0 : 1)
         }
     }
 

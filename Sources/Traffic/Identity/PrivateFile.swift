@@ -47,10 +47,10 @@ public struct PrivateFile {
     }
 
     private func place(_ data: Data, by write: (String, [UInt8]) throws(DiskError) -> Void) throws(IdentityError) {
-        let folder = URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false)
+        let directory = URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false)
         // If this fails, the write below fails too and reports the system's reason.
         try? FileManager.default.createDirectory(
-            atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+            atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         do {
             try write(path, Array(data))
         } catch {

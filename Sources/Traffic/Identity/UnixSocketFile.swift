@@ -12,7 +12,7 @@ enum UnixSocketFile {
         }
         let kind = try? FileManager.default.attributesOfItem(atPath: path)[.type] as? FileAttributeType
         guard kind == nil || kind == .typeSocket else {
-            throw IdentityError(.invalid, "'\(path)' is there and is not a socket: choose another path")
+            throw IdentityError(.invalid, "'\(path)' exists and is not a socket: choose another path")
         }
         do {
             try FileManager.default.createDirectory(

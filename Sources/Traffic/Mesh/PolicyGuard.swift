@@ -214,11 +214,11 @@ public final class PolicyGuard: Service {
         }
     }
 
-    private func receive(_ news: PolicyNews) {
+    private func receive(_ update: PolicyNews) {
         let meanwhile =
             state.withLock { $0.documents == nil }
             ? "every request is rejected until the policies are loaded" : "the last good policies stay in force"
-        switch news {
+        switch update {
         case .policies(let all):
             let documents = all.filter { $0.policy.selects(workload) }
             isRefused.record(0)
@@ -236,8 +236,8 @@ public final class PolicyGuard: Service {
             isRefused.record(1)
             ledger.note(problem: problem)
             logger.error("a mesh policy is invalid, and \(meanwhile): \(problem)")
-        case .trouble(let trouble):
-            logger.warning("\(trouble); \(meanwhile)")
+        case .trouble(let reason):
+            logger.warning("\(reason); \(meanwhile)")
         }
     }
 

@@ -18,7 +18,6 @@ import ServiceLifecycle
 ///
 /// A graceful shutdown deregisters the service, drains its requests, stops it, and only then stops the outbound proxy.
 package final class Sidecar: Service {
-    /// One stage of the start and of the shutdown.
     private struct Stage: Service {
         let body: @Sendable () async throws -> Void
 

@@ -36,7 +36,6 @@ final class ACMEManager: Sendable {
     private static let files: BlockingQueue = BlockingQueue("apus.gateway.acme")
 
     let challenges: ACMEChallenges = ACMEChallenges()
-    /// The wall clock, which tests replace.
     let clock: Locked<WallClock> = Locked(.system)
     /// The state of each certificate, keyed by its path so that a configuration reload does not reset a backoff.
     private let entries: Locked<[String: Entry]> = Locked([:])

@@ -31,7 +31,7 @@ struct AccessFilter: RequestFilter, Sendable {
             try count(early, request, client, nil)
             guard let credentials else { return admit(request, client, .success(nil)) }
             switch try credentials.identify(request) {
-            case .visitor(let visitor): return admit(request, client, .success(visitor))
+            case .visitor(let principal): return admit(request, client, .success(principal))
             case .newToken(let token):
                 return request.decide {
                     await credentials.verify(token)
@@ -46,27 +46,27 @@ struct AccessFilter: RequestFilter, Sendable {
 
     private func admit(_ request: Request, _ client: IPAddress?, _ found: Result<Visitor?, Problem>) -> Verdict {
         do throws(Problem) {
-            let visitor = try found.get()
-            if let visitor { try credentials?.authorize(visitor, for: request) }
-            try count(late, request, client, visitor)
+            let principal = try found.get()
+            if let principal { try credentials?.authorize(principal, for: request) }
+            try count(late, request, client, principal)
             return .pass
         } catch {
             return .answer(OwnResponse(error))
         }
     }
 
-    private func count(_ limits: [Limit], _ request: Request, _ client: IPAddress?, _ visitor: Visitor?)
+    private func count(_ limits: [Limit], _ request: Request, _ client: IPAddress?, _ principal: Visitor?)
         throws(Problem)
     {
         for (limit, counter) in limits {
             let bucket: RequestCounter.Bucket =
-                switch (limit.key, visitor) {
+                switch (limit.key, principal) {
                 case (nil, _): .all
-                case (.user, let visitor?): .text([visitor.issuer, visitor.name].hashValue)
+                case (.user, let principal?): .text([principal.issuer, principal.name].hashValue)
                 case (.user, nil), (.address, _): .address(client?.subscriber)
                 case (.header(let name), _): .text(value(of: name, in: request).hashValue)
                 }
-            if let refusal = counter.refusal(for: bucket) { throw refusal }
+            if let rejection = counter.refusal(for: bucket) { throw rejection }
         }
     }
 

@@ -45,8 +45,8 @@ struct CredentialCheck: Sendable {
         for verifier in verifiers {
             do {
                 return .success(Visitor(try await verifier.verify(token)))
-            } catch let refusal as TokenRefusal {
-                if refusal != .issuer { return .failure(Self.invalidToken(refusal.detail)) }
+            } catch let rejection as TokenRefusal {
+                if rejection != .issuer { return .failure(Self.invalidToken(rejection.detail)) }
             } catch {
                 return .failure(
                     .unavailable(
@@ -58,13 +58,13 @@ struct CredentialCheck: Sendable {
     }
 
     /// Checks the scopes, and sets the headers that identify the caller to the service.
-    func authorize(_ visitor: Visitor, for request: Request) throws(Problem) {
-        guard let fields = visitor.fields(claimHeaders: rules.claimHeaders) else {
+    func authorize(_ principal: Visitor, for request: Request) throws(Problem) {
+        guard let fields = principal.fields(claimHeaders: rules.claimHeaders) else {
             throw Self.invalidToken("a claim cannot be passed on in a header")
         }
-        request.user = visitor.name
-        request.scopes = visitor.scopes
-        guard rules.scopes.allSatisfy(visitor.scopes.contains) else {
+        request.user = principal.name
+        request.scopes = principal.scopes
+        guard rules.scopes.allSatisfy(principal.scopes.contains) else {
             let scopes = rules.scopes.joined(separator: " ")
             var problem = Problem.forbidden("This route needs the scopes: \(scopes).")
             problem.headers["WWW-Authenticate"] = #"\#(scheme) error="insufficient_scope", scope="\#(scopes)""#

@@ -55,7 +55,7 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // Skip a rewrite to another service, unless it guards a specific path, which may exist here too.
+            // A rewrite to another service can guard a specific path of this one, but cannot open one or guard all.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }

@@ -84,5 +84,5 @@ extension ASCII {
 }
 
 extension GatewayError {
-    static func cors(_ flaw: String) -> GatewayError { .invalid("CORS \(flaw)") }
+    static func cors(_ message: String) -> GatewayError { .invalid("CORS \(message)") }
 }

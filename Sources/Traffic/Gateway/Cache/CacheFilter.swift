@@ -130,8 +130,8 @@ private final class CacheInvalidation: ExchangeObserver {
 
     func responseBegan(_ response: inout Response) {
         guard response.status < 400 else { return }
-        for place in [target] + response.headers("location") + response.headers("content-location") {
-            let path = place.trimmingPrefix("http://\(host)").trimmingPrefix("https://\(host)")
+        for location in [target] + response.headers("location") + response.headers("content-location") {
+            let path = location.trimmingPrefix("http://\(host)").trimmingPrefix("https://\(host)")
             if path.hasPrefix("/") { cache.invalidate(host + path) }
         }
     }

@@ -57,11 +57,11 @@ final class CacheLookup: ExchangeObserver {
             noneMatch: head.joinedValues(of: "if-none-match"),
             modifiedSince: head.joinedValues(of: "if-modified-since"), now: now)
         let status = isKnown ? 304 : stored.status
-        var answer = OwnResponse(
+        var reply = OwnResponse(
             status: status, reason: HTTPResponseStatus(statusCode: status).reasonPhrase,
             headers: stored.fields(isKnown: isKnown, now: now) + [Self.status(note)], body: isKnown ? [] : stored.body)
-        answer.isStorable = true
-        return answer
+        reply.isStorable = true
+        return reply
     }
 
     /// Returns the stored response if it may stand in for an error, and no write has removed it meanwhile.
@@ -105,12 +105,12 @@ final class CacheLookup: ExchangeObserver {
                 remove: [CacheControl.accelExpires], add: [Self.status(stored == nil ? "fwd=miss" : "fwd=stale")]))
     }
 
-    func responseContinued(_ piece: inout ByteBuffer) {
+    func responseContinued(_ chunk: inout ByteBuffer) {
         guard let count = arriving?.body.count else { return }
-        guard count + piece.readableBytes <= cache.maxEntryBytes, cache.reserve(piece.readableBytes) else {
+        guard count + chunk.readableBytes <= cache.maxEntryBytes, cache.reserve(chunk.readableBytes) else {
             return giveUp()
         }
-        arriving?.body.append(contentsOf: piece.readableBytesView)
+        arriving?.body.append(contentsOf: chunk.readableBytesView)
     }
 
     func responseEnding() -> ByteBuffer? {

@@ -36,7 +36,7 @@ struct StoredResponse: Sendable {
     private var ageAtArrival: Int64 = 0
     var arrival = ContinuousClock.now
 
-    /// - Parameter asked: the time at which the request was sent.
+    /// - Parameter requestTime: the time at which the request was sent.
     init(status: Int, fields: Fields, asked: Int64, now: Int64) {
         self.status = status
         self.fields = fields
@@ -111,10 +111,10 @@ struct StoredResponse: Sendable {
     }
 
     /// Returns the response with its fields updated from those of a 304 (section 3.2).
-    func refreshed(by news: Fields, asked: Int64, now: Int64) -> StoredResponse {
-        let news = news.filter { $0.name != "content-encoding" }
-        let kept = fields.filter { old in old.name != "date" && !news.contains { $0.name == old.name } }
-        var fresh = StoredResponse(status: status, fields: kept + news, asked: asked, now: now)
+    func refreshed(by updates: Fields, asked: Int64, now: Int64) -> StoredResponse {
+        let updates = updates.filter { $0.name != "content-encoding" }
+        let kept = fields.filter { old in old.name != "date" && !updates.contains { $0.name == old.name } }
+        var fresh = StoredResponse(status: status, fields: kept + updates, asked: asked, now: now)
         fresh.body = body
         return fresh
     }

@@ -103,7 +103,7 @@ extension ClientHandler {
         do {
             switch try body.next(&inbound) {
             case .more: return false
-            case .data(let piece): request?.bodyContinued(piece)
+            case .data(let chunk): request?.bodyContinued(chunk)
             case .end:
                 let trailers = body.trailers
                 body = .none

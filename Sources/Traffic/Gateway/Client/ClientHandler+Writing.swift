@@ -52,9 +52,9 @@ extension ClientHandler: Downstream {
         requestTakesMore()
     }
 
-    func send(_ piece: ByteBuffer) {
+    func send(_ chunk: ByteBuffer) {
         guard let context, let output else { return }
-        output.append(piece, chunked: responseIsChunked, to: context)
+        output.append(chunk, chunked: responseIsChunked, to: context)
         if !isWritable { worker.noteBuffered(context.channel, plus: output.pendingBytes) }
     }
 

@@ -32,7 +32,7 @@ final class HTTP2ClientHandler: BatchingHTTP2Driver, AlarmTarget {
             let stream = HTTP2ClientStream(id, of: self)
             streams[id] = stream
             stream.begin(headers, endStream: endStream, from: peer)
-        case .data(let id, let piece, let endStream): streams[id]?.received(piece, endStream: endStream)
+        case .data(let id, let chunk, let endStream): streams[id]?.received(chunk, endStream: endStream)
         case .trailers(let id, let trailers): streams[id]?.received(trailers)
         case .writable(let id): streams[id]?.becameWritable()
         case .closed(let id, _):

@@ -44,9 +44,9 @@ final class HTTP2ClientStream: Downstream {
         request.exchange?.flushToUpstream()
     }
 
-    func received(_ piece: ByteBuffer, endStream: Bool) {
-        unconsumed += piece.readableBytes
-        request?.bodyContinued(piece)
+    func received(_ chunk: ByteBuffer, endStream: Bool) {
+        unconsumed += chunk.readableBytes
+        request?.bodyContinued(chunk)
         if endStream { request?.bodyEnded() }
         request?.exchange?.flushToUpstream()
         requestTakesMore()
@@ -103,15 +103,15 @@ final class HTTP2ClientStream: Downstream {
         }
     }
 
-    func send(_ piece: ByteBuffer) {
+    func send(_ chunk: ByteBuffer) {
         flush()
-        pending = piece
+        pending = chunk
     }
 
     func flush() {
-        guard let piece = pending.take() else { return }
+        guard let chunk = pending.take() else { return }
         connection.willSend()
-        guard connection.http2.sendData(piece, on: id) == .full else { return }
+        guard connection.http2.sendData(chunk, on: id) == .full else { return }
         isWritable = false
         // Sample the position now. Otherwise the first check would mistake it for progress.
         _ = outputMoves(at: .now())

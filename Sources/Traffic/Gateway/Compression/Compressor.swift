@@ -47,10 +47,10 @@ final class Compressor: ExchangeObserver {
         if encoder != nil { response.forgetLength() }
     }
 
-    func responseContinued(_ piece: inout ByteBuffer) {
+    func responseContinued(_ chunk: inout ByteBuffer) {
         guard let encoder else { return }
-        bytesLeft? -= piece.readableBytes
-        piece = encoder.encode(piece, isLast: bytesLeft == 0)
+        bytesLeft? -= chunk.readableBytes
+        chunk = encoder.encode(chunk, isLast: bytesLeft == 0)
     }
 
     func responseEnding() -> ByteBuffer? {

@@ -19,13 +19,13 @@ protocol ExchangeObserver: AnyObject {
     /// Whether a forwarded request must continue if its client disconnects now.
     var outlivesClient: Bool { get }
 
-    func requestContinued(_ piece: ByteBuffer)
+    func requestContinued(_ chunk: ByteBuffer)
     /// A forwarded request is complete, with or without a body.
     func requestEnded()
     /// Called with the response head, also for local replies.
     func responseBegan(_ response: inout Response)
     /// After `Response.forgetLength`, the chunk may be changed or emptied. Not called for the bytes of a tunnel.
-    func responseContinued(_ piece: inout ByteBuffer)
+    func responseContinued(_ chunk: inout ByteBuffer)
     /// Called when the body is complete. Returns bytes to append to it.
     func responseEnding() -> ByteBuffer?
     /// Called exactly once, after all other methods. The status is 499 if the client disconnected.
@@ -35,10 +35,10 @@ protocol ExchangeObserver: AnyObject {
 extension ExchangeObserver {
     var outlivesClient: Bool { false }
 
-    func requestContinued(_ piece: ByteBuffer) {}
+    func requestContinued(_ chunk: ByteBuffer) {}
     func requestEnded() {}
     func responseBegan(_ response: inout Response) {}
-    func responseContinued(_ piece: inout ByteBuffer) {}
+    func responseContinued(_ chunk: inout ByteBuffer) {}
     func responseEnding() -> ByteBuffer? { nil }
     func finished(status: Int, isComplete: Bool) {}
 }

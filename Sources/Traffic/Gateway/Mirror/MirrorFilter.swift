@@ -70,9 +70,9 @@ private final class MirroredExchange: ExchangeObserver {
         request.observe(probe { self.real = $0 })
     }
 
-    func requestContinued(_ piece: ByteBuffer) {
-        if (body?.readableBytes ?? 0) + piece.readableBytes > MirrorFilter.maxRequestBytes { body = nil }
-        body?.writeImmutableBuffer(piece)
+    func requestContinued(_ chunk: ByteBuffer) {
+        if (body?.readableBytes ?? 0) + chunk.readableBytes > MirrorFilter.maxRequestBytes { body = nil }
+        body?.writeImmutableBuffer(chunk)
     }
 
     func requestEnded() {

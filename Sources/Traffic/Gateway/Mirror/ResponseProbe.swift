@@ -28,11 +28,11 @@ final class ResponseProbe: ExchangeObserver {
         if keepsBody, response.header("content-encoding") == nil { recorded.body = [] }
     }
 
-    func responseContinued(_ piece: inout ByteBuffer) {
+    func responseContinued(_ chunk: inout ByteBuffer) {
         guard keepsBody else { return }
-        recorded.checksum.update(piece.readableBytesView)
-        if (recorded.body?.count ?? 0) + piece.readableBytes > Self.maxBodyBytes { recorded.body = nil }
-        recorded.body?.append(contentsOf: piece.readableBytesView)
+        recorded.checksum.update(chunk.readableBytesView)
+        if (recorded.body?.count ?? 0) + chunk.readableBytes > Self.maxBodyBytes { recorded.body = nil }
+        recorded.body?.append(contentsOf: chunk.readableBytesView)
     }
 
     func finished(status: Int, isComplete: Bool) {

@@ -13,7 +13,7 @@ final class DetachedRequest: Downstream, AlarmTarget {
 
     func sendContinue() {}
     func sendHead(_ head: ResponseHead, of request: Request, isOwn: Bool) {}
-    func send(_ piece: ByteBuffer) {}
+    func send(_ chunk: ByteBuffer) {}
     func flush() {}
     func requestTakesMore() {}
     func sendEnd(_ trailers: Trailers?) { end() }

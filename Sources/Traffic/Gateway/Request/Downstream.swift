@@ -8,7 +8,7 @@ protocol Downstream: AnyObject {
 
     func sendContinue()
     func sendHead(_ head: ResponseHead, of request: Request, isOwn: Bool)
-    func send(_ piece: ByteBuffer)
+    func send(_ chunk: ByteBuffer)
     func flush()
     func sendEnd(_ trailers: Trailers?)
     /// Aborts the response so that the client cannot mistake it for complete.

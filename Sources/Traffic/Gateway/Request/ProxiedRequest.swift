@@ -166,12 +166,12 @@ final class Request {
 
     // MARK: From the client
 
-    func bodyContinued(_ piece: ByteBuffer) {
-        guard downstream != nil, piece.readableBytes > 0 else { return }
-        bodyBytes += piece.readableBytes
+    func bodyContinued(_ chunk: ByteBuffer) {
+        guard downstream != nil, chunk.readableBytes > 0 else { return }
+        bodyBytes += chunk.readableBytes
         guard bodyBytes <= maxBodyBytes || isStream else { return refuse(.bodyTooLarge) }
-        if let exchange { return pass(piece, to: exchange) }
-        heldBody.setOrWriteImmutableBuffer(piece)
+        if let exchange { return pass(chunk, to: exchange) }
+        heldBody.setOrWriteImmutableBuffer(chunk)
         resumeIfBodyArrived()
     }
 
@@ -183,9 +183,9 @@ final class Request {
         if let exchange { passEnd(to: exchange) } else { resumeIfBodyArrived() }
     }
 
-    private func pass(_ piece: ByteBuffer, to exchange: Exchange) {
-        if status != 101 { for observer in observers { observer.requestContinued(piece) } }
-        exchange.bodyContinued(piece)
+    private func pass(_ chunk: ByteBuffer, to exchange: Exchange) {
+        if status != 101 { for observer in observers { observer.requestContinued(chunk) } }
+        exchange.bodyContinued(chunk)
     }
 
     private func passEnd(to exchange: Exchange) {

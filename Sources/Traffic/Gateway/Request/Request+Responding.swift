@@ -30,8 +30,8 @@ extension Request {
         return true
     }
 
-    func responseContinued(_ piece: ByteBuffer) {
-        send(piece, through: listeningObservers)
+    func responseContinued(_ chunk: ByteBuffer) {
+        send(chunk, through: listeningObservers)
     }
 
     func responseEnded(_ trailers: Trailers?) {
@@ -66,12 +66,12 @@ extension Request {
 
     private var listeningObservers: Int { observers.count - passedObservers }
 
-    private func send(_ piece: ByteBuffer, through count: Int) {
-        var piece = piece
-        for index in (0..<count).reversed() where piece.readableBytes > 0 { observers[index].responseContinued(&piece) }
+    private func send(_ chunk: ByteBuffer, through count: Int) {
+        var chunk = chunk
+        for index in (0..<count).reversed() where chunk.readableBytes > 0 { observers[index].responseContinued(&chunk) }
         // An empty chunk would end the body.
-        guard piece.readableBytes > 0 else { return }
-        responseBytes += piece.readableBytes
-        downstream?.send(piece)
+        guard chunk.readableBytes > 0 else { return }
+        responseBytes += chunk.readableBytes
+        downstream?.send(chunk)
     }
 }

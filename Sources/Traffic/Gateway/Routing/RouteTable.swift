@@ -103,7 +103,7 @@ final class RouteTable: Sendable {
             return .page(page)
         }
         if isAdmin, head.method == .post, view.path.isExactly("/traffic/resume") { return .page(.resume) }
-        if head.method == .options, let answer = preflight(head, view) ?? lastForward(head, view) { return answer }
+        if head.method == .options, let reply = preflight(head, view) ?? lastForward(head, view) { return reply }
         switch match(view) {
         case .rule(let index): return .rule(index)
         case .wrongMethod(let index):

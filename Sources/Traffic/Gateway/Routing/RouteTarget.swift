@@ -12,13 +12,13 @@ final class RouteTarget {
 
     init(_ rule: RuleTable.Rule, of routing: Routing, worker: Worker) {
         (route, match) = (routing.policy.routes[rule.route], rule.match)
-        let evidence = routing.evidence[rule.route]
+        let rollout = routing.evidence[rule.route]
         let access =
             (worker.core.sidecar?.filters ?? [])
             + routing.access.filters(
                 for: route.options.access ?? worker.settings.access, on: worker,
                 listenerFilters: routing.policy.listenerPolicies.filters(on: worker))
-        var probes: [any RequestFilter] = (evidence?.mirrors ?? []).map {
+        var probes: [any RequestFilter] = (rollout?.mirrors ?? []).map {
             MirrorFilter($0, route: route.traffic, worker: worker, now: routing.now)
         }
         func target(_ destination: TrafficRoute.Destination, _ name: String, probes: [any RequestFilter])
@@ -32,7 +32,7 @@ final class RouteTarget {
                 return forwarding(to: part, filters: chain, worker)
             }
         }
-        if let state = evidence?.canary {
+        if let state = rollout?.canary {
             let own = probes + [CanaryFilter(canary: state, isStable: false, now: routing.now)]
             canary = (state, target(.init(state.plan.mirror.cluster), "canary", probes: own))
             probes.append(

@@ -85,7 +85,7 @@ final class OutboundRoutes {
     private static let wantsConnect = OwnResponse(
         .badRequest("The sidecar would send this in plaintext: ask for an https URL by CONNECT."))
     private static let unknownHost = OwnResponse(
-        .badRequest("Name a service in the URL or in Host, as in http://payment/; this host is none."))
+        .badRequest("Name a service in the URL or in Host, as in http://payment/; this host is not a service."))
 }
 
 extension RequestHead {

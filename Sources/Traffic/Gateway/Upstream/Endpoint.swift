@@ -35,7 +35,6 @@ final class Endpoint {
     var hasIdle: Bool { !idle.isEmpty }
 
     var authority: String {
-        // `HostPort` puts an IPv6 address in brackets.
         HostPort(host: instance.host, port: instance.port).description
     }
 

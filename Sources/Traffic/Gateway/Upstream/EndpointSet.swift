@@ -45,9 +45,9 @@ final class EndpointSet {
     }
 
     /// Leases the same instance again. Returns nil if it has been removed.
-    func placeAgain(_ placed: Placed, at now: NIODeadline) -> Placed? {
-        guard let lease = try? table.lease(placed.lease.id, at: MonotonicTime(now)) else { return nil }
-        return Placed(endpoint: placed.endpoint, lease: lease)
+    func placeAgain(_ selection: Placed, at now: NIODeadline) -> Placed? {
+        guard let lease = try? table.lease(selection.lease.id, at: MonotonicTime(now)) else { return nil }
+        return Placed(endpoint: selection.endpoint, lease: lease)
     }
 
     /// Returns whether a ready instance remains that is neither ejected nor in `tried`.
@@ -62,12 +62,12 @@ final class EndpointSet {
     /// one bad request that is repeated often enough could otherwise eject them all.
     ///
     /// - Returns: the IDs of the newly ejected instances.
-    func record(_ placed: Placed, _ outcome: EndpointTable.Outcome, at now: NIODeadline) -> [String] {
-        table.record(placed.lease, outcome, at: MonotonicTime(now)).ejected.map(\.endpoint.id)
+    func record(_ selection: Placed, _ outcome: EndpointTable.Outcome, at now: NIODeadline) -> [String] {
+        table.record(selection.lease, outcome, at: MonotonicTime(now)).ejected.map(\.endpoint.id)
     }
 
-    func finish(_ placed: Placed, at now: NIODeadline) {
-        table.finish(placed.lease, .ignored, at: MonotonicTime(now))
+    func finish(_ selection: Placed, at now: NIODeadline) {
+        table.finish(selection.lease, .ignored, at: MonotonicTime(now))
     }
 
     var inFlight: Int { table.inFlight }

@@ -97,9 +97,9 @@ extension Exchange {
             end(keep: nil)
             // Close the connection instead of waiting for the rest of the body.
             if failure == .bodyTimedOut { request.endsConnection = true }
-            let isRefusal = failure == .retryRefused || failure == .retryRefusedAfterLoss
-            let refusal = isRefusal ? set.budget.refusal(at: MonotonicTime(.now())) : nil
-            request.respond(report(problem(for: failure, refusal: refusal)))
+            let isDenied = failure == .retryRefused || failure == .retryRefusedAfterLoss
+            let budgetError = isDenied ? set.budget.refusal(at: MonotonicTime(.now())) : nil
+            request.respond(report(problem(for: failure, refusal: budgetError)))
         case .truncate:
             end(keep: nil)
             request.truncate(.internalError)
@@ -113,10 +113,10 @@ extension Exchange {
         attemptDue = .distantFuture
         if elsewhere, let last = placed.take() { tried.append(last.lease.id) }
         guard state.phase == .placing else { return }
-        guard elsewhere, let pause = forwarding.retries.backoff, pause > .zero else {
+        guard elsewhere, let backoff = forwarding.retries.backoff, backoff > .zero else {
             return place(again: true, at: now)
         }
-        attemptDue = now + TimeAmount(pause)
+        attemptDue = now + TimeAmount(backoff)
         request.downstream?.dueChanged(due)
     }
 

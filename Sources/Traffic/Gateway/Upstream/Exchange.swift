@@ -118,11 +118,11 @@ final class Exchange {
             forwardedFor: request.forwarded != nil || request.editsForwardedFor ? request.forwardedFor : nil)
     }
 
-    func bodyContinued(_ piece: ByteBuffer) {
+    func bodyContinued(_ chunk: ByteBuffer) {
         guard state.phase != .finished else { return }
         if state.phase == .responding || request.isStream { deadline = .now() + patience } else { uploadProgressed() }
-        if state.keepsReplay { replay.setOrWriteImmutableBuffer(piece) }
-        upstream?.send(piece)
+        if state.keepsReplay { replay.setOrWriteImmutableBuffer(chunk) }
+        upstream?.send(chunk)
         forgetUselessReplay()
     }
 
@@ -186,8 +186,8 @@ final class Exchange {
         upstream?.resumeReading()
     }
 
-    func responseContinued(_ piece: ByteBuffer) {
-        if state.phase == .responding { request.responseContinued(piece) }
+    func responseContinued(_ chunk: ByteBuffer) {
+        if state.phase == .responding { request.responseContinued(chunk) }
     }
 
     /// Called after each read from the instance.

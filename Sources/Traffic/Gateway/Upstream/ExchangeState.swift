@@ -3,7 +3,7 @@ struct ExchangeState: Hashable {
     enum Phase: Hashable {
         /// Choosing or connecting to an instance; this attempt has sent nothing. Leads to `sending` and `finished`.
         case placing
-        /// The request, or a part of it, has been sent. Leads to `responding`, back to `placing`, and to `finished`.
+        /// The request, or a part of it, has been sent. Leads to `responding`, back to `connecting`, and to `finished`.
         case sending
         /// The response head has been sent to the client, so no retry is possible. Leads to `finished`.
         case responding
@@ -186,7 +186,7 @@ struct ExchangeState: Hashable {
     }
 
     /// Handles the head of a response, and returns `retry`, or `ignore` to forward it.
-    /// - Parameter asksAnother: whether another attempt might succeed.
+    /// - Parameter wantsRetry: whether another attempt might succeed.
     mutating func responded(asksAnother: Bool) -> Verdict {
         guard phase == .sending else { return .ignore }
         if asksAnother, mayAskAnother {

@@ -53,7 +53,7 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
     override func handle(_ event: HTTP2Event) {
         switch event {
         case .headers(let id, let headers, let endStream): streams[id]?.received(headers, endStream: endStream)
-        case .data(let id, let piece, let endStream): streams[id]?.received(piece, endStream: endStream)
+        case .data(let id, let chunk, let endStream): streams[id]?.received(chunk, endStream: endStream)
         case .trailers(let id, let trailers): streams[id]?.responseEnded(Trailers(trailers.trailerLines))
         case .writable(let id): streams[id]?.becameWritable()
         case .closed(let id, let reason):

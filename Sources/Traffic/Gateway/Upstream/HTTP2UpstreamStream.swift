@@ -40,10 +40,10 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
         if id == nil { closed(.refused) }
     }
 
-    func send(_ piece: ByteBuffer) {
+    func send(_ chunk: ByteBuffer) {
         guard let id else { return }
         connection.willSend()
-        guard connection.http2.sendData(piece, on: id) == .full else { return }
+        guard connection.http2.sendData(chunk, on: id) == .full else { return }
         isWritable = false
         connection.pool.worker.noteBuffered(connection.channel, plus: connection.http2.queuedBytes)
     }
@@ -95,9 +95,9 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
         exchange?.flushToClient()
     }
 
-    func received(_ piece: ByteBuffer, endStream: Bool) {
-        unconsumed += piece.readableBytes
-        exchange?.responseContinued(piece)
+    func received(_ chunk: ByteBuffer, endStream: Bool) {
+        unconsumed += chunk.readableBytes
+        exchange?.responseContinued(chunk)
         if endStream { return responseEnded(nil) }
         exchange?.flushToClient()
         resumeReading()

@@ -76,9 +76,9 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         exchange.flushToClient()
     }
 
-    func send(_ piece: ByteBuffer) {
+    func send(_ chunk: ByteBuffer) {
         guard let context, let output, phase != .closed else { return }
-        output.append(piece, chunked: requestIsChunked, to: context)
+        output.append(chunk, chunked: requestIsChunked, to: context)
         if !isWritable { worker.noteBuffered(context.channel, plus: output.pendingBytes) }
     }
 
@@ -255,7 +255,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         do {
             switch try body.next(&inbound) {
             case .more: return false
-            case .data(let piece): exchange?.responseContinued(piece)
+            case .data(let chunk): exchange?.responseContinued(chunk)
             case .end: endResponse()
             }
         } catch {

@@ -7,7 +7,7 @@ protocol UpstreamLink: AnyObject {
 
     /// Sends the head. The response goes to `exchange`.
     func begin(_ exchange: Exchange, _ request: Request, _ facts: ForwardedFacts)
-    func send(_ piece: ByteBuffer)
+    func send(_ chunk: ByteBuffer)
     func sendEnd(_ trailers: Trailers?)
     func flush()
     /// Called when the client accepts more of the response again.

@@ -108,8 +108,8 @@ final class PolicyDraft {
 
     /// The path of one file of a `Secret` or `ConfigMap`.
     func secret(_ name: String, in namespace: String, file: String, at node: PolicyNode) -> String {
-        let folder = site.secretsFolder ?? node.resolve("secrets")
-        let path = "\(folder)/\(namespace == site.namespace ? "" : namespace + "/")\(name)/\(file)"
+        let directory = site.secretsFolder ?? node.resolve("secrets")
+        let path = "\(directory)/\(namespace == site.namespace ? "" : namespace + "/")\(name)/\(file)"
         return require(file: path, at: node)
     }
 

@@ -36,8 +36,8 @@ struct IstioTrafficPolicy {
         var sections: [Section: PolicyNode] = [:]
         for section in Section.allCases { sections[section] = fields[section.rawValue] }
         // Apply the policy to a dummy cluster, so that its errors are reported even if no route uses it.
-        var trial = UpstreamCluster(name: "", source: .fixed([]))
-        try apply(sections, to: &trial, draft: PolicyDraft())
+        var scratch = UpstreamCluster(name: "", source: .fixed([]))
+        try apply(sections, to: &scratch, draft: PolicyDraft())
         return sections
     }
 

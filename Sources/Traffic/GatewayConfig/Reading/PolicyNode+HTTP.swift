@@ -74,7 +74,7 @@ extension PolicyNode {
 
     /// Adds this node's file and line to a `GatewayError`.
     func locating<Result>(_ make: () throws -> Result) throws -> Result {
-        do { return try make() } catch let flaw as GatewayError { throw error(flaw.description) }
+        do { return try make() } catch let invalid as GatewayError { throw error(invalid.description) }
     }
 }
 

@@ -39,9 +39,9 @@ extension MeshAuthority {
 
     private func grant(_ request: AuthorityProtocol.Request, to caller: Caller) async throws -> AuthorityProtocol.Grant
     {
-        guard let asked = try? CertificateSigningRequest(derEncoded: Array(request.signingRequest)),
-            let key = P256.Signing.PublicKey(asked.publicKey),
-            asked.publicKey.isValidSignature(asked.signature, for: asked)
+        guard let csr = try? CertificateSigningRequest(derEncoded: Array(request.signingRequest)),
+            let key = P256.Signing.PublicKey(csr.publicKey),
+            csr.publicKey.isValidSignature(csr.signature, for: csr)
         else { throw IdentityError(.refused, "the signing request is not PKCS #10, signed by its own P-256 key") }
         let material = try await material()
         let (trust, now) = (material.record.trust, settings.clock.seconds)
@@ -86,10 +86,10 @@ extension MeshAuthority {
     private func redeem(_ secret: String, for key: P256.Signing.PublicKey, _ record: TrustRecord) async throws
         -> SPIFFEID
     {
-        let (place, store) = (TokenRecord.key(digest: Secrets.digest(secret)), domain.store)
+        let (storeKey, store) = (TokenRecord.key(digest: Secrets.digest(secret)), domain.store)
         // The record changes only once, so the loser of a race sees the winner on the second read.
         for _ in 0..<2 {
-            guard let entry = try await limited({ try await store.get(place) }) else { break }
+            guard let entry = try await limited({ try await store.get(storeKey) }) else { break }
             var token: TokenRecord = try VersionedJSON.decode(entry.value.array, from: "the record of the join token")
             guard token.generation == record.generation(of: token.id) else {
                 throw IdentityError(
@@ -112,7 +112,7 @@ extension MeshAuthority {
             token.use = TokenRecord.Use(key: key.pin, at: now)
             let used = Bytes(try VersionedJSON.encode(token))
             let written = try await limited {
-                try await store.compareAndSwap(place, used, since: entry.modRevision, lease: entry.lease)
+                try await store.compareAndSwap(storeKey, used, since: entry.modRevision, lease: entry.lease)
             }
             if written != nil { return token.id }
         }

@@ -25,7 +25,7 @@ extension MeshAuthority {
         return self.server(server)
     }
 
-    private func server(_ place: GRPCServerSettings) -> GRPCServer {
+    private func server(_ listener: GRPCServerSettings) -> GRPCServer {
         let service = GRPCService(AuthorityProtocol.service) { service in
             service.unary(raw: "Bundle") { _, _ in
                 let roots = self.lastMaterial?.record.trust.roots ?? []
@@ -44,7 +44,7 @@ extension MeshAuthority {
                 }
             }
         }
-        var server = place
+        var server = listener
         server.eventLoopGroup = MultiThreadedEventLoopGroup.singleton
         server.maxReceiveBytes = AuthorityProtocol.maxMessageBytes
         // A workload calls only once in half a certificate lifetime, so idle connections are not worth keeping.

@@ -71,12 +71,13 @@ public final class MeshAuthority: Service {
             guard !Task.isShuttingDownGracefully else { return }
             let (network, local) = (networkServer(), try localServer())
             try await withThrowingTaskGroup(of: Void.self) { group in
-                for (server, place) in [(network, "port \(settings.listen?.port ?? 0)"), (local, "its socket")] {
+                for (server, listener) in [(network, "port \(settings.listen?.port ?? 0)"), (local, "its socket")] {
                     group.addTask {
                         do {
                             try await server?.run()
                         } catch {
-                            throw IdentityError(.unavailable, "the authority cannot listen on \(place)", cause: error)
+                            throw IdentityError(
+                                .unavailable, "the authority cannot listen on \(listener)", cause: error)
                         }
                     }
                 }
@@ -125,7 +126,7 @@ public final class MeshAuthority: Service {
 
     /// - Throws: `IdentityError` if the record or the key is unusable, and another error if the store does not respond.
     private func refresh() async throws {
-        let asked = settings.time.now()
+        let started = settings.time.now()
         do {
             let record = try await readRecord()
             let (known, last) = state.withLock { ($0.key, $0.material) }
@@ -134,7 +135,7 @@ public final class MeshAuthority: Service {
             let now = settings.time.now()
             state.withLock { state in
                 state.key = key
-                state.machine.read(record.trust, asked: asked, answered: now)
+                state.machine.read(record.trust, asked: started, answered: now)
                 if state.machine.signing(at: now) == record.trust { state.material = material }
             }
         } catch let error as IdentityError {
@@ -178,7 +179,7 @@ public final class MeshAuthority: Service {
                 isFailing = false
             } catch {
                 try Task.checkCancellation()
-                let outlook = error is IdentityError ? "signs nothing" : "signs for one more life of a certificate"
+                let outlook = error is IdentityError ? "signs nothing" : "signs for one more certificate lifetime"
                 if !isFailing {
                     logger.error(
                         "the authority cannot read its trust domain, and \(outlook)", metadata: ["reason": "\(error)"])

@@ -12,7 +12,7 @@ struct AuthorityKey: Sendable {
     private let path: String
     private let secret: [UInt8]
 
-    static func file(in folder: String) -> PrivateFile { PrivateFile("\(folder)/authority.key") }
+    static func file(in directory: String) -> PrivateFile { PrivateFile("\(directory)/authority.key") }
 
     init(folder: String, creating: Bool = false) throws(IdentityError) {
         let file = Self.file(in: folder)

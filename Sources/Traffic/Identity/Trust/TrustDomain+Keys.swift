@@ -101,8 +101,8 @@ extension TrustDomain {
         try key.seal(root.intermediate(of: domain, now: clock.seconds))
     }
 
-    private static func file(_ rootKey: String?, in folder: String) -> PrivateFile {
-        PrivateFile(rootKey ?? "\(folder)/root.key")
+    private static func file(_ rootKey: String?, in directory: String) -> PrivateFile {
+        PrivateFile(rootKey ?? "\(directory)/root.key")
     }
 
     private static func successor(of file: PrivateFile) -> PrivateFile { PrivateFile(file.path + ".new") }

@@ -53,15 +53,15 @@ enum VersionedJSON {
     }
 
     /// - Parameter source: where the bytes come from, for error messages.
-    static func decode<Value: Decodable>(_ bytes: some Sequence<UInt8>, from place: String) throws(IdentityError)
+    static func decode<Value: Decodable>(_ bytes: some Sequence<UInt8>, from source: String) throws(IdentityError)
         -> Value
     {
         let data = Data(bytes)
         if let head = try? JSONDecoder().decode(Head.self, from: data), head.version != 1 {
-            throw IdentityError(.invalid, "\(place) has format \(head.version), and this Apus reads format 1")
+            throw IdentityError(.invalid, "\(source) has format \(head.version), and this Apus reads format 1")
         }
         guard let value = try? JSONDecoder().decode(Value.self, from: data) else {
-            throw IdentityError(.invalid, "\(place) is damaged")
+            throw IdentityError(.invalid, "\(source) is damaged")
         }
         return value
     }

@@ -143,9 +143,9 @@ struct AuthorityClient: Sendable {
     }
 
     /// - Parameter roots: the trusted roots; nil skips verification. A Unix socket is trusted because of its path.
-    private func call<Answer: Decodable & Sendable>(
+    private func call<Reply: Decodable & Sendable>(
         _ method: String, _ message: ByteBuffer, at endpoint: GRPCEndpoint, trusting roots: [Data]?
-    ) async throws -> Answer {
+    ) async throws -> Reply {
         var connection = GRPCClientSettings()
         (connection.authority, connection.maxReceiveBytes) = (
             AuthorityProtocol.serverName, AuthorityProtocol.maxMessageBytes
@@ -161,9 +161,9 @@ struct AuthorityClient: Sendable {
         let (path, options) = ("\(AuthorityProtocol.service)/\(method)", GRPCCallOptions(timeout: Self.timeout))
         let client = try GRPCClient([endpoint], settings: connection)
         do {
-            let answer: Answer = try AuthorityProtocol.decode(await client.unary(raw: path, message, options: options))
+            let reply: Reply = try AuthorityProtocol.decode(await client.unary(raw: path, message, options: options))
             await client.stop()
-            return answer
+            return reply
         } catch {
             await client.stop()
             throw error

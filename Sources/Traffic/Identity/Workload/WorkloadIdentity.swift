@@ -43,9 +43,9 @@ public final class WorkloadIdentity: Service {
         let client = try AuthorityClient(settings)
         let saved = try Self.read(settings.folder, origin: client.origin, logger: logger)
         guard saved != nil || settings.proof != .savedCertificate else {
-            let place =
+            let problem =
                 settings.folder.map { "'\($0)' has no certificate" } ?? "there is no directory with a certificate"
-            throw IdentityError(.invalid, "\(place), and no proof is given: make a join token with `apus mesh token`")
+            throw IdentityError(.invalid, "\(problem), and no proof is given: make a join token with `apus mesh token`")
         }
         self.init(
             saved: saved, origin: client.origin ?? saved?.origin, folder: settings.folder, clock: settings.clock,
@@ -153,8 +153,8 @@ public final class WorkloadIdentity: Service {
             for observer in observers { observer(certificate) }
         }
         let offset = held.receivedAt - held.grant.issuedAt
-        if let complaint = AuthorityClient.complaint(clockOffset: offset, tolerance: Trust.clockTolerance(life: life)) {
-            logger.error("\(complaint)")
+        if let warning = AuthorityClient.complaint(clockOffset: offset, tolerance: Trust.clockTolerance(life: life)) {
+            logger.error("\(warning)")
         }
         changes.notify()
         first.send(())
@@ -185,12 +185,13 @@ public final class WorkloadIdentity: Service {
         }
     }
 
-    private static func file(in folder: String) -> PrivateFile { PrivateFile("\(folder)/identity.json") }
+    private static func file(in directory: String) -> PrivateFile { PrivateFile("\(directory)/identity.json") }
 
     /// Reads the saved identity. It is ignored if the proof has changed, because that may mean a different identity.
-    private static func read(_ folder: String?, origin: String?, logger: Logger) throws(IdentityError) -> HeldIdentity?
+    private static func read(_ directory: String?, origin: String?, logger: Logger) throws(IdentityError)
+        -> HeldIdentity?
     {
-        guard let file = folder.map(file(in:)), let data = try file.read() else { return nil }
+        guard let file = directory.map(file(in:)), let data = try file.read() else { return nil }
         do {
             let held: HeldIdentity = try VersionedJSON.decode(data, from: "'\(file.path)'")
             _ = try held.certificate()

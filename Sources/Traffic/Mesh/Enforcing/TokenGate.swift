@@ -14,7 +14,7 @@ struct TokenGate: Sendable {
     }
 
     /// The token at one location, as each rule reads it. The text is nil if a header lacks the rule's prefix.
-    private typealias Presented = (place: TokenRule.Location, readings: [(text: String?, issuer: TokenIssuer)])
+    private typealias Presented = (source: TokenRule.Location, readings: [(text: String?, issuer: TokenIssuer)])
 
     private var issuers: [TokenIssuer] = []
     private var places: [Place] = []
@@ -44,12 +44,12 @@ struct TokenGate: Sendable {
     /// Checks the request's tokens against the cache. Returns `.pending` unless every token is known to be valid.
     func remembered(_ http: MeshRequest.HTTP, path: RequestPath) -> MeshVerdict {
         var admission = Admitting(path: path, removing: outputHeaders)
-        for (place, readings) in presented(in: http, path: path) {
+        for (source, readings) in presented(in: http, path: path) {
             let known = readings.lazy.compactMap { text, issuer in
                 text.flatMap(issuer.remembered).map { (token: $0, rule: issuer.rule) }
             }
             guard let (token, rule) = known.first(where: { _ in true }) else { return .pending }
-            admission.add(token, from: place, by: rule)
+            admission.add(token, from: source, by: rule)
         }
         return .allow(admission.result)
     }
@@ -57,13 +57,13 @@ struct TokenGate: Sendable {
     func verify(_ http: MeshRequest.HTTP) async -> MeshVerdict {
         guard let path = http.normalizedPath else { return .deny(.malformed) }
         var admission = Admitting(path: path, removing: outputHeaders)
-        places: for (place, readings) in presented(in: http, path: path) {
+        sources: for (source, readings) in presented(in: http, path: path) {
             var (rule, message) = (readings[0].issuer.policy, "the token's header lacks its prefix")
             var isIssuerKnown = false
             for case (let text?, let issuer) in readings {
                 do {
-                    admission.add(try await issuer.verify(text), from: place, by: issuer.rule)
-                    continue places
+                    admission.add(try await issuer.verify(text), from: source, by: issuer.rule)
+                    continue sources
                 } catch {
                     // Prefer the error from the rule of the token's own issuer, which is the useful one.
                     if isIssuerKnown { continue }
@@ -78,9 +78,9 @@ struct TokenGate: Sendable {
     }
 
     private func presented(in http: MeshRequest.HTTP, path: RequestPath) -> [Presented] {
-        places.compactMap { place in
-            guard let value = place.name.value(in: http, query: path.query) else { return nil }
-            let readings = place.readers.compactMap { location, issuer -> (text: String?, issuer: TokenIssuer)? in
+        places.compactMap { source in
+            guard let value = source.name.value(in: http, query: path.query) else { return nil }
+            let readings = source.readers.compactMap { location, issuer -> (text: String?, issuer: TokenIssuer)? in
                 switch location {
                 case .bearer:
                     let isBearer = String(decoding: value.utf8.prefix(7), as: UTF8.self).lowercased() == "bearer "
@@ -93,7 +93,7 @@ struct TokenGate: Sendable {
                     return (value, issuer)
                 }
             }
-            return readings.isEmpty ? nil : (place.name, readings)
+            return readings.isEmpty ? nil : (source.name, readings)
         }
     }
 }
@@ -109,11 +109,11 @@ private struct Admitting {
     }
 
     /// If there are several tokens, the claims come from the first.
-    mutating func add(_ token: TokenIssuer.Verified, from place: TokenRule.Location, by rule: TokenRule) {
+    mutating func add(_ token: TokenIssuer.Verified, from source: TokenRule.Location, by rule: TokenRule) {
         if admission.claims == nil { (admission.claims, admission.addedHeaders) = (token.claims, token.headers) }
         guard !rule.forwardsToken else { return }
-        if case .header(let name, _) = place { admission.removedHeaders.append(name) }
-        if case .parameter(let name) = place {
+        if case .header(let name, _) = source { admission.removedHeaders.append(name) }
+        if case .parameter(let name) = source {
             let others = (query ?? "").split(separator: "&").filter { $0.parameter.name != name }
             query = others.isEmpty ? nil : others.joined(separator: "&")[...]
         }

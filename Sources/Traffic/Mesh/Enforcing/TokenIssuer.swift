@@ -33,17 +33,17 @@ final class TokenIssuer: Sendable {
         logger: Logger
     ) {
         (self.rule, self.policy, self.clock) = (rule, policy, clock)
-        let complaint = Locked(String?.none)
+        let lastWarning = Locked(String?.none)
         keys =
             previous.first { $0.rule.keys == rule.keys && $0.rule.timeout == rule.timeout }?.keys
             ?? PublishedKeys(timeout: rule.timeout, time: time) {
                 do {
                     let set = try await rule.keys.load()
-                    complaint.withLock { $0 = nil }
+                    lastWarning.withLock { $0 = nil }
                     return set
                 } catch {
                     let text = "cannot fetch the keys for \(policy); check its issuer and jwksUri: \(error)"
-                    if complaint.withLock({ exchange(&$0, with: text) }) == nil { logger.warning("\(text)") }
+                    if lastWarning.withLock({ exchange(&$0, with: text) }) == nil { logger.warning("\(text)") }
                     throw error
                 }
             }
@@ -78,7 +78,7 @@ final class TokenIssuer: Sendable {
         for name in rule.spaceDelimitedClaims { claims.split(Self.path(of: name, in: claims)) }
         let validity = (try seconds("nbf") ?? -.infinity, try seconds("exp") ?? .infinity)
         let verified = Verified(claims: claims, headers: headers, key: key, validity: validity)
-        if let refusal = refusal(of: verified) { throw refusal }
+        if let error = refusal(of: verified) { throw error }
         checked.remember(text, verified)
         return verified
     }

@@ -22,16 +22,16 @@ struct PolicyFileFollower {
 
     /// - Throws: `PolicyError` if the files are invalid at startup; `CancellationError`.
     func run(_ receive: @Sendable (PolicyNews) -> Void) async throws {
-        var told = try await read()
-        receive(.policies(try MeshDocument.read(told.get()).documents))
-        var seen = told
+        var reported = try await read()
+        receive(.policies(try MeshDocument.read(reported.get()).documents))
+        var seen = reported
         while true {
             try await time.sleep(for: Self.pollInterval)
             let texts = try await read()
             defer { seen = texts }
             // A half-written file can be valid, so a change must be seen in two polls.
-            guard texts == seen, texts != told else { continue }
-            told = texts
+            guard texts == seen, texts != reported else { continue }
+            reported = texts
             do {
                 receive(.policies(try MeshDocument.read(texts.get()).documents))
             } catch {

@@ -31,9 +31,9 @@ struct StoredPolicyFollower: Sendable {
         let shared = Locked(Copy())
         try await PrefixFollower(store: store, prefix: MeshKeys.policies, time: time).run { update in
             var copy = shared.withLock { $0 }
-            let news = apply(update, to: &copy)
+            let updates = apply(update, to: &copy)
             shared.withLock { $0 = copy }
-            news.forEach(receive)
+            updates.forEach(receive)
         }
     }
 

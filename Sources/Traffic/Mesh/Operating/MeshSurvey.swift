@@ -21,7 +21,7 @@ package struct MeshSurvey: Sendable {
     let now: Int64
     private let question: Revision
 
-    /// Asks the workloads for fresh reports, and waits `reportWait` for them.
+    /// Asks the workloads for fresh reports, and waits `answerTime` for them.
     ///
     /// - Throws: `CoordinationError`.
     package init(store: any CoordinationStore, time: TimeSource = .continuous, clock: WallClock = .system) async throws
@@ -72,7 +72,7 @@ package struct MeshSurvey: Sendable {
                 guard (0...window.seconds).contains(secondsAgo), isWanted(report, caller) else { continue }
                 let who = caller.address.map { $0 + (services[$0].map { " (the address of \($0))" } ?? "") }
                 let key =
-                    "\(who ?? "a crowd of further addresses") calls \(report.title)\(caller.port.map { ":\($0)" } ?? "")"
+                    "\(who ?? "a group of other addresses") calls \(report.title)\(caller.port.map { ":\($0)" } ?? "")"
                 caller.secondsAgo = min(Int64(secondsAgo), calls[key]?.secondsAgo ?? .max)
                 caller.calls &+= calls[key]?.calls ?? 0
                 calls[key] = caller

@@ -21,7 +21,7 @@ final class WorkloadLedger: Sendable {
 
     private struct State {
         var report: WorkloadReport
-        var callers: [Caller: (calls: Int, last: MonotonicTime, wasRefused: Bool)] = [:]
+        var callers: [Caller: (calls: Int, last: MonotonicTime, wasRejected: Bool)] = [:]
         var ruleCounts: [String: Int] = [:]
         var matched: [String: Set<Int>] = [:]
         /// Whether anything has changed since the last report that would affect `apus mesh check`.
@@ -107,7 +107,7 @@ final class WorkloadLedger: Sendable {
         report.clearCallers = state.callers.map { caller, seen in
             WorkloadReport.ClearCaller(
                 address: caller.address, port: caller.port, calls: seen.calls,
-                secondsAgo: (now - seen.last).components.seconds, wasRefused: seen.wasRefused)
+                secondsAgo: (now - seen.last).components.seconds, wasRefused: seen.wasRejected)
         }
         report.clearCallers.sort { ($0.address ?? "~", $0.port ?? .max) < ($1.address ?? "~", $1.port ?? .max) }
         report.policies = state.ruleCounts.sorted { $0.key < $1.key }.prefix(Self.maxPolicies).map { version, count in

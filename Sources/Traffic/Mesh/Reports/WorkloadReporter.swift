@@ -61,15 +61,15 @@ final class WorkloadReporter: Sendable {
     }
 
     private func report() async throws {
-        var (last, answered, hasFailed) = (MonotonicTime?.none, Revision.zero, false)
+        var (last, handled, hasFailed) = (MonotonicTime?.none, Revision.zero, false)
         while true {
             try await time.sleep(for: Self.tick)
-            let question = state.withLock { $0.question }
+            let requested = state.withLock { $0.question }
             let age = last.map { time.now() - $0 } ?? Self.heartbeat
-            let hasNews = ledger.hasNews || hasFailed
-            let mustAnswer = question != answered && (hasNews || ledger.hasClearCallers)
-            answered = question
-            guard mustAnswer || age >= (hasNews ? Self.minInterval : Self.heartbeat) else { continue }
+            let hasChanges = ledger.hasNews || hasFailed
+            let mustReport = requested != handled && (hasChanges || ledger.hasClearCallers)
+            handled = requested
+            guard mustReport || age >= (hasChanges ? Self.minInterval : Self.heartbeat) else { continue }
             hasFailed = await !write(hasStopped: false, timeout: Self.timeout)
             last = time.now()
         }

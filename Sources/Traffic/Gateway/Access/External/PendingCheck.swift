@@ -36,9 +36,9 @@ final class PendingCheck: ExchangeObserver {
         }
     }
 
-    func responseContinued(_ piece: inout ByteBuffer) {
-        if (body?.count ?? 0) + piece.readableBytes > ExternalCheck.maxResponseBytes { body = nil }
-        body?.append(contentsOf: piece.readableBytesView)
+    func responseContinued(_ chunk: inout ByteBuffer) {
+        if (body?.count ?? 0) + chunk.readableBytes > ExternalCheck.maxResponseBytes { body = nil }
+        body?.append(contentsOf: chunk.readableBytesView)
     }
 
     func finished(status: Int, isComplete: Bool) {

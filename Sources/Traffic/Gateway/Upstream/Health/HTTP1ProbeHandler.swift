@@ -47,8 +47,8 @@ final class HTTP1ProbeHandler: ChannelInboundHandler {
             try head.parse(repaired, forHead: false, maxFields: .max)
             if !head.isInterim { body = BodyDecoder(head.body) }
         }
-        while let piece = try body?.next(&input) {
-            switch piece {
+        while let chunk = try body?.next(&input) {
+            switch chunk {
             case .data: continue
             case .more: return false
             case .end: return true
