@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    @Test func `a canary with other answers is stopped before a client sees one`() async throws {
+    @Test func `a canary with different responses is stopped before a client sees one`() async throws {
         let new = try await Backend("new")
         try await serve(policy("compare: bytes"), backends: [Backend("old"), new], time: time) { gateway async throws in
             #expect(
@@ -82,7 +82,7 @@ import Testing
         }
     }
 
-    @Test func `a mirror that never answers delays nobody, and its copies are bounded`() async throws {
+    @Test func `a mirror that never responds delays no client, and its copies are bounded`() async throws {
         let policy = "admin: 0\nroutes: [{to: old, timeout: 1h, mirror: {to: new}}]"
         try await serve(policy, backends: [Backend("old"), Backend("new") { _ in nil }]) { gateway async throws in
             let count = MirrorFilter.maxInFlight + 2

@@ -45,13 +45,13 @@ import Testing
             - name: team
               port: 81
               protocol: HTTP
-              allowedRoutes: {namespaces: {from: Selector, selector: {matchLabels: {door: open}}}}
+              allowedRoutes: {namespaces: {from: Selector, selector: {matchLabels: {edge: open}}}}
             """
-        let parent = "parentRefs: [{name: door, namespace: default}]"
+        let parent = "parentRefs: [{name: edge, namespace: default}]"
         try await serve(
-            object("Gateway", "door", listeners),
-            "{apiVersion: v1, kind: Namespace, metadata: {name: b, labels: {door: open}}}",
-            route("own", "parentRefs: [{name: door, sectionName: any}]", rules: tag("own")),
+            object("Gateway", "edge", listeners),
+            "{apiVersion: v1, kind: Namespace, metadata: {name: b, labels: {edge: open}}}",
+            route("own", "parentRefs: [{name: edge, sectionName: any}]", rules: tag("own")),
             route("a/it", parent, rules: tag("a")), route("b/it", parent, rules: tag("b"))
         ) { gateway async throws in
             #expect(try await gateway.ask("/", on: "80").header("rule") == "own")

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 struct HeaderVariableTests {
-    @Test func `variables in our own format have the names of nginx`() async throws {
+    @Test func `variables in the native format have the names of nginx`() async throws {
         let api = try await Backend("api")
         let policy = """
             routes:

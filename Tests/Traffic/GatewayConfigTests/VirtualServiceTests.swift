@@ -114,13 +114,13 @@ import Testing
             - {port: {number: 80, protocol: HTTP}, hosts: [safe.example], tls: {httpsRedirect: true}}
             """
         try await serve(
-            istio("Gateway", "door", servers), service(toCart),
+            istio("Gateway", "edge", servers), service(toCart),
             istio(
                 "VirtualService", "root",
-                "hosts: ['*']\ngateways: [door]\nhttp: [{match: [{uri: {prefix: /c}}], delegate: {name: leaf}}]"),
+                "hosts: ['*']\ngateways: [edge]\nhttp: [{match: [{uri: {prefix: /c}}], delegate: {name: leaf}}]"),
             istio("VirtualService", "leaf", "http: [{\(toCart)}]"),
             istio(
-                "VirtualService", "other/it", "hosts: [a.shop.example]\ngateways: [default/door]\nhttp: [{\(toCart)}]"),
+                "VirtualService", "other/it", "hosts: [a.shop.example]\ngateways: [default/edge]\nhttp: [{\(toCart)}]"),
             backends: [Backend("cart")]
         ) { gateway async throws in
             for (url, status) in [

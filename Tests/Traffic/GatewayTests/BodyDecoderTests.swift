@@ -27,7 +27,7 @@ import Testing
         return nil
     }
 
-    @Test func aBodyIsTheSameHoweverItIsCut() throws {
+    @Test func `a body decodes the same however it is split`() throws {
         let bytes = Array("4\r\nWiki\r\n5;x=\"y\"\r\npedia\r\nA \r\n0123456789\r\n0\r\nX-T: 1\r\n\r\nGET".utf8)
         for first in 0..<bytes.count {
             for second in stride(from: first, to: bytes.count, by: 7) {
@@ -46,7 +46,7 @@ import Testing
         "1;a\nb\r\n", "1\rx", "FFFFFFFFFFFFFFFF\r\n", "0000000000000001\r\n", "0\r\n X: 1\r\n", "0\r\nX: \n\r\n",
         "0\r\n\rx", "1;\0\r\n", " 1\r\n",
     ])
-    func malformedChunksAreRefused(text: String) {
+    func `malformed chunks are rejected`(text: String) {
         #expect(throws: ChunkedDecoder.Malformed.self) { try decode([Array(text.utf8)]) }
     }
 
@@ -58,7 +58,7 @@ import Testing
         #expect(throws: ChunkedDecoder.Malformed.self) { try decode([Array("0\r\n\(many)".utf8)]) }
     }
 
-    @Test func aLengthIsALength() throws {
+    @Test func `a body ends at its declared length`() throws {
         let result = try decode([Array("12".utf8), Array("345".utf8)], as: .bytes(4))
         #expect(result?.body == "1234")
         #expect(result?.rest == 1)

@@ -52,12 +52,12 @@ import Testing
         #expect(error?.message.contains("'\(origin)'") == true)
     }
 
-    @Test func whatDoesNotGoTogetherIsNamed() {
-        func flaw(_ make: () throws -> CORSPolicy) -> String? {
+    @Test func `an invalid policy is rejected with the reason`() {
+        func validationError(_ make: () throws -> CORSPolicy) -> String? {
             #expect(throws: GatewayError.self) { try make() }?.message
         }
         let origins = ["https://a.example"]
-        #expect(flaw { try CORSPolicy(origins: []) }?.contains("at least one") == true)
+        #expect(validationError { try CORSPolicy(origins: []) }?.contains("at least one") == true)
         for (message, make) in [
             ("origins: '*'", { try CORSPolicy(origins: ["*"], allowsCredentials: true) }),
             ("origins: 'null'", { try CORSPolicy(origins: ["null"], allowsCredentials: true) }),
@@ -73,7 +73,7 @@ import Testing
             ("'' is not a header name", { try CORSPolicy(origins: origins, exposedHeaders: [""]) }),
             ("maxAge: ", { try CORSPolicy(origins: origins, maxAge: .seconds(-1)) }),
         ] as [(String, () throws -> CORSPolicy)] {
-            #expect(flaw(make)?.contains(message) == true, "\(message)")
+            #expect(validationError(make)?.contains(message) == true, "\(message)")
         }
     }
 }

@@ -28,7 +28,7 @@ import Testing
         )
     }
 
-    @Test func aPreflightIsAnsweredByTheGateway() async throws {
+    @Test func `the gateway responds to a preflight itself`() async throws {
         let server = try await ScriptedServer.start { _ in .ok("reached") }
         let policy = try CORSPolicy(
             origins: [Self.page], methods: ["GET", "POST"], headers: ["Authorization", "X-Own"],
@@ -50,20 +50,20 @@ import Testing
             #expect(try await connection.response().header("access-control-allow-private-network") == "true")
             for origin in ["https://evil.example", "null", "\(Self.page).evil"] {
                 try await connection.send(preflight("/api", from: origin))
-                let refusal = try await connection.response()
-                #expect(refusal.status == 403)
-                #expect(refusal.isProblem)
-                #expect(sharing(refusal) == ["vary": "origin"])
+                let rejection = try await connection.response()
+                #expect(rejection.status == 403)
+                #expect(rejection.isProblem)
+                #expect(sharing(rejection) == ["vary": "origin"])
             }
             #expect(server.requests.isEmpty)
-            // No preflight: what the page may not ask for, or what no page asks.
+            // Without `Access-Control-Request-Method` this is not a preflight, so it reaches the service.
             try await connection.send("OPTIONS /api HTTP/1.1\r\nHost: a\r\nOrigin: \(Self.page)\r\n\r\n")
             #expect(try await connection.response().bodyText == "reached")
             await connection.close()
         }
     }
 
-    @Test func whatAServiceSaysIsReplaced() async throws {
+    @Test func `the CORS headers of a service are replaced`() async throws {
         let own =
             "Access-Control-Allow-Origin: *\r\nAccess-Control-Allow-Credentials: true\r\nAccess-Control-Max-Age: 1\r\n"
         let server = try await ScriptedServer.start { request in
@@ -83,7 +83,7 @@ import Testing
             #expect(sharing(varied) == ["access-control-allow-origin": Self.page, "vary": "Accept, Origin"])
             #expect(server.requests.first?.header("origin") == Self.page, "the service may want to know")
         }
-        // The same for everybody.
+        // With `*`, the headers are the same for every origin.
         try await Harness.run(routes: routes(CORSPolicy(origins: ["*"])), servers: [server]) { harness in
             harness.set([])
             let response = try await harness.get("/api")
@@ -91,7 +91,7 @@ import Testing
         }
     }
 
-    @Test func aPageCanReadWhyTheGatewayRefuses() async throws {
+    @Test func `a page can read why the gateway rejected its request`() async throws {
         let server = try await ScriptedServer.start { _ in .hangUp }
         let field = "Origin: \(Self.page)\r\n"
         let policy = try CORSPolicy(origins: [Self.page])
@@ -126,7 +126,7 @@ import Testing
                 #expect(response.status == status)
                 #expect(response.header("access-control-allow-origin") == Self.page, "\(status)")
             }
-            // What cannot be read has no origin, not that of the request before.
+            // An unparsable request has no origin, and must not inherit that of the previous request.
             let connection = try await harness.connect()
             try await connection.send("GET /nothing HTTP/1.1\r\nHost: a\r\n\(field)\r\n")
             #expect(try await connection.response().status == 404)
@@ -136,7 +136,7 @@ import Testing
         }
     }
 
-    @Test func withoutAPolicyServicesSpeakForThemselves() async throws {
+    @Test func `without a policy the CORS headers of a service are kept`() async throws {
         let server = try await ScriptedServer.start { _ in .status(204, headers: "Access-Control-Allow-Origin: *\r\n") }
         try await Harness.run(routes: routes(nil), servers: [server]) { harness in
             let answer = try await harness.ask(preflight("/api"))

@@ -7,7 +7,7 @@ import Testing
 /// Request collapsing and stale responses.
 @Suite struct CacheFillTests {
     private let clock: Locked<Int64> = Locked(1_000_000_000)
-    /// Nil holds the request until `ScriptedServer.respondToLast`.
+    /// The service's reply. With nil, it holds the request until `ScriptedServer.respondToLast`.
     private let reply: Locked<Reply?> = Locked(nil)
 
     private func run(lockTimeout: Duration = .seconds(100), _ body: (Harness, ScriptedServer) async throws -> Void)
@@ -78,7 +78,7 @@ import Testing
         try await run { harness, server in
             let clients = try await send(["", "", ""], harness, server)
             server.respondToLast(first)
-            // Both are at the service together, and so is a later one.
+            // Both requests reach the service concurrently, and so does a later one.
             try await eventually { server.requests.count == 3 }
             #expect(try await bodies(of: clients.prefix(1))[0].hasPrefix("first"))
             async let later = harness.get("/")

@@ -6,11 +6,11 @@ import Testing
 
 @testable import ApusGateway
 
-/// Each balancer of the gateway does what its name says, with one slow instance, one in a far zone and one that is dead.
+/// Tests each balancing algorithm with one slow instance, one in a distant zone and one that is dead.
 @Suite struct ChoiceTests {
     // MARK: In simulated time
 
-    /// How many of 400 requests, one after the other, each instance gets.
+    /// Returns how many of 400 sequential requests each instance gets.
     private func simulate(_ configuration: EndpointTable.Configuration, weightOfOne: Int = 100, slowHangs: Bool = false)
         -> [String: Int]
     {
@@ -39,31 +39,31 @@ import Testing
         return counts
     }
 
-    @Test func `round robin gives each the same`() {
+    @Test func `round robin divides requests equally`() {
         let counts = simulate(.init(balancing: .roundRobin))
         for id in ["one", "two", "slow", "far"] { #expect(abs(counts[id, default: 0] - 100) < 15, "\(id)") }
     }
 
-    @Test func `weighted gives each its share`() {
+    @Test func `weighted balancing divides requests by weight`() {
         let counts = simulate(.init(balancing: .weighted), weightOfOne: 300)
         #expect(abs(counts["one", default: 0] - 200) < 20)
         for id in ["two", "slow", "far"] { #expect(abs(counts[id, default: 0] - 67) < 15, "\(id)") }
     }
 
-    @Test func `least request spares who is busy`() {
+    @Test func `least request avoids a busy instance`() {
         #expect(simulate(.init(balancing: .leastRequest), slowHangs: true)["slow"] == 1)
     }
 
-    @Test func `lowest latency leaves the slow one`() {
+    @Test func `lowest latency avoids the slow instance`() {
         let counts = simulate(.init(balancing: .lowestLatency))
-        // It is taken when the other one drawn is the dead one, which fails too seldom to be ejected.
+        // The slow instance wins only against the dead one, which fails too rarely to be ejected.
         #expect(counts["slow", default: 0] < 60)
         #expect(min(counts["one", default: 0], counts["two", default: 0]) > counts["far", default: 0])
     }
 
     // MARK: Over sockets
 
-    /// Where `requests` go, one after the other: a path, and a header with its line end.
+    /// Returns the instance that each sequential request reaches. A request is a path and a header line with its CR LF.
     private func owners(
         of requests: [(path: String, header: String)], header: String? = nil, changing: (inout GatewaySettings) -> Void
     ) async throws -> [String] {
@@ -91,7 +91,7 @@ import Testing
         return owners
     }
 
-    @Test func `with a consistent hash, a path or a header stays where it is`() async throws {
+    @Test func `with a consistent hash, a path or a header keeps its instance`() async throws {
         let paths = (0..<60).map { (path: "/api/\($0 % 20)?page=\($0)", header: "") }
         let byPath = try await owners(of: paths) { $0.balancing = .consistentHash }
         #expect(Array(byPath[0..<20]) == Array(byPath[20..<40]) && Array(byPath[20..<40]) == Array(byPath[40...]))
@@ -101,7 +101,7 @@ import Testing
         #expect(Set(bySession).count == 1)
     }
 
-    @Test func `instances of the own zone come first`() async throws {
+    @Test func `instances in the local zone are preferred`() async throws {
         let requests = (0..<40).map { (path: "/api/\($0)", header: "") }
         let near = try await owners(of: requests) { $0.zone = ZonePreference("here", enoughShare: 0.5) }
         #expect(Set(near) == ["one", "two"])

@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    @Test func `what is short, coded, partial or not text is left alone`() async throws {
+    @Test func `a short, encoded, partial or binary body is not compressed`() async throws {
         let body = String(Self.text.prefix(1024))
         let fields = [
             "", "Content-Type: image/png\r\n", "Content-Type: text/event-stream\r\n",

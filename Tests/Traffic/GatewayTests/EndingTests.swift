@@ -4,7 +4,7 @@ import Testing
 
 @testable import ApusGateway
 
-/// How the gateway ends responses and connections, and what the client can tell from it.
+/// Tests how the gateway ends responses and connections, and whether the client can detect truncation.
 struct EndingTests {
     private static let request = "GET /api HTTP/1.0\r\n\r\n"
     private static let begun = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n5\r\nbegun\r\n"
@@ -19,7 +19,7 @@ struct EndingTests {
         #expect(try await client?.endsWithReset() == true)
     }
 
-    @Test func `a body that ends with its connection is reset when the client has shut its side`() async throws {
+    @Test func `a body that ends with its connection is reset when the client has half-closed`() async throws {
         try await Harness.run(servers: [ScriptedServer.start { _ in .raw(Self.begun) }]) { harness in
             let client = try await SlowClient.connect(port: harness.port)
             try await client.send(Self.request)
@@ -76,7 +76,7 @@ struct EndingTests {
 }
 
 extension RawConnection {
-    /// Waits for the end. After a regular one, the connection still takes a write.
+    /// Waits for the end, and returns whether it was a reset. After a normal close, a write still succeeds.
     fileprivate func endsWithReset() async throws -> Bool {
         try await waitUntilClosed()
         let wasReset = (try? await send("x")) == nil

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusGateway
 
-/// What one event loop does with the instances of a service: choice, ejection, the slow way back, the retry budget.
+/// Tests how one event loop uses the instances of a service: selection, ejection, slow start and the retry budget.
 @Suite struct EndpointSetTests {
     private let now = NIODeadline.uptimeNanoseconds(1_000_000_000)
 
@@ -25,7 +25,7 @@ import Testing
         ) { _ in instances }
     }
 
-    /// Requests to one instance, one after the other.
+    /// Sends sequential requests to one instance.
     @discardableResult
     private func send(
         _ set: EndpointSet, to id: String, _ outcome: EndpointTable.Outcome, times: Int = 1, at now: NIODeadline
@@ -49,7 +49,7 @@ import Testing
         return []
     }
 
-    /// How many of `count` requests, one after the other, each instance gets.
+    /// Returns how many of `count` sequential requests each instance gets.
     private func shares(_ set: EndpointSet, of count: Int, at now: NIODeadline) -> [Int] {
         var taken: [String] = []
         for _ in 0..<count {
@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    @Test func answersEjectAtMostTheShare() {
+    @Test func `error responses eject at most the maximum share`() {
         for (count, expected) in [(1, 0), (2, 1), (3, 1), (4, 2), (5, 2)] {
             let set = set(count)
             var ejected: [String] = []
@@ -82,7 +82,7 @@ import Testing
         #expect(ejected == ["0"])
     }
 
-    @Test func anEjectedInstanceIsPassedOverAndTriedOnesAreNotTriedAgain() throws {
+    @Test func `ejected and already tried instances are skipped`() throws {
         let set = set(3)
         #expect(send(set, to: "1", .unreachable, times: 5, at: now) == ["1"])
         #expect(shares(set, of: 100, at: now)[1] == 0)
@@ -97,7 +97,7 @@ import Testing
         #expect(set.inFlight == 3)
     }
 
-    @Test func itReturnsWithOneProbeAndThenSlowly() throws {
+    @Test func `an ejected instance returns with one probe and a slow start`() throws {
         let set = set(2)
         send(set, to: "1", .failure, times: 5, at: now)
         let back = now + .seconds(1)
@@ -111,7 +111,7 @@ import Testing
         #expect(shares(set, of: 100, at: back)[1] == 0, "one at a time")
         _ = set.record(probe, .success, at: back)
         set.finish(probe, at: back)
-        // Half of the traffic when it has its whole weight.
+        // At its full weight, the instance gets half of the traffic.
         let shares = [0, 2, 5, 8, 10].map { self.shares(set, of: 4_000, at: back + .seconds($0))[1] }
         for (share, expected) in zip(shares, [200, 400, 1_000, 1_600, 2_000]) {
             #expect(abs(share - expected) < 150, "\(shares)")
@@ -135,7 +135,7 @@ import Testing
         #expect(shares(set, of: 50, at: now + .milliseconds(30)) == [0, 50])
     }
 
-    @Test func anInstanceThatIsGoneIsNotAskedAgain() throws {
+    @Test func `a removed instance is not selected again`() throws {
         let one = ServiceInstance(service: "api", id: "1", host: "127.0.0.1", port: 1000)
         let list = Locked([one])
         let set = EndpointSet(service: "api", seed: 1) { _ in list.withLock { $0 } }
@@ -149,7 +149,7 @@ import Testing
         #expect(set.inFlight == 0)
     }
 
-    @Test func theBudgetBoundsSecondAttempts() {
+    @Test func `the budget bounds retries`() {
         let set = set(2, retryBudget: RetryBudget.Configuration(share: 0.1, floorPerSecond: 0))
         for _ in 0..<100 { set.requestBegan(at: now) }
         #expect((0..<100).count { _ in set.mayTryAgain(at: now) } == 10)

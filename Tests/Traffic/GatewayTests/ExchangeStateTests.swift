@@ -6,7 +6,7 @@ import Testing
 @testable import ApusGateway
 
 @Suite struct ExchangeStateTests {
-    @Test func arefusedConnectionIsAlwaysTriedElsewhere() {
+    @Test func `a refused connection is always retried on another instance`() {
         var state = ExchangeState(isRepeatable: false, maxAttempts: 2)
         state.placed()
         #expect(state.lost(.notConnected) == .retry)
@@ -15,7 +15,7 @@ import Testing
         #expect(state.lost(.notConnected) == .ignore)
     }
 
-    @Test func whatMayHaveBeenDoneIsOnlyRepeatedWhenThatIsSafe() {
+    @Test func `a request that may have been executed is retried only when that is safe`() {
         for (repeatable, replay, expected) in [
             (true, true, ExchangeState.Verdict.retry), (true, false, .fail(.connectionLost)),
             (false, true, .fail(.connectionLost)),
@@ -40,7 +40,7 @@ import Testing
         #expect(state.refused() == .fail(.connectionLost))
     }
 
-    @Test func `a stale connection costs no attempt where no number is stated`() {
+    @Test func `a stale connection costs no attempt unless maxAttempts is configured`() {
         var state = ExchangeState(isRepeatable: true, maxAttempts: 1)
         state.resendsForFree = true
         state.placed()
@@ -52,7 +52,7 @@ import Testing
         #expect(state.lost(.closedBeforeResponse) == .fail(.connectionLost))
     }
 
-    @Test func whatAnInstanceMayHaveSeenIsNotCalledUnseen() {
+    @Test func `a request that an instance may have received is not reported as unsent`() {
         for (loss, expected) in [
             (ExchangeState.Loss.notConnected, ExchangeState.Failure.unavailable),
             (.closedBeforeResponse, .connectionLost),
@@ -67,7 +67,7 @@ import Testing
         }
     }
 
-    @Test func withoutBudgetItFailsAndSaysWhetherSomebodyMayHaveActed() {
+    @Test func `a denied retry reports whether the request may have been executed`() {
         for (loss, expected) in [
             (ExchangeState.Loss.notConnected, ExchangeState.Failure.retryRefused),
             (.closedBeforeResponse, .retryRefusedAfterLoss),
@@ -81,7 +81,7 @@ import Testing
         }
     }
 
-    @Test func a503IsTriedElsewhereWhenThereIsAnElsewhere() {
+    @Test func `a 503 is retried if there is another instance`() {
         for (status, others, repeatable, expected) in [
             (503, true, true, ExchangeState.Verdict.retry), (503, false, true, .ignore), (503, true, false, .ignore),
             (502, true, true, .ignore), (500, true, true, .ignore), (200, true, true, .ignore),
@@ -104,9 +104,9 @@ import Testing
         #expect(state.deadlinePassed(waitsForClient: true) == .fail(.timedOut))
     }
 
-    /// Any order of events, late and doubled ones too: it ends at most once, it is never retried after the response
-    /// began, attempts are bounded, and an unsafe request is never sent twice after it may have been read.
-    @Test func anyOrderOfEventsKeepsThePromises() {
+    /// For any order of events, including late and duplicated ones: an exchange ends at most once, is never retried
+    /// after its response began, has bounded attempts, and never resends an unsafe request that may have been read.
+    @Test func `the invariants hold for any order of events`() {
         var random = SeededRandom(seed: 3)
         for _ in 0..<20_000 {
             let repeatable = Bool.random(using: &random)
@@ -164,7 +164,7 @@ import Testing
 
     private func at(_ seconds: Int64) -> NIODeadline { .uptimeNanoseconds(0) + .seconds(seconds) }
 
-    @Test func theHeadersTimeIsNotRenewedByTheirBytes() {
+    @Test func `header bytes do not extend the header timeout`() {
         var state = ClientState(limits: limits, at: at(0))
         state.bytesArrived(at: at(0))
         state.bytesArrived(at: at(1))
@@ -190,7 +190,7 @@ import Testing
         #expect(state.deadline == at(15))
     }
 
-    @Test func anEarlyAnswerEndsTheConnectionUnlessTheRestIsShort() {
+    @Test func `an early response closes the connection unless the rest of the body is short`() {
         for (short, phase) in [(true, ClientState.Phase.discarding), (false, .lingering)] {
             var state = ClientState(limits: limits, at: at(0))
             state.bytesArrived(at: at(0))
@@ -214,7 +214,7 @@ import Testing
         #expect(state.timerFired(at: at(31)) == .close)
     }
 
-    @Test func drainingLetsTheRequestAtHandEnd() {
+    @Test func `draining lets the current request finish`() {
         var idle = ClientState(limits: limits, at: at(0))
         #expect(idle.drain() == true)
         var busy = ClientState(limits: limits, at: at(0))
@@ -226,8 +226,8 @@ import Testing
         #expect(busy.phase == .lingering)
     }
 
-    /// Any order of events: what is closed stays closed, and whoever waits has a deadline.
-    @Test func anyOrderOfEventsKeepsThePromises() {
+    /// For any order of events: a closed connection stays closed, and every waiting state has a deadline.
+    @Test func `the invariants hold for any order of events`() {
         var random = SeededRandom(seed: 5)
         for _ in 0..<20_000 {
             var state = ClientState(limits: limits, at: at(0))

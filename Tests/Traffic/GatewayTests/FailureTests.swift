@@ -9,7 +9,7 @@ import Testing
 @testable import ApusGateway
 
 @Suite struct FailureTests {
-    /// An instance whose port nobody listens on.
+    /// Returns an instance on whose port nothing listens.
     private func deadInstance(_ id: String = "dead") async throws -> ServiceInstance {
         ServiceInstance(service: "api", id: id, host: "127.0.0.1", port: try await freePorts(1)[0])
     }
@@ -18,7 +18,7 @@ import Testing
         "POST /api HTTP/1.1\r\nHost: a\r\nContent-Length: \(body.utf8.count)\r\n\(headers)\r\n\(body)"
     }
 
-    @Test func aRefusedConnectionIsTriedElsewhereWhateverTheRequest() async throws {
+    @Test func `any request is retried after a refused connection`() async throws {
         let server = try await ScriptedServer.start { .ok($0.bodyText) }
         let dead = try await deadInstance()
         try await Harness.run(servers: [server]) { harness in
@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    @Test func whenNoInstanceCanBeReachedThatIsSaid() async throws {
+    @Test func `the reply says when no instance is reachable`() async throws {
         let dead = [try await deadInstance("a"), try await deadInstance("b")]
         try await Harness.run { harness in
             harness.set(dead)
@@ -44,10 +44,10 @@ import Testing
         }
     }
 
-    @Test func aBrokenOffRequestIsRepeatedOnlyWhenThatIsSafe() async throws {
+    @Test func `an interrupted request is retried only when that is safe`() async throws {
         let bad = try await ScriptedServer.start(id: "bad") { _ in .hangUp }
         let good = try await ScriptedServer.start(id: "good") { .ok($0.bodyText) }
-        // Unused for so long that nothing is ejected and every request sees the bad one half of the time.
+        // Prevent ejection, so that every request has an even chance of reaching the bad instance.
         try await Harness.run(
             routes: Harness.honouringRoutes, servers: [bad, good],
             changing: { $0.ejection = OutlierConfiguration(consecutiveFailures: 1_000_000) }
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    @Test func aKeyThatTheServiceDoesNotKnowMakesNothingSafe() async throws {
+    @Test func `an idempotency key allows no retry unless the route honours it`() async throws {
         let servers = [
             try await ScriptedServer.start(id: "one") { _ in .hangUp },
             try await ScriptedServer.start(id: "two") { _ in .hangUp },
@@ -105,7 +105,7 @@ import Testing
                 let response = try await harness.ask(post("Idempotency-Key: k\r\n", body: small))
                 #expect(response.bodyText == "60000")
             }
-            // What is larger than the replay buffer cannot be sent twice.
+            // A body that is larger than the replay buffer cannot be resent.
             var lost = 0
             for _ in 0..<20 {
                 let response = try await harness.ask(post("Idempotency-Key: k\r\n", body: large))
@@ -117,7 +117,7 @@ import Testing
         }
     }
 
-    @Test func aKeptConnectionThatTheServiceClosedIsNoError() async throws {
+    @Test func `a pooled connection that the service closed causes no error`() async throws {
         // Takes one request on each connection, and hangs up on the second.
         let server = try await ScriptedServer.start { $0.number == 0 ? .ok("x") : .hangUp }
         try await Harness.run(
@@ -129,7 +129,7 @@ import Testing
         }
     }
 
-    @Test func anUnavailableInstanceIsPassedOverForASafeRequest() async throws {
+    @Test func `a safe request is retried when an instance is unavailable`() async throws {
         let full = try await ScriptedServer.start(id: "full") { _ in .status(503, headers: "retry-after: 7\r\n") }
         let good = try await ScriptedServer.start(id: "good") { _ in .ok("x") }
         try await Harness.run(
@@ -157,7 +157,7 @@ import Testing
         String(repeating: "HTTP/1.1 103 Early Hints\r\n\r\n", count: 17) + "HTTP/1.1 204 No Content\r\n\r\n",
         "HTTP/1.1 200 OK\r\nBad Name: 1\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n",
     ])
-    func aServiceThatTalksNonsenseIsABadGateway(answer: String) async throws {
+    func `an invalid response from a service gives 502`(answer: String) async throws {
         let server = try await EarlyServer.start(answer)
         try await Harness.run { harness in
             harness.set([ServiceInstance(service: "api", id: "one", host: "127.0.0.1", port: server.port)])
@@ -174,7 +174,7 @@ import Testing
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n",
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\nnonsense\r\n",
     ])
-    func aResponseThatBreaksOffNeverLooksWhole(answer: String) async throws {
+    func `a truncated response never looks complete`(answer: String) async throws {
         let server = try await EarlyServer.start(answer, closes: true)
         try await Harness.run { harness in
             harness.set([ServiceInstance(service: "api", id: "one", host: "127.0.0.1", port: server.port)])
@@ -194,7 +194,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func bytesAfterAResponseAreNotTakenForTheNext() async throws {
+    @Test func `bytes after a response are not mistaken for the next one`() async throws {
         let server = try await ScriptedServer.start { request in
             .raw("HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\nxHTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nevil")
         }
@@ -219,12 +219,12 @@ import Testing
             #expect(response.status == 504)
             #expect(response.isProblem)
             try await harness.expectQuiet()
-            // One that was still being made when time was up may be kept.
+            // A connection that was still being opened at the deadline may be pooled.
             let unused = await harness.gateway.snapshot().idleUpstreams
             try await eventually { server.openConnections == unused }
         }
-        let patient = try await ScriptedServer.start { _ in .silence }
-        try await Harness.run(servers: [patient]) { harness in
+        let silentServer = try await ScriptedServer.start { _ in .silence }
+        try await Harness.run(servers: [silentServer]) { harness in
             let response = try await harness.get("/api", headers: "apus-timeout-ms: 50\r\n")
             #expect(response.status == 504)
             #expect(!harness.metrics.exposition().contains("ejections"))
@@ -232,7 +232,7 @@ import Testing
         }
     }
 
-    @Test func aResponseThatStallsIsBrokenOff() async throws {
+    @Test func `a stalled response is aborted`() async throws {
         let server = try await EarlyServer.start("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nabc")
         try await Harness.run(changing: { $0.stallTimeout = .milliseconds(80) }) { harness in
             harness.set([ServiceInstance(service: "api", id: "one", host: "127.0.0.1", port: server.port)])
@@ -246,7 +246,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func aClientThatGoesAwayCallsItsRequestOff() async throws {
+    @Test func `a client that disconnects cancels its request`() async throws {
         let server = try await ScriptedServer.start { _ in .silence }
         try await Harness.run(servers: [server]) { harness in
             let connection = try await harness.connect()
@@ -296,7 +296,7 @@ import Testing
         }
     }
 
-    @Test func anInstanceThatGaveUpForAHurriedClientIsNotToBlame() async throws {
+    @Test func `a timeout under a client's short deadline does not count against the instance`() async throws {
         let one = try await ScriptedServer.start(id: "one") { _ in .status(504) }
         let other = try await ScriptedServer.start(id: "other") { _ in .status(504) }
         try await Harness.run(servers: [one, other]) { harness in
@@ -310,7 +310,7 @@ import Testing
     }
 
     @Test(arguments: [500, 503])
-    func anInstanceThatPassesOnAFailureIsNotToBlame(status: Int) async throws {
+    func `the failure of a dependency does not count against the instance`(status: Int) async throws {
         var servers: [ScriptedServer] = []
         for id in ["one", "other"] {
             servers.append(
@@ -330,7 +330,7 @@ import Testing
         }
     }
 
-    /// A dependency that all share may be slow: only instances that cannot be reached are left out beyond a share.
+    /// A shared dependency may slow all instances down, so only unreachable ones are ejected beyond the maximum share.
     @Test func deadlinesEjectNoMoreThanAShareOfTheInstances() async throws {
         var servers: [ScriptedServer] = []
         for id in ["a", "b", "c", "d", "e"] { servers.append(try await ScriptedServer.start(id: id) { _ in .silence }) }

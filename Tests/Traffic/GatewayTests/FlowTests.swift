@@ -32,13 +32,13 @@ import Testing
         }
     }
 
-    @Test func aSlowServiceHoldsTheClientBack() async throws {
-        // Reads nothing: its handler is never asked for more than the first bytes.
+    @Test func `a slow service applies back-pressure to the client`() async throws {
+        // This server accepts connections but never reads.
         let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .childChannelOption(.autoRead, value: false)
             .bind(host: "127.0.0.1", port: 0).get()
         let port = channel.localAddress?.port ?? 0
-        // Long enough for the client to come to a halt before.
+        // The timeout is long enough for back-pressure to stop the client first.
         try await Harness.run(
             routes: [GatewayRoute(.prefix("/api"), to: "api", timeout: .seconds(6))],
             changing: { $0.maxBodyBytes = 1 << 30 }
@@ -51,11 +51,11 @@ import Testing
             let sender = Task {
                 for _ in 0..<256 {
                     try await connection.send(piece)
-                    // After its answer the gateway discards whatever comes.
+                    // After its response, the gateway discards all further input.
                     if connection.received.isEmpty { sent.withLock { $0 += piece.count } }
                 }
             }
-            // The service is the one that is late, so this is no 408.
+            // The service is late, not the client, so this is not a 408.
             #expect(try await connection.response(within: .seconds(30)).status == 504)
             #expect(sent.withLock { $0 } < 1 << 27, "the client was held back")
             let settings = GatewaySettings()
@@ -70,7 +70,7 @@ import Testing
         try await channel.close()
     }
 
-    @Test func whatAClientSendsAheadIsBounded() async throws {
+    @Test func `pipelined input is bounded`() async throws {
         let server = try await ScriptedServer.start { _ in .silence }
         try await Harness.run(servers: [server]) { harness in
             let connection = try await harness.connect()
@@ -92,8 +92,7 @@ import Testing
         }
     }
 
-    /// A client that needs longer for the end of its response than the gateway waits for its next request, or for what it
-    /// still sends after the last one, gets all of it.
+    /// A client gets its whole response, even if reading the end takes longer than the idle or the linger timeout.
     @Test(arguments: ["keep-alive", "close"])
     func aSlowReaderGetsTheWholeResponse(connection: String) async throws {
         let piece = ByteBuffer(string: String(repeating: "a", count: (1 << 16) - 3) + "end")
@@ -123,7 +122,7 @@ import Testing
         }
     }
 
-    @Test func aReaderThatTakesNothingMoreIsGivenUp() async throws {
+    @Test func `a client that stops reading is disconnected`() async throws {
         let piece = ByteBuffer(repeating: 7, count: 1 << 16)
         let server = try await ScriptedServer.start { _ in
             var reply = Reply.raw("HTTP/1.1 200 OK\r\nContent-Length: \(1000 << 16)\r\n\r\n")
@@ -140,7 +139,7 @@ import Testing
         }
     }
 
-    @Test func movingMeansThatSomethingIsTaken() {
+    @Test func `only reading counts as progress`() {
         var watch = UnsentWatch()
         func isMoving(_ unsent: Int, _ seconds: Int) -> Bool {
             watch.isMoving(unsent, at: .uptimeNanoseconds(0) + .seconds(Int64(seconds)), within: .seconds(10))
@@ -154,7 +153,7 @@ import Testing
         #expect(!isMoving(0, 621))
     }
 
-    /// Waits until a number stays as it is, and returns it.
+    /// Waits until a number stops changing, and returns it.
     private func halted(_ number: () -> Int) async throws -> Int {
         var last = -1
         var quiet = 0

@@ -36,7 +36,7 @@ import Testing
                         $0.upstreamIdleTimeout = .seconds(30 + round % 2)
                         $0.listeners[1].tls = ServerTLS(chainFile: files.file(name), keyFile: files.file("\(name).key"))
                     }
-                    // A process for each round sets the pace.
+                    // Starting one curl process per round paces the changes.
                     let seen = try await bench.curl(
                         "https://localhost:\(bench.securePort)/web",
                         trusting: name == "node" ? "node-authority" : "authority")

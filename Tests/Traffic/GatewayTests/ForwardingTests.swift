@@ -37,7 +37,7 @@ import Testing
         }
     }
 
-    @Test func aTraceAndAShorterTimeArePassedOn() async throws {
+    @Test func `a trace and a shorter timeout are passed on`() async throws {
         let server = try await ScriptedServer.start { _ in .ok("") }
         let trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
         try await Harness.run(servers: [server]) { harness in
@@ -169,7 +169,7 @@ import Testing
         }
     }
 
-    @Test func requestsSentAheadAreAnsweredInOrder() async throws {
+    @Test func `pipelined requests get their responses in order`() async throws {
         let server = try await ScriptedServer.start { .ok($0.path) }
         try await Harness.run(servers: [server]) { harness in
             let connection = try await harness.connect()
@@ -194,7 +194,7 @@ import Testing
         }
     }
 
-    @Test func anExpectationIsMet() async throws {
+    @Test func `a request that expects 100 Continue gets it`() async throws {
         let server = try await ScriptedServer.start { .ok($0.bodyText) }
         try await Harness.run(servers: [server]) { harness in
             let connection = try await harness.connect()
@@ -204,12 +204,12 @@ import Testing
             try await connection.send("abc")
             #expect(try await connection.response().bodyText == "abc")
             #expect(server.requests[0].header("expect") == nil)
-            // Refused at once, without asking for the body.
+            // The request is rejected immediately, without `100 Continue`.
             try await connection.send(
                 "POST /nothing HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 3\r\n\r\n")
-            let refusal = try await connection.response()
-            #expect(refusal.status == 404)
-            #expect(refusal.header("connection") == "close")
+            let rejection = try await connection.response()
+            #expect(rejection.status == 404)
+            #expect(rejection.header("connection") == "close")
             try await connection.waitUntilClosed()
         }
     }
@@ -242,7 +242,7 @@ import Testing
         }
     }
 
-    @Test func anEarlyAnswerIsPassedOnAndEndsTheConnection() async throws {
+    @Test func `an early response is forwarded and closes the connection`() async throws {
         let raw = try await EarlyServer.start("HTTP/1.1 401 No\r\ncontent-length: 2\r\n\r\nno")
         try await Harness.run { harness in
             harness.set([.init(service: "api", id: "raw", host: "127.0.0.1", port: raw.port)])
@@ -260,7 +260,7 @@ import Testing
 }
 
 extension Sequence {
-    /// One after the other.
+    /// Maps the elements sequentially.
     func asyncMap<T>(_ transform: (Element) async throws -> T) async rethrows -> [T] {
         var results: [T] = []
         for element in self { results.append(try await transform(element)) }

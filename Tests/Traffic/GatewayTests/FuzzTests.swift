@@ -6,9 +6,9 @@ import Testing
 @testable import ApusGateway
 
 @Suite struct FuzzTests {
-    /// Thousands of damaged requests, many at once: every answer is HTTP, no 5xx is an accident, nothing leaks, and the
-    /// gateway serves as before.
-    @Test func badRequestsNeverHurt() async throws {
+    /// Sends thousands of damaged requests, many concurrently. Every response must be valid HTTP, no 5xx may be
+    /// unexpected, nothing may leak, and the gateway must still serve afterwards.
+    @Test func `malformed requests do not harm the gateway`() async throws {
         let server = try await ScriptedServer.start { request in
             .raw(
                 "HTTP/1.1 200 OK\r\ncontent-length: \(request.path.utf8.count)\r\nx-path: 1\r\n\r\n"
@@ -40,14 +40,14 @@ import Testing
         }
     }
 
-    /// Holds on to nothing, so that it shows what somebody else holds on to.
-    private struct Trace: @unchecked Sendable {  // Safe: it is only asked whether there is anything.
+    /// A weak reference, which shows whether anything else still retains the connection.
+    private struct Trace: @unchecked Sendable {  // Safe: the reference is only compared with nil.
         weak var client: ClientHandler?
     }
 
     private struct Seen: Sendable {
         var statuses: Set<Int> = []
-        /// Of connections that the gateway had at some moments; whatever belongs to one is freed with it.
+        /// Samples of the gateway's connections. Everything that belongs to a connection is freed with it.
         var traces: [Trace] = []
 
         mutating func look(at harness: Harness) async {

@@ -41,7 +41,7 @@ struct HTTP2RuleTests {
         }
     }
 
-    @Test(.tags(.system)) func `too much gets a status, a reset or GOAWAY`() async throws {
+    @Test(.tags(.system)) func `exceeding a limit gets a status, a reset or GOAWAY`() async throws {
         try await run {
             $0.maxConcurrentStreams = 2
             $0.maxBodyBytes = 100

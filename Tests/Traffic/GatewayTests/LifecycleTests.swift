@@ -30,7 +30,7 @@ import Testing
             try await idle.send("GET /api HTTP/1.1\r\nHost: a\r\n\r\n")
             #expect(try await idle.response().bodyText == "quick")
             let partial = try await RawConnection.connect(port: port)
-            // The answer to the first shows that the gateway has read the beginning of the second.
+            // The response to the first request shows that the gateway has read the beginning of the second.
             try await partial.send("GET /api HTTP/1.1\r\nHost: a\r\n\r\nGET /api HTTP/1.1\r\nHo")
             #expect(try await partial.response().bodyText == "quick")
             let slow = try await RawConnection.connect(port: port)
@@ -38,13 +38,13 @@ import Testing
             try await eventually { server.requests.count == 3 }
             await group.triggerGracefulShutdown()
             try await idle.waitUntilClosed()
-            // A request that had begun is still answered, with the news that it was the last.
+            // A request that had begun still gets its response, which announces that the connection closes.
             try await partial.send("st: a\r\n\r\n")
             let last = try await partial.response()
             #expect(last.bodyText == "quick")
             #expect(last.header("connection") == "close")
             await partial.close()
-            // One that never ends is ended.
+            // A request that never completes is aborted.
             try await slow.waitUntilClosed()
             await #expect(throws: (any Error).self) { try await RawConnection.connect(port: port) }
             try await tasks.waitForAll()
@@ -67,7 +67,7 @@ import Testing
         await server.kill()
     }
 
-    @Test func healthAndMetricsAreItsOwn() async throws {
+    @Test func `the gateway serves health and metrics itself`() async throws {
         let server = try await ScriptedServer.start { _ in .ok("x") }
         try await Harness.run(servers: [server]) { harness in
             #expect(try await harness.get("/livez").status == 200)

@@ -14,7 +14,7 @@ struct ListenerTests {
         Array("\r\n\r\n\0\r\nQUIT\n".utf8) + [command, family, UInt8(rest.count >> 8), UInt8(rest.count & 255)] + rest
     }
 
-    @Test func `headers of the PROXY protocol are read however they arrive, and wrong ones refused`() {
+    @Test func `PROXY protocol headers are read however they arrive, and invalid ones are rejected`() {
         let addresses: [UInt8] = [192, 0, 2, 1, 127, 0, 0, 1, 0, 1, 0, 2]
         let valid: [([UInt8], String?)] = [
             (Array("PROXY TCP4 192.0.2.1 127.0.0.1 1 2\r\n".utf8), "192.0.2.1"),
@@ -41,7 +41,7 @@ struct ListenerTests {
         }
     }
 
-    @Test func `a source has only so many connections`() async throws {
+    @Test func `the connections of one source are limited`() async throws {
         let server = try await ScriptedServer.start { .ok($0.header("x-forwarded-for") ?? "") }
         var listener = GatewayListener(name: "balanced", port: 0)
         listener.expectsProxyProtocol = true
@@ -85,7 +85,7 @@ struct ListenerTests {
     @Test(.tags(.system)) func `an update takes effect as a whole or not at all`() async throws {
         try await ProxyBench.run("web") { bench in
             let (files, url) = (bench.files, "https://localhost:\(bench.securePort)/web")
-            let flaws: [String: (inout GatewaySettings) -> Void] = [
+            let mistakes: [String: (inout GatewaySettings) -> Void] = [
                 "cannot listen": { $0.listeners.append(GatewayListener(name: "taken", port: bench.securePort)) },
                 "missing": {
                     $0.listeners[1].tls = ServerTLS(chainFile: files.file("missing"), keyFile: files.file("node.key"))
@@ -93,11 +93,11 @@ struct ListenerTests {
                 "accessLog": { $0.accessLog = .file(files.file("no/log")) }, "lowWaterBytes": { $0.lowWaterBytes = 0 },
                 "'plain'": { $0.listeners[1].name = "plain" },
             ]
-            for (name, flaw) in flaws {
+            for (name, mistake) in mistakes {
                 let error = await #expect(throws: GatewayError.self) {
                     try await bench.harness.update {
                         $0.via = "changed"
-                        flaw(&$0)
+                        mistake(&$0)
                     }
                 }
                 #expect(error?.description.contains(name) == true)

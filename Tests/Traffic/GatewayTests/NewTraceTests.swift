@@ -6,7 +6,7 @@ import Testing
 @testable import ApusGateway
 
 @Suite struct NewTraceTests {
-    @Test func `the header spells the context of the span`() {
+    @Test func `the header encodes the context of the span`() {
         var random = SeededRandom(seed: 1)
         for _ in 0..<200 {
             let trace = NewTrace(using: &random)

@@ -27,7 +27,7 @@
             }
         }
 
-        @Test func `a parked connection serves its next request, counts, and ends when its client or its time does`()
+        @Test func `a parked connection serves its next request, is counted, and ends on a disconnect or timeout`()
             async throws
         {
             let server = try await ScriptedServer.start { .ok($0.header("x-forwarded-for") ?? "") }
@@ -62,7 +62,7 @@
                 let connection = try await harness.connect()
                 try await connection.send("PROXY UNKNOWN\r\n" + request)
                 #expect(try await connection.response().status == 200)
-                // After it has come back once, the gateway's own sweep leaves it alone for long enough.
+                // A connection that was woken once has a longer delay, so the gateway's own sweep does not interfere.
                 try await eventually { await pass(.seconds(20), in: harness) == 1 }
                 try await connection.send(request)
                 #expect(try await connection.response().status == 200)

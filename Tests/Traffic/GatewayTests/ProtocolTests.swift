@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusGateway
 
-/// What HTTP asks of every intermediary, whichever version its peers speak.
+/// Tests the requirements of HTTP for every intermediary, whichever version its peers speak.
 @Suite struct ProtocolTests {
     @Test func oldClientsAreServed() async throws {
         let server = try await ScriptedServer.start { request in
@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    /// As `curl --http2` and Java's client ask, with each request.
+    /// `curl --http2` and Java's client offer this upgrade with each request.
     @Test(arguments: [
         ("GET", "", ""), ("POST", "Content-Length: 3\r\n", "abc"),
         ("POST", "Transfer-Encoding: chunked\r\n", "3\r\nabc\r\n0\r\n\r\n"),
@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    @Test func everyAnswerHasADate() async throws {
+    @Test func `every response has a Date header`() async throws {
         let date = "Sun, 06 Nov 1994 08:49:37 GMT"
         let server = try await ScriptedServer.start { request in
             .ok("", headers: request.path.hasSuffix("dated") ? "DATE: \(date)\r\n" : "Connection: date\r\nDate: x\r\n")
@@ -80,7 +80,7 @@ import Testing
         }
     }
 
-    @Test func anOptionsRequestEndsWhereItShall() async throws {
+    @Test func `an OPTIONS request obeys Max-Forwards`() async throws {
         let server = try await ScriptedServer.start { _ in .ok("reached") }
         let only = GatewayRoute(.exact("/api/only"), to: "api", methods: ["GET"])
         try await Harness.run(routes: [GatewayRoute(.prefix("/api"), to: "api"), only], servers: [server]) { harness in
@@ -97,7 +97,7 @@ import Testing
         }
     }
 
-    @Test func anOldServiceKeepsItsConnectionWhenItSaysSo() async throws {
+    @Test func `an old service keeps its connection if it asks for keep-alive`() async throws {
         let server = try await ScriptedServer.start { request in
             switch request.path {
             case "/api/kept": .raw("HTTP/1.0 200 OK\r\nConnection: Keep-Alive\r\nContent-Length: 1\r\n\r\nx")

@@ -66,7 +66,7 @@
             for channel in all.flatMap({ [$0.server, $0.peer] }) { try? await channel.close() }
         }
 
-        /// Writes to the connections in one turn of the loop, after `first`, and waits for the batch.
+        /// Writes to the connections in one iteration of the loop, after `first`, and waits for the batch.
         private func write(to connections: [Connection], first: @escaping @Sendable () -> Void = {}) async throws {
             let loop = connections[0].server.eventLoop
             try await loop.submit {
@@ -103,7 +103,7 @@
             }
         }
 
-        @Test func `the answer to a read that fills its buffer is sent without further traffic`() async throws {
+        @Test func `the response to a read that fills its buffer is sent without further traffic`() async throws {
             try await withConnections { all in
                 all[0].reader.isAnswering.withLock { $0 = true }
                 try await all[0].peer.writeAndFlush(ByteBuffer(repeating: 0, count: DirectSocket.inputBytes.upperBound))
@@ -113,7 +113,7 @@
             }
         }
 
-        /// A child process has such copies until it starts its program.
+        /// A forked child process holds such copies of descriptors until it calls `exec`.
         @Test func `input is not lost while a copy keeps an earlier socket of the same number open`() async throws {
             let loop = MultiThreadedEventLoopGroup.singleton.next()
             let batch = try await loop.submit { NIOLoopBound(WriteBatch(on: loop), eventLoop: loop) }.get()
@@ -122,7 +122,7 @@
             func open() async throws -> any Channel {
                 var pair: [CInt] = [-1, -1]
                 try #require(socketpair(AF_UNIX, CInt(SOCK_STREAM.rawValue), 0, &pair) == 0)
-                // No other thread takes so high a number in between.
+                // Use a high descriptor number, which no other thread will take in the meantime.
                 let (number, reader) = (fcntl(pair[0], F_DUPFD_CLOEXEC, 900), Reader())
                 numbers.insert(number)
                 (copies, peers, readers) = (copies + [pair[0]], peers + [pair[1]], readers + [reader])
@@ -148,7 +148,7 @@
                 try await write(to: all)
                 try await #require(all[0].peer as? any SocketOptionProvider)
                     .setSoLinger(linger(l_onoff: 1, l_linger: 0)).get()
-                // A write to the connection itself would meet the reset first.
+                // Write only to the others, because a write to this connection would hit the reset first.
                 try await write(to: Array(all.dropFirst())) { all[0].peer.close(promise: nil) }
                 try await all[0].server.closeFuture.get()
                 #expect(all[0].reader.errors.withLock { $0 } == [ECONNRESET])

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ApusGateway
 
-/// What becomes of a request whose instance fails, and of the instance.
+/// Tests what happens to a request whose instance fails, and to the instance.
 @Suite struct RecoveryTests {
     private func post(_ path: String = "/api", headers: String = "") -> String {
         "POST \(path) HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\(headers)\r\nabc"
@@ -34,7 +34,7 @@ import Testing
             }
             let before = bad.requests.count
             #expect(before == 3)
-            // Not safe to repeat: each would show that it had gone to the wrong one.
+            // A POST is not retried, so any that went to the ejected instance would fail.
             for _ in 0..<50 { #expect(try await harness.ask(post()).status == 200) }
             #expect(bad.requests.count == before)
         }
@@ -65,8 +65,8 @@ import Testing
         }
     }
 
-    /// Both instances are broken: the load on them is that of the clients and a tenth more, not three times as much.
-    @Test(arguments: [true, false]) func theBudgetBoundsWhatAnOutageCosts(isAnswer: Bool) async throws {
+    /// When both instances are broken, retries add a tenth to their load instead of tripling it.
+    @Test(arguments: [true, false]) func `the budget bounds the retries during an outage`(isAnswer: Bool) async throws {
         let servers = [
             try await ScriptedServer.start(id: "one") { _ in isAnswer ? .status(503) : .hangUp },
             try await ScriptedServer.start(id: "two") { _ in isAnswer ? .status(503) : .hangUp },
@@ -86,14 +86,14 @@ import Testing
             }
             let attempts = servers.reduce(0) { $0 + $1.requests.count }
             #expect(attempts == 110, "\(attempts)")
-            // What an instance answers is passed on as it is; where there is no answer, the budget says so.
+            // An instance's error response is passed on unchanged. Without a response, the reply names the budget.
             #expect(isAnswer ? explained == 0 : explained >= 85, "\(explained)")
             #expect(isCounted("apus_gateway_retries_refused_total", in: harness))
         }
     }
 
     @Test(arguments: ["HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Le"])
-    func anInstanceThatDiesBeforeItsAnswerIsPassedOverWhenThatIsSafe(answer: String) async throws {
+    func `a safe request is retried if its instance dies before responding`(answer: String) async throws {
         let dying = try await EarlyServer.start(answer, closes: true)
         let good = try await ScriptedServer.start(id: "good") { .ok($0.path) }
         try await Harness.run(changing: { $0.ejection = OutlierConfiguration(consecutiveFailures: 1_000_000) }) {
@@ -121,7 +121,7 @@ import Testing
         await dying.stop()
     }
 
-    @Test func whenTheOnlyInstanceDiesItIsNotSaidThatNobodySawTheRequest() async throws {
+    @Test func `when the only instance dies, the request is not reported as unsent`() async throws {
         let server = try await ScriptedServer.start { _ in .hangUp }
         try await Harness.run(routes: Harness.honouringRoutes, servers: [server]) { harness in
             let response = try await harness.ask(post(headers: "Idempotency-Key: k\r\n"))
@@ -144,7 +144,7 @@ import Testing
         }
     }
 
-    @Test func whatMustNotBeRepeatedIsNotSentOnAnOldConnection() async throws {
+    @Test func `an unsafe request is not sent on an old connection`() async throws {
         let server = try await ScriptedServer.start { _ in .ok("x") }
         try await Harness.run(
             routes: Harness.honouringRoutes, servers: [server], changing: { $0.unsafeReuseLimit = .zero }

@@ -4,7 +4,7 @@ import Testing
 @testable import ApusGateway
 
 @Suite struct RefusalTests {
-    @Test func whatIsWrongIsSaidInAProblem() async throws {
+    @Test func `an invalid request gets a problem document`() async throws {
         let server = try await ScriptedServer.start { _ in .ok("reached") }
         let big = String(repeating: "a", count: 20_000)
         let cases: [(String, Int)] = [
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func aChunkedBodyIsCutOffAtTheLimit() async throws {
+    @Test func `a chunked body is rejected at the limit`() async throws {
         let server = try await ScriptedServer.start { .ok("\($0.body.count)") }
         try await Harness.run(servers: [server], changing: { $0.maxBodyBytes = 1000 }) { harness in
             let connection = try await harness.connect()
@@ -75,12 +75,12 @@ import Testing
         }
     }
 
-    @Test func aSlowHeadIsNotWaitedForForEver() async throws {
+    @Test func `a slow head times out`() async throws {
         try await Harness.run(changing: { $0.headerTimeout = .milliseconds(100) }) { harness in
             let silent = try await harness.connect()
             try await silent.waitUntilClosed()
             #expect(silent.received.isEmpty)
-            // Its first byte may come so late that it counts as silent.
+            // The first byte may arrive so late that the connection counts as idle, so try until it does not.
             try await eventually {
                 let slow = try await harness.connect()
                 try? await slow.send("GET /api HTTP/1.1\r\nHo")
@@ -90,7 +90,7 @@ import Testing
                 #expect(response == nil || response?.status == 408 && response?.isProblem == true)
                 return response != nil
             }
-            // A byte now and then does not buy time.
+            // Sending an occasional byte does not extend the timeout.
             let trickle = try await harness.connect()
             await withTaskGroup { group in
                 group.addTask {
@@ -107,7 +107,7 @@ import Testing
         }
     }
 
-    @Test func aSlowBodyIsNotWaitedForForEver() async throws {
+    @Test func `a slow body times out`() async throws {
         let server = try await ScriptedServer.start { _ in .ok("") }
         try await Harness.run(servers: [server], changing: { $0.bodyTimeout = .milliseconds(100) }) { harness in
             let connection = try await harness.connect()
@@ -119,7 +119,7 @@ import Testing
             try await connection.waitUntilClosed()
             await connection.close()
             try await harness.expectQuiet()
-            // What was sent of it is not taken for the beginning of the next one.
+            // The partial body must not be mistaken for the beginning of the next request.
             #expect(try await harness.get("/api").status == 200)
             #expect(server.requests.map(\.line) == ["GET /api HTTP/1.1"])
         }
@@ -159,7 +159,7 @@ import Testing
         }
     }
 
-    @Test func aShortBodyThatNobodyWantsDoesNotCostTheConnection() async throws {
+    @Test func `a short unread body does not close the connection`() async throws {
         let server = try await ScriptedServer.start { _ in .ok("here") }
         try await Harness.run(servers: [server]) { harness in
             let connection = try await harness.connect()

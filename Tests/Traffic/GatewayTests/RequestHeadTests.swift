@@ -89,11 +89,11 @@ import Testing
         ("POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", .unsupportedEncoding),
         ("POST / HTTP/1.1\r\nHost: a\r\nExpect: 200-ok\r\nContent-Length: 1\r\n\r\n", .unmetExpectation),
     ])
-    func whatIsAmbiguousIsRefused(text: String, expected: RequestFault) {
+    func `an ambiguous head is rejected`(text: String, expected: RequestFault) {
         #expect(fault(text) == expected, "\(text.debugDescription)")
     }
 
-    @Test func theBoundsAreBounds() {
+    @Test func `the limits are enforced`() {
         var settings = GatewaySettings()
         settings.maxTargetBytes = 8
         settings.maxHeaderFields = 2
@@ -108,7 +108,7 @@ import Testing
         }
     }
 
-    @Test func aHeadSaysWhatMatters() throws {
+    @Test func `a head exposes the parsed fields`() throws {
         let head = try parse(
             "POST /a/b?c=d HTTP/1.1\r\nHost: shop:8080\r\nContent-Length: 12\r\nExpect: 100-Continue\r\n"
                 + "Idempotency-Key: k\r\napus-timeout-ms: 250\r\nConnection: close\r\n\r\n"
@@ -125,7 +125,7 @@ import Testing
         #expect(text(head, head.target) == "/a/b?c=d")
     }
 
-    @Test func connectionDecidesAboutTheConnection() throws {
+    @Test func `the Connection header decides about keep-alive`() throws {
         func keepAlive(_ version: String, _ connection: String) throws -> Bool {
             try parse("GET / HTTP/\(version)\r\nHost: a\r\n\(connection)\r\n").get().keepAlive
         }
@@ -136,7 +136,7 @@ import Testing
         #expect(try !keepAlive("1.0", "Connection: keep-alive\r\nConnection: close\r\n"))
     }
 
-    @Test func whatConnectionNamesStaysHere() throws {
+    @Test func `headers that Connection names are not forwarded`() throws {
         let head = try parse(
             "GET /a HTTP/1.1\r\nHost: a\r\nX-Secret: 1\r\nX-Kept: 2\r\nTE: trailers\r\nIdempotency-Key: k\r\n"
                 + "Connection: x-secret, te, host, idempotency-key, content-length\r\nKeep-Alive: 5\r\n"
@@ -185,14 +185,14 @@ import Testing
         ("OPTIONS", "7", "6"), ("OPTIONS", "1", "0"), ("OPTIONS", "99999999999999999999", "2147483646"),
         ("OPTIONS", "x", "x"), ("GET", "7", "7"),
     ])
-    func everyProxyTakesOneForward(method: String, received: String, sent: String) throws {
+    func `each proxy decrements Max-Forwards`(method: String, received: String, sent: String) throws {
         let head = try parse("\(method) /a HTTP/1.1\r\nHost: a\r\nMax-Forwards: \(received)\r\n\r\n").get()
         let fields = write(head).map { $0.lowercased() }.filter { $0.hasPrefix("max-forwards") }
         #expect(fields == ["max-forwards: \(sent)"])
     }
 
     /// Fields whose value is a list may hold it in several lines, with blanks and empty elements, in any case.
-    @Test func aListIsOneHoweverItIsWritten() throws {
+    @Test func `a list header is parsed however it is written`() throws {
         let head = try parse(
             "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nExpect: , 100-Continue ,\r\nExpect: 100-continue\r\n"
                 + "Connection: ,\r\nConnection:\tx-a ,, CLOSE\r\nX-A: 1\r\n\r\n"
@@ -213,7 +213,7 @@ import Testing
         #expect(try upgrades("1.0", "Connection: Upgrade\r\n").isEmpty)
     }
 
-    @Test func forwardedFieldsOfAStrangerAreReplaced() throws {
+    @Test func `the forwarding headers of an untrusted client are replaced`() throws {
         let text =
             "GET / HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: 6.6.6.6\r\nForwarded: for=6.6.6.6\r\nX-Real-IP: 6\r\n\r\n"
         let head = try parse(text).get()
@@ -221,13 +221,13 @@ import Testing
         #expect(write(head, trusts: true).contains("X-Forwarded-For: 6.6.6.6"))
     }
 
-    @Test func aStrangerGivesHimselfNoPriority() throws {
+    @Test func `an untrusted client cannot set its priority`() throws {
         let head = try parse("GET / HTTP/1.1\r\nHost: a\r\nApus-Priority: critical\r\n\r\n").get()
         #expect(!write(head).contains { $0.lowercased().hasPrefix("apus-priority") })
         #expect(write(head, trusts: true).contains("Apus-Priority: critical"))
     }
 
-    @Test func aTrustedProxyKnowsTheWayBefore() throws {
+    @Test func `the forwarding headers of a trusted proxy are kept`() throws {
         let head = try parse(
             "GET / HTTP/1.1\r\nHost: a\r\nX-Forwarded-Proto: https\r\nX-Forwarded-Host: shop\r\n\r\n"
         ).get()
@@ -275,9 +275,9 @@ import Testing
         }
     }
 
-    /// Whatever is cut, doubled or changed in a request, reading it ends in a head or a fault, and a head that passes is
-    /// written out as something that passes again and means the same.
-    @Test func anyDamageIsSurvived() throws {
+    /// However a request is truncated, duplicated or changed, parsing yields a head or a fault. An accepted head is
+    /// written out in a form that is accepted again with the same meaning.
+    @Test func `the parser survives any damage`() throws {
         var random = SeededRandom(seed: 11)
         let seeds = [
             "POST /a/b?c=d HTTP/1.1\r\nHost: shop:8080\r\nContent-Length: 12\r\nConnection: x-a, close\r\nX-A: 1\r\n\r\n",

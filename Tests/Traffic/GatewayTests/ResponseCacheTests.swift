@@ -83,7 +83,7 @@ import Testing
         #expect(!response.isFresh(for: CacheControl(nil), now: 3_400))
     }
 
-    @Test func `a response ages, is validated, and answers the conditions of clients`() async throws {
+    @Test func `a response ages, is revalidated, and serves conditional requests`() async throws {
         try await run({ request in
             request.header("if-none-match") == "\"1\""
                 ? .status(304, headers: "X: new\r\n") : .ok("body", headers: "\(Self.minute)ETag: \"1\"\r\nX: old\r\n")

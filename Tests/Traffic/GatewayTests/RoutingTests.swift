@@ -51,7 +51,7 @@ import Testing
         #expect(response.status == 405 && response.headers.contains { $0 == ("allow", "GET, HEAD, POST") })
     }
 
-    @Test func whatIsHiddenStaysHiddenEvenUnderARouteForEverything() {
+    @Test func `a hidden path stays hidden under a catch-all route`() {
         let open = [GatewayRoute(.prefix("/"), to: "all")]
         for (path, found) in [
             ("/internal", false), ("/internal/x", false), ("/INTERNAL/x", false), ("/internals", true), ("/x", true),

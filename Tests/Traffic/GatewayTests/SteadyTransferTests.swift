@@ -3,7 +3,7 @@ import Testing
 
 @testable import ApusGateway
 
-/// Each transfer takes four times as long as its timeouts. A busy machine can make it silent, so it is tried again.
+/// Each transfer takes four times as long as its timeouts. A busy machine can stall it, so it is retried.
 struct SteadyTransferTests {
     private static let limit: Duration = .milliseconds(300)
     private static let steps: Int = 24
@@ -84,7 +84,7 @@ struct SteadyTransferTests {
         }
     }
 
-    @Test func `HTTP2 responses that wait for their turn on a slow connection are kept`() async throws {
+    @Test func `HTTP2 responses that are queued on a slow connection are kept`() async throws {
         try await run(.ok(String(repeating: "a", count: 70_000))) { connection, _ in
             let streams = Array(stride(from: UInt32(1), to: 40, by: 2))
             try await connection.send(open("GET", flags: 5, streams: streams))

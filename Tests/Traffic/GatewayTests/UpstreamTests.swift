@@ -9,7 +9,7 @@ import Testing
 @testable import ApusGateway
 
 struct UpstreamTests {
-    @Test(.tags(.system)) func `a POST to an HTTP2 service is repeated only if the service has not looked at it`()
+    @Test(.tags(.system)) func `a POST to an HTTP2 service is retried only if the service has not processed it`()
         async throws
     {
         try await ProxyBench.run("streams") { bench in
@@ -28,12 +28,12 @@ struct UpstreamTests {
         }
     }
 
-    @Test(.tags(.system)) func `a refused stream counts as an attempt`() async throws {
+    @Test(.tags(.system)) func `REFUSED_STREAM counts as an attempt`() async throws {
         try await ProxyBench.run("streams") { bench in
             var route = ProxyBench.route(to: "streams")
             route.maxAttempts = 1
             try await bench.harness.gateway.update(routes: [route])
-            // The service refuses each of these only the first time.
+            // The service rejects the stream for each of these paths only the first time.
             for path in ["/streams/refuse", "/streams/goaway"] {
                 #expect(try await bench.harness.get(path).status == 503)
                 #expect(try await bench.harness.get(path).status == 200)
@@ -101,7 +101,7 @@ struct UpstreamTests {
         func finished(status: Int, isComplete: Bool) { statuses.withLock { $0.append(status) } }
     }
 
-    /// Starts requests in one turn of the event loop.
+    /// Starts requests in one iteration of the event loop.
     /// - Returns: their statuses, in the order in which they ended.
     private func statuses(
         of count: Int, to plan: UpstreamCluster, _ retries: RetryPlan = RetryPlan(), in harness: Harness

@@ -14,7 +14,7 @@ import X509
 
 @testable import ApusIdentity
 
-/// A store with a trust domain, and what a test runs on it, on a clock that the test moves.
+/// A store with a trust domain, and the services that a test runs on it, with a clock that the test advances.
 final class IdentityBench: Sendable {
     struct Running<Part: Service> {
         let part: Part
@@ -86,7 +86,7 @@ final class IdentityBench: Sendable {
         try await domain.makeToken(namespace: "shop", account: account)
     }
 
-    /// Moves the clock, and waits until so many services sleep again.
+    /// Advances the clock, and waits until this number of services sleep again.
     func pass(minutes: Int, step: Int = 1, services: Int) async throws {
         for _ in 0..<minutes / step {
             try await time.waitForSleepers(services)
@@ -129,7 +129,7 @@ func signingRequest(_ key: P256.Signing.PrivateKey = P256.Signing.PrivateKey()) 
     ).der
 }
 
-/// A store that can be away, or lose the answer to its next transaction.
+/// A store that can be unavailable, or lose the response to its next transaction.
 struct SwitchedStore: CoordinationStore {
     let isAway = Locked(false)
     let losesAnswer = Locked(false)

@@ -56,7 +56,7 @@ struct MeshAuthorityTests {
         }
     }
 
-    @Test func `the name in a signing request does not count, and a forged request is refused`() async throws {
+    @Test func `the name in a signing request is ignored, and a forged request is rejected`() async throws {
         try await IdentityBench.run { bench in
             let authority = try await bench.authority().running.part
             var request = try join(await bench.token())
@@ -69,7 +69,7 @@ struct MeshAuthorityTests {
         }
     }
 
-    @Test func `of many that use one token at two authorities, one gets a certificate`() async throws {
+    @Test func `only one of many workloads that use one token at two authorities gets a certificate`() async throws {
         try await IdentityBench.run { bench in
             let authorities = [try await bench.authority().running.part, try await bench.authority().running.part]
             let token = try await bench.token()
@@ -84,7 +84,7 @@ struct MeshAuthorityTests {
         }
     }
 
-    @Test func `an expired, an unknown and a revoked token are refused with the reason`() async throws {
+    @Test func `an expired, an unknown and a revoked token are rejected with the reason`() async throws {
         try await IdentityBench.run { bench in
             let authority = try await bench.authority().running.part
             let (late, revoked) = (try await bench.token("late"), try await bench.token())
@@ -110,7 +110,7 @@ struct MeshAuthorityTests {
             let (now, admin) = (bench.clock().seconds, try SPIFFEID(namespace: "shop", account: "admin"))
             let foreign = try Issuer.root(of: "cluster.local", key: .init(), now: now).intermediate(
                 of: "cluster.local", now: now)
-            // A workload's certificate in the place of an intermediate, too.
+            // Also try a workload's certificate as the intermediate.
             for issuer in [foreign, Issuer(certificate: try Certificate(der: chain[0]), key: key)] {
                 let forged = try issuer.workload(admin, generation: 0, key: key.publicKey, valid: now...now + 60).der
                 for above in [[try issuer.certificate.der], [chain[1]], [try issuer.certificate.der, chain[1]], []] {
@@ -127,7 +127,7 @@ struct MeshAuthorityTests {
         }
     }
 
-    @Test func `without the store an authority renews for one life, and takes no token`() async throws {
+    @Test func `without the store an authority renews for one lifetime, and accepts no token`() async throws {
         try await IdentityBench.run { bench in
             let (authority, key) = (try await bench.authority().running.part, P256.Signing.PrivateKey())
             let chain = try await authority.issue(join(bench.token(), with: key), to: .network).chain
@@ -146,7 +146,7 @@ struct MeshAuthorityTests {
         }
     }
 
-    @Test func `a root that is added without the key of the authorities is handed to nobody`() async throws {
+    @Test func `a root that is added without the authority key is not distributed`() async throws {
         try await IdentityBench.run { bench in
             let (authority, token) = (try await bench.authority().running.part, try await bench.token())
             let root = try Issuer.root(of: "cluster.local", key: .init(), now: bench.clock().seconds).certificate.der

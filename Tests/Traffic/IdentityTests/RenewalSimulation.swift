@@ -11,15 +11,15 @@ import HeapModule
 struct RenewalSimulation {
     enum Faults: CaseIterable {
         case none
-        /// Single authorities crash, or are cut off from the store.
+        /// Individual authorities crash, or are partitioned from the store.
         case some
-        /// And twice all of them are away for longer than half a life.
+        /// In addition, all authorities are twice unavailable for longer than half a certificate lifetime.
         case all
     }
 
     struct Outcome: Equatable {
         var violations: [String] = []
-        /// Of a workload's certificate being expired by some clock, at a check.
+        /// The number of times that a check found a workload's certificate expired by some clock.
         var lapses = 0
         /// The most requests in one second, after the start.
         var peak = 0
@@ -52,11 +52,11 @@ struct RenewalSimulation {
 
     private static let hour: Int64 = 3600
     private static let maxClockError: Int64 = 600
-    /// Faults begin until then; after them the rollover has time to end.
+    /// The last time at which a fault can begin. Afterwards the rollover has time to end.
     private static let lastFault = 6 * hour
     private static let end = 14 * hour
 
-    /// A planted fault: the rollover moves on after this many seconds, whatever the authorities say.
+    /// An injected bug: the rollover advances after this many seconds, regardless of the authorities.
     var impatience: Int64?
     private let faults: Faults
     private var random: SeededRandom
@@ -70,7 +70,7 @@ struct RenewalSimulation {
 
     init(workloads count: Int, faults: Faults, seed: UInt64) {
         (self.faults, random) = (faults, SeededRandom(seed: seed))
-        // The worst case first: all that a clock may be off, in both directions.
+        // Start with the worst case: the maximum clock error, in both directions.
         for error in [-Self.maxClockError, Self.maxClockError, 0] { authorities.append(Authority(clockError: error)) }
         for index in 0..<count {
             let start = MonotonicTime.zero + .milliseconds(Int.random(in: 0..<60_000, using: &random))

@@ -17,7 +17,7 @@ struct RenewalSimulationTests {
         if Search.isWhole { print("\(faults), seed \(seed): \(outcome)") }
         #expect(outcome.violations == [])
         #expect(outcome.roots == [Data([2])] && outcome.lapsesAtTheEnd == 0)
-        // Those that start together spread over six minutes; after an outage each asks once in 45 s.
+        // Workloads that start together spread over six minutes; after an outage, each retries every 45 s.
         #expect(outcome.peak <= 10 + count / (faults == .all ? 20 : 150))
         if faults != .all { #expect(outcome.lapses == 0 && outcome.leastRenewedInAnHour == count) }
     }
@@ -36,7 +36,7 @@ struct RenewalSimulationTests {
         #expect((30.0...60).contains((schedule.due - MonotonicTime.zero).seconds))
     }
 
-    @Test func `time without the store, and a late answer, do not move a rollover on`() throws {
+    @Test func `neither time without the store nor a late response advances a rollover`() throws {
         let signer = Trust.Signer(certificate: Data(), sealedKey: Data())
         let old = Trust(domain: "test", lifeSeconds: 3600, root: Data([1]), signer: signer)
         var (trust, machine) = (old, AuthorityMachine())

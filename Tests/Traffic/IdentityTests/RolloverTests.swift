@@ -11,7 +11,7 @@ import Testing
 @testable import ApusIdentity
 
 struct RolloverTests {
-    /// A workload that answers each connection with the id of its caller.
+    /// A workload that responds to each connection with the ID of its caller.
     private struct Member {
         let identity: WorkloadIdentity
         let tls: MutualTLS
@@ -42,7 +42,7 @@ struct RolloverTests {
             var answers = inbound.makeAsyncIterator()
             let answer = try await answers.next().map { String(buffer: $0) }
             guard answer == client.id else {
-                throw IdentityError(.refused, "\(client.id) is told \(answer ?? "nothing")")
+                throw IdentityError(.refused, "\(client.id) received \(answer ?? "nothing")")
             }
         }
     }
@@ -71,8 +71,8 @@ struct RolloverTests {
         return members.count
     }
 
-    /// The slice moves the clocks of the renewals by hand, which no slow machine can disturb. The whole search also runs in real
-    /// time, with certificates that live six seconds.
+    /// By default the test advances the renewal clocks itself, so a slow machine cannot disturb it. With
+    /// `Search.isWhole` it also runs in real time, with certificates that are valid for six seconds.
     @Test(arguments: Search.isWhole ? [false, true] : [false])
     func `the intermediate and the root are rolled over under load without a failed request`(inRealTime: Bool)
         async throws
@@ -120,7 +120,7 @@ struct RolloverTests {
             if Search.isWhole { print("\(requests) requests beside the rollover") }
             #expect(requests > 0 && !bench.hasLogged("not renewed"))
 
-            // Not yet expired in the slice, and of the root that was dropped.
+            // This certificate is from the dropped root, and has not yet expired unless the test runs in real time.
             let stale = Member(
                 identity: members[0].identity, tls: MutualTLS(logger: bench.logger), listener: members[0].listener)
             let roots = try #require(members[0].identity.certificate?.roots)

@@ -2,7 +2,7 @@ import ApusIdentity
 import Testing
 
 struct SPIFFEIDTests {
-    @Test func `an id reads as it prints`() throws {
+    @Test func `an ID parses from its description`() throws {
         let id = try SPIFFEID(namespace: "shop", account: "order_2")
         #expect(id.description == "spiffe://cluster.local/ns/shop/sa/order_2")
         #expect(id.principal == "cluster.local/ns/shop/sa/order_2")
@@ -16,7 +16,7 @@ struct SPIFFEIDTests {
         "spiffe://a/ns/x/sa/y?z", "spiffe://a/ns/x/sa/y#z", "spiffe://a/ns/%41/sa/y", "spiffe://a/ns/é/sa/y",
         "spiffe://a/ns/x/sa/*", "spiffe://a/ns/x/sa/" + String(repeating: "y", count: 2048),
     ])
-    func `what the standard forbids is no id`(text: String) {
+    func `an ID that the standard forbids is rejected`(text: String) {
         #expect(throws: IdentityError.self) { try SPIFFEID(text) }
     }
 }

@@ -9,7 +9,7 @@ import Testing
 @testable import ApusIdentity
 
 struct TrustDomainTests {
-    @Test func `keys lie in files of their owner, and the store has no secret`() async throws {
+    @Test func `key files are private, and the store has no secret`() async throws {
         try await IdentityBench.run { bench in
             let token = try JoinToken(await bench.token())
             #expect(try bench.mode(bench.folder) == 0o700)
@@ -33,7 +33,8 @@ struct TrustDomainTests {
         }
     }
 
-    @Test func `creating twice changes nothing, another folder is refused, and destroying undoes it`() async throws {
+    @Test func `creating twice changes nothing, another directory is rejected, and destroying undoes it`() async throws
+    {
         try await IdentityBench.run { bench in
             let (before, other) = (try await bench.domain.status()?.bundle, bench.files.file("other"))
             #expect(try await !bench.domain.create(folder: bench.folder))
@@ -48,7 +49,7 @@ struct TrustDomainTests {
         }
     }
 
-    @Test func `after the loss of the store the same folder makes the same root, and workloads go on`() async throws {
+    @Test func `after the store is lost, the same directory recreates the root and workloads continue`() async throws {
         try await IdentityBench.run { bench in
             let workload = try bench.workload(await bench.authority().address, .joinToken(await bench.token()))
             let first = try await workload.certificate
@@ -99,7 +100,7 @@ struct TrustDomainTests {
         }
     }
 
-    @Test func `bad settings, a later format and one rule too many are refused`() async throws {
+    @Test func `bad settings, a later format and one rule too many are rejected`() async throws {
         try await IdentityBench.run { bench in
             let domain = bench.domain
             await expectFailure(.invalid, saying: "no trust domain") {

@@ -18,7 +18,7 @@ struct WorkloadAPIServerTests {
         return socket
     }
 
-    /// The status of the first answer.
+    /// Returns the status of the first response.
     private func ask(_ method: String, at socket: String, header: String? = "true") async -> GRPCCode? {
         let options = GRPCCallOptions(metadata: header.map { ["workload.spiffe.io": $0] } ?? [:])
         do {
@@ -52,7 +52,7 @@ struct WorkloadAPIServerTests {
         }
     }
 
-    @Test func `the header is required, and there is no answer without a valid certificate`() async throws {
+    @Test func `the header is required, and a call fails without a valid certificate`() async throws {
         try await IdentityBench.run { bench in
             let authority = try await bench.authority().running.part
             let identity = WorkloadIdentity(
@@ -79,8 +79,8 @@ struct WorkloadAPIServerTests {
     func `only the users that are named get the key`(user: UInt32?) {
         let peer = GRPCPeer(address: nil, certificate: nil, unixUser: user, mesh: nil)
         let head = GRPCRequestHead(local: "", metadata: ["workload.spiffe.io": "true"], peer: peer)
-        var refusal: GRPCCode?
-        do { try WorkloadAPIServer.admit(head, users: [1000]) } catch { refusal = (error as? GRPCError)?.code }
-        #expect(refusal == (user == 1000 ? nil : .permissionDenied))
+        var rejection: GRPCCode?
+        do { try WorkloadAPIServer.admit(head, users: [1000]) } catch { rejection = (error as? GRPCError)?.code }
+        #expect(rejection == (user == 1000 ? nil : .permissionDenied))
     }
 }

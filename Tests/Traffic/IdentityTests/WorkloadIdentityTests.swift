@@ -11,7 +11,7 @@ import Testing
 @testable import ApusIdentity
 
 struct WorkloadIdentityTests {
-    @Test func `a workload joins by a token, and renews at half its life with a new key`() async throws {
+    @Test func `a workload joins by a token, and renews at half the lifetime with a new key`() async throws {
         try await IdentityBench.run { bench in
             let workload = try bench.workload(await bench.authority().address, .joinToken(await bench.token()))
             let (first, seen) = (try await workload.certificate, Locked<[WorkloadCertificate]>([]))
@@ -25,7 +25,7 @@ struct WorkloadIdentityTests {
         }
     }
 
-    @Test func `a token that is used twice is refused, with what to do`() async throws {
+    @Test func `a token that is used twice is rejected with advice`() async throws {
         try await IdentityBench.run { bench in
             let (address, token) = (try await bench.authority().address, try await bench.token())
             _ = try await bench.workload(address, .joinToken(token)).certificate
@@ -36,7 +36,7 @@ struct WorkloadIdentityTests {
     }
 
     @Test(arguments: [false, true])
-    func `a lost answer does not lock a workload out`(restarts: Bool) async throws {
+    func `a lost response does not lock a workload out`(restarts: Bool) async throws {
         try await IdentityBench.run { bench in
             let (address, token) = (try await bench.authority().address, try await bench.token())
             bench.store.losesAnswer.withLock { $0 = true }
@@ -52,7 +52,7 @@ struct WorkloadIdentityTests {
         }
     }
 
-    @Test func `a workload with a folder restarts without an authority and without a new token`() async throws {
+    @Test func `a workload with a directory restarts without an authority and without a new token`() async throws {
         try await IdentityBench.run { bench in
             let (authority, token) = (try await bench.authority(), try await bench.token())
             let first = try bench.workload(authority.address, .joinToken(token), folder: "own")
@@ -76,7 +76,7 @@ struct WorkloadIdentityTests {
         }
     }
 
-    @Test func `with the authority away a workload goes on, says so, and comes back by itself`() async throws {
+    @Test func `a workload survives an outage of the authority, logs it, and recovers by itself`() async throws {
         try await IdentityBench.run { bench in
             let port = try await freePorts(1)[0]
             let authority = try await bench.authority(port: port)
@@ -94,7 +94,7 @@ struct WorkloadIdentityTests {
         }
     }
 
-    @Test func `of several authorities one is enough`() async throws {
+    @Test func `one available authority of several is enough`() async throws {
         try await IdentityBench.run { bench in
             let addresses = "127.0.0.1:\(try await freePorts(1)[0]), \(try await bench.authority().address)"
             for _ in 0..<4 { _ = try await bench.workload(addresses, .joinToken(bench.token())).certificate }
@@ -112,7 +112,7 @@ struct WorkloadIdentityTests {
     }
 
     @Test(arguments: [-10, 10, -45, 45])
-    func `a clock that is off changes no renewal, and is named beyond ten minutes`(minutes: Int) async throws {
+    func `clock skew changes no renewal, and is logged beyond ten minutes`(minutes: Int) async throws {
         try await IdentityBench.run { bench in
             let workload = try bench.workload(await bench.authority().address, .joinToken(await bench.token())) {
                 $0.clock = bench.clock(off: .seconds(60 * minutes))
@@ -122,12 +122,12 @@ struct WorkloadIdentityTests {
             #expect(workload.part.certificate == first)
             try await bench.pass(minutes: 8, step: 8, services: 2)
             #expect(workload.part.certificate != first)
-            let complaint = "clock is \(abs(minutes)) minutes \(minutes > 0 ? "ahead of" : "behind")"
-            #expect(bench.hasLogged(complaint) == (abs(minutes) > 10))
+            let warning = "clock is \(abs(minutes)) minutes \(minutes > 0 ? "ahead of" : "behind")"
+            #expect(bench.hasLogged(warning) == (abs(minutes) > 10))
         }
     }
 
-    @Test func `a clock that is too far off to verify the authority is named`() async throws {
+    @Test func `clock skew that prevents verifying the authority is reported`() async throws {
         try await IdentityBench.run(nil) { bench in
             let ahead = bench.clock(off: .seconds(3 * 86_400))
             try await TrustDomain(store: bench.store, clock: ahead).create(folder: bench.folder)
@@ -171,7 +171,7 @@ struct WorkloadIdentityTests {
         }
     }
 
-    @Test func `a Unix user is who its rule says, for as long as the rule is there`() async throws {
+    @Test func `a Unix user has the identity of its rule for as long as the rule exists`() async throws {
         try await IdentityBench.run { bench in
             let (socket, user) = (bench.files.file("run/a.sock"), geteuid())
             _ = try await bench.authority { $0.socket = socket }
@@ -189,7 +189,7 @@ struct WorkloadIdentityTests {
         }
     }
 
-    @Test func `a service account is reviewed each time, and its certificate serves while Kubernetes is away`()
+    @Test func `a service account is reviewed each time, and its certificate suffices while Kubernetes is down`()
         async throws
     {
         try await IdentityBench.run { bench in
@@ -218,7 +218,7 @@ struct WorkloadIdentityTests {
         }
     }
 
-    @Test func `settings that cannot work are refused at once`() async throws {
+    @Test func `settings that cannot work are rejected immediately`() async throws {
         let files = try TemporaryDirectory()
         let token = JoinToken(secret: Secrets.newToken(), pins: [Secrets.newToken()]).text
         try PrivateFile(files.file("identity.json")).write(Data("{".utf8))

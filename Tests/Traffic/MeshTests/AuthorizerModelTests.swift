@@ -5,7 +5,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Random policies, written as YAML and read, against Istio's rules applied to plain strings.
+/// Compares random policies, written as YAML and parsed, with a model that applies Istio's rules to plain strings.
 struct AuthorizerModelTests {
     private struct Field {
         let name: String

@@ -4,7 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Plays Examples.txt, whose head explains its lines.
+/// Runs the cases in Examples.txt, whose header explains the format.
 struct DocumentedExampleTests {
     private let issuer = TestIssuer()
 

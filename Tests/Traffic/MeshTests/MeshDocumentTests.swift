@@ -17,7 +17,8 @@ struct MeshDocumentTests {
         #expect(throws: PolicyError.self) { try documents(text) }?.description ?? ""
     }
 
-    @Test func `the manual lists every refused field with its reason, and the reader refuses each by name`() throws {
+    @Test func `the manual lists every unsupported field with its reason, and the reader rejects each by name`() throws
+    {
         let samples: [RefusedField: String] = [
             .requestBody:
                 "apiVersion: install.istio.io/v1alpha1\nkind: IstioOperator\n\nspec: {meshConfig: {extensionProviders: "
@@ -94,7 +95,7 @@ struct MeshDocumentTests {
         (token("issuer: i, outputPayloadToHeader: Content-Length"), "belongs to HTTP"),
         (token("issuer: i, outputClaimToHeaders: [{header: a, claim: b}, {header: A, claim: c}]"), "twice"),
     ])
-    func `a wrong policy is refused with its file, its line and its field`(text: String, expected: String) {
+    func `an invalid policy is rejected with its file, its line and its field`(text: String, expected: String) {
         let problem = problems(text)
         #expect(problem.hasPrefix("p.yaml:4: spec") && problem.contains(expected), "\(problem)")
     }
@@ -104,11 +105,11 @@ struct MeshDocumentTests {
         ("namespace", "namspace", "p.yaml:3: metadata.namspace"), ("name: p", "name: a/b", "p.yaml:3: metadata.name"),
         ("spec", "specs", "p.yaml:4: specs"), ("security.istio.io", "networking.istio.io", "p.yaml:1: apiVersion"),
     ])
-    func `a slip around the spec is not taken for another kind of object`(old: String, new: String, start: String) {
+    func `a typo outside the spec is not mistaken for another kind of object`(old: String, new: String, start: String) {
         #expect(problems(Self.rule("{}").replacing(old, with: new)).hasPrefix(start))
     }
 
-    @Test func `each wrong policy of a file is named, and so are one that comes twice and an empty file`() {
+    @Test func `each invalid policy of a file is reported, as are a duplicate and an empty file`() {
         let text = [Self.rule("{a: b}"), Self.peer("{}"), Self.peer("{}")].joined(separator: "\n---\n")
         let lines = problems(text).split(separator: "\n")
         #expect(lines.count == 2 && lines[1].hasPrefix("p.yaml:11: PeerAuthentication foo/p is also in p.yaml:6"))
@@ -122,7 +123,7 @@ struct MeshDocumentTests {
         (rule("{to: [{operation: {methods: [GET], paths: []}}]}"), "restricts nothing"),
         (token("issuer: issuer-foo"), "its tokens get 401"),
     ])
-    func `what Istio takes but nobody means gets a warning`(text: String, expected: String) throws {
+    func `a valid but probably unintended value gets a warning`(text: String, expected: String) throws {
         let warnings = try documents(text)[0].warnings
         #expect(warnings.count == 1 && warnings[0].hasPrefix("p.yaml:4: ") && warnings[0].contains(expected))
     }

@@ -24,7 +24,7 @@ struct MeshSurveyTests {
         return running
     }
 
-    /// The workloads' time passes, a tick for each try, until `count` reports are there and `isReady`.
+    /// Advances the workloads' clock by one tick per try, until there are `count` reports and `isReady` holds.
     private func survey(of count: Int, until isReady: (MeshSurvey) throws -> Bool = { _ in true }) async throws
         -> MeshSurvey
     {
@@ -49,7 +49,7 @@ struct MeshSurveyTests {
         #expect(findings.count == 1 && findings[0].hasPrefix("payment is registered at 10.0.0.1:9"), "\(findings)")
     }
 
-    @Test func `strict names who would be left out, and nobody whom it would not touch`() async throws {
+    @Test func `strict mode lists exactly the callers that it would reject`() async throws {
         let exception = "{selector: {matchLabels: {app: httpbin}}, portLevelMtls: {81: {mode: PERMISSIVE}}}"
         try await StoredPolicies(store: store).apply(documents(object("PeerAuthentication foo/default", exception)))
         let legacy = ServiceInstance(service: "legacy", id: "1", host: "10.0.0.7", port: 9)
@@ -77,7 +77,7 @@ struct MeshSurveyTests {
         withExtendedLifetime((httpbin, other)) {}
     }
 
-    @Test func `a workload whose clock is behind still tells who calls it in clear`() async throws {
+    @Test func `a workload whose clock is behind still reports its plaintext callers`() async throws {
         let late = WallClock { WallClock.system.milliseconds - 600_000 }
         let running = RunningGuard(.store(store), clock: late)
         try await running.policy.waitUntilLoaded()
@@ -86,8 +86,7 @@ struct MeshSurveyTests {
         withExtendedLifetime(running) {}
     }
 
-    @Test func `an instance that stops leaves its clear callers behind, and no longer counts as running`() async throws
-    {
+    @Test func `a stopped instance still reports its plaintext callers, but does not count as running`() async throws {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let policy = PolicyGuard(workload: .httpbin, source: .store(store), time: time.source, logger: logger)
         let group = ServiceGroup(services: [policy], logger: logger)
@@ -101,7 +100,7 @@ struct MeshSurveyTests {
         #expect(policy.check(.get()) == .allow(.init()))
     }
 
-    @Test func `a rule has never matched if it has in no instance`() async throws {
+    @Test func `a rule is unmatched only if no instance has matched it`() async throws {
         let paths = ["/a", "/b", "/c"].map { "{to: [{operation: {paths: [\($0)]}}]}" }.joined(separator: ", ")
         try await StoredPolicies(store: store).apply(
             documents(
@@ -117,7 +116,7 @@ struct MeshSurveyTests {
         withExtendedLifetime((one, two)) {}
     }
 
-    @Test func `a certificate is about to expire when a third of its life is left`() async throws {
+    @Test func `a certificate is about to expire when a third of its lifetime is left`() async throws {
         var guards: [RunningGuard] = []
         for (name, age): (String, Int64) in [("fresh", 1800), ("late", 2500), ("over", 3700)] {
             let running = try await start(
@@ -132,7 +131,7 @@ struct MeshSurveyTests {
         withExtendedLifetime(guards) {}
     }
 
-    @Test func `a report stays small under any crowd, and a quiet workload writes only its heartbeat`() async throws {
+    @Test func `a report stays small with many callers, and a quiet workload writes only its heartbeat`() async throws {
         let running = try await start()
         for index in 0..<2000 {
             _ = running.policy.check(.get(from: nil, at: "10.0.\(index / 250).\(index % 250)", port: 1 + index))

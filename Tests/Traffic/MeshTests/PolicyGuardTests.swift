@@ -95,13 +95,13 @@ struct PolicyGuardTests {
         #expect(await running.status(stranger) == 200)
     }
 
-    @Test func `wrong files end the start, with nothing open`() async throws {
+    @Test func `invalid files fail the start, and nothing is allowed`() async throws {
         let running = RunningGuard(.files([try TemporaryDirectory().file("none.yaml")]))
         await #expect(throws: PolicyError.self) { try await running.policy.waitUntilLoaded() }
         #expect(await running.status(.get()) == 403 && !running.policy.acceptsClear(port: 80))
     }
 
-    @Test func `a wrong policy in the store leaves the last good one, and a workload that starts stays shut`()
+    @Test func `an invalid stored policy leaves the last good one, and a starting workload denies everything`()
         async throws
     {
         let store = EmbeddedStore()
@@ -138,7 +138,9 @@ struct PolicyGuardTests {
         #expect(try await stored.apply(Array(many.prefix(2))) == [.created, .unchanged])
     }
 
-    @Test(.tags(.system)) func `the policy holds while the store is away, and when it comes back empty`() async throws {
+    @Test(.tags(.system)) func `the policy holds while the store is unavailable, and when it comes back empty`()
+        async throws
+    {
         let server = try await EtcdServer(.etcd())
         let member = server.members[0]
         try await EtcdStore.with(server.endpoints, logger: Logger(label: "") { _ in SwiftLogNoOpLogHandler() }) {

@@ -19,7 +19,7 @@ struct TokenGateTests {
 
     private func bearer(_ token: String) -> MeshRequest { .get(headers: ["authorization": "Bearer \(token)"]) }
 
-    @Test func `a token waits for its signature once, and is then taken from the request`() async throws {
+    @Test func `a token's signature is verified once, and the token is removed from the request`() async throws {
         let (running, request) = (try await start(), bearer(try issuer.token(plain)))
         #expect(running.policy.check(request) == .pending)
         let admission = try #require(await running.admission(request))
@@ -28,7 +28,7 @@ struct TokenGateTests {
         #expect(try await start("forwardOriginalToken: true").admission(request)?.changesNothing == true)
     }
 
-    @Test func `a forged, unsigned or doubled token gets 401, and another scheme is no token`() async throws {
+    @Test func `a forged, unsigned or duplicated token gets 401, and another scheme is ignored`() async throws {
         let (running, good) = (try await start(), try issuer.token(plain))
         let unsigned = [#"{"alg":"none"}"#, plain, "x"].map { Base64URL.encode($0.utf8) }.joined(separator: ".")
         for token in [try TestIssuer().token(plain), unsigned, "\(good),Bearer \(good)", "", try issuer.token("[]")] {
@@ -73,8 +73,7 @@ struct TokenGateTests {
         #expect(!running.lines.joined().contains(token))
     }
 
-    @Test func `claims are copied to headers, and what a caller sends in their place counts for nothing`() async throws
-    {
+    @Test func `claims are copied to headers, and a caller's own copies are removed`() async throws {
         let claims = [
             "g": "group", "n": "a.n", "b": "flag", "u": "http://a.b/c", "l": "list", "e": "evil", "m": "missing",
         ]
@@ -95,7 +94,7 @@ struct TokenGateTests {
         #expect(try await start("outputPayloadToHeader: x-payload").admission(.get())?.removedHeaders == ["x-payload"])
     }
 
-    @Test func `keys are fetched or discovered, and serve while their issuer is away`() async throws {
+    @Test func `keys are fetched or discovered, and are kept while their issuer is unavailable`() async throws {
         let (folder, port) = (try TemporaryDirectory(), try await freePorts(1)[0])
         let url = "http://127.0.0.1:\(port)"
         try FileManager.default.createDirectory(atPath: folder.file(".well-known"), withIntermediateDirectories: false)

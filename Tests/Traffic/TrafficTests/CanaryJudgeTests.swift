@@ -43,7 +43,7 @@ import Testing
         #expect(judge.phase == .stopped && judge.reason.contains("p99"))
     }
 
-    @Test func `failures stop a canary before it answers a client`() {
+    @Test func `failures stop a canary before it serves a client`() {
         let judge = run { ResponseSample(latency: $1.latency, isFailure: $0 % 5 == 0) }
         #expect(judge.reason.hasPrefix("stopped at 0 %") && judge.reason.contains("failed"))
     }

@@ -23,7 +23,7 @@ import Testing
         "*", "a**", "(a", "a)", "[a", "[z-a]", "a{3,2}", "(?!a)", #"(a)\1"#, "\\", "(a{100}){100}", "(?i){999999999}",
         String(repeating: "(", count: 4_000),
     ])
-    func `an invalid or oversized pattern is refused`(pattern: String) {
+    func `an invalid or oversized pattern is rejected`(pattern: String) {
         #expect(throws: LinearRegex.Invalid.self) { try LinearRegex(pattern) }
     }
 

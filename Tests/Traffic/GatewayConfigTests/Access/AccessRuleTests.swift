@@ -10,7 +10,7 @@ import Testing
 struct AccessRuleTests {
     let time = ManualTime()
 
-    @Test func `addresses are judged by the nearest hop that is not a trusted proxy`() async throws {
+    @Test func `address rules apply to the nearest hop that is not a trusted proxy`() async throws {
         let policy = """
             access: {allow: [10.0.0.0/8, "2001:db8::/32"], deny: 10.1.0.0/16}
             routes:
@@ -47,7 +47,7 @@ struct AccessRuleTests {
         }
     }
 
-    @Test func `a limit counts across threads and reloads, and says when to return`() async throws {
+    @Test func `a limit counts across threads and reloads, and sends Retry-After`() async throws {
         let policy = """
             threads: 2
             routes:
@@ -63,8 +63,8 @@ struct AccessRuleTests {
             ] {
                 await #expect(throws: GatewayError.self) { try await front.reload(wrong) }
             }
-            let refusal = try await front.gateway.ask("/a")
-            #expect(refusal.status == 429 && refusal.header("retry-after") == "20")
+            let rejection = try await front.gateway.ask("/a")
+            #expect(rejection.status == 429 && rejection.header("retry-after") == "20")
             time.advance(by: .seconds(20))
             #expect(try await front.admitted(of: 3, "/a") == 1)
             for (client, count) in [("10.0.0.1", 1), ("10.0.0.2", 1), ("2001:db8::1", 1), ("2001:db8::2", 0)] {
@@ -76,7 +76,7 @@ struct AccessRuleTests {
         }
     }
 
-    @Test func `two gateways share a limit, and one that stops hands over its part`() async throws {
+    @Test func `two gateways share a limit, and one that stops releases its share`() async throws {
         let store = EmbeddedStore(time: ManualTime().source)
         let policy = """
             routes:
@@ -116,7 +116,7 @@ struct AccessRuleTests {
         ("{rateLimit: {requests: 0}}", "requests"), ("{rateLimit: {requests: 1, per: 0s}}", "period"),
         ("{rateLimit: {requests: 1, shared: true}}", "needs a name"),
     ])
-    func `a wrong rule is refused with its line`(access: String, words: String) throws {
+    func `an invalid rule is rejected with its line`(access: String, words: String) throws {
         let error = try #require(throws: PolicyError.self) {
             try configuration(["routes: {to: api}\naccess: \(access)"])
         }

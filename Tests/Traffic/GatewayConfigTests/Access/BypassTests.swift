@@ -14,7 +14,7 @@ import Testing
 struct BypassTests {
     private static let guarded = "{path: /admin, to: api, access: {apiKeys: \(GuardedGateway.key)}}"
 
-    @Test func `a hidden or guarded method is so by JSON-RPC and gRPC, and the host's own endpoints are not routed`()
+    @Test func `JSON-RPC and gRPC cannot reach a hidden or guarded method, nor the host's own endpoints`()
         async throws
     {
         let calls = Locked<[String]>([])
@@ -83,7 +83,7 @@ struct BypassTests {
         }
     }
 
-    @Test func `an irregular path is forwarded unchanged, but leads around no guard`() async throws {
+    @Test func `an irregular path is forwarded unchanged, but bypasses no guard`() async throws {
         let closed = "to: api, access: {allow: []}"
         let policy = """
             routes:

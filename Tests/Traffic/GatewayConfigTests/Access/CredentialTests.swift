@@ -12,7 +12,7 @@ struct CredentialTests {
     /// Publishes RFC 8414 metadata, and one key under a changing ID.
     struct Issuer {
         let key = P256.Signing.PrivateKey()
-        /// Nil while it is down.
+        /// The ID of the current key; nil while the issuer is down.
         let keyID = Locked<String?>("k1")
         let server: Backend
 
@@ -44,7 +44,7 @@ struct CredentialTests {
 
     let time = ManualTime()
 
-    @Test func `a token enters with the right issuer, audience, time and scopes, and the service learns who calls`()
+    @Test func `a token needs the right issuer, audience, time and scopes, and the service learns the caller`()
         async throws
     {
         let (first, second) = (try await Issuer(), try await Issuer())
@@ -101,7 +101,7 @@ struct CredentialTests {
         }
     }
 
-    @Test func `metadata of another issuer is not believed`() async throws {
+    @Test func `metadata of another issuer is not trusted`() async throws {
         let issuer = try await Issuer()
         let error = await #expect(throws: SecurityError.self) {
             try await KeySetLocation.issuer(issuer.url + "/a").load()
@@ -109,7 +109,7 @@ struct CredentialTests {
         #expect(error?.description.contains("another issuer, \(issuer.url)") == true)
     }
 
-    @Test func `an API key enters, stays with the gateway, and ends with a reload`() async throws {
+    @Test func `an API key is accepted, is not forwarded, and can be revoked by a reload`() async throws {
         let routes = "\nroutes: [{path: /write, to: api, access: {scopes: write}}, {to: api}]"
         try await GuardedGateway.run("access: {apiKeys: \(GuardedGateway.key)}" + routes, time: time) { front in
             #expect(try await [front.status("/"), front.status("/", "x-api-key: abd")] == [401, 401])

@@ -44,7 +44,7 @@ struct EnvoyProtocolTests {
         ("/api/authz/ext-authz/", "/api/authz/ext-authz//admin?a"), ("/check", "/check/admin?a"), ("", "/admin?a"),
         ("/", "/admin?a"),
     ])
-    func `a prefix is put before the path as it is`(prefix: String, target: String) async throws {
+    func `a prefix is prepended to the path unchanged`(prefix: String, target: String) async throws {
         let auth = try await Backend("auth")
         let check = "{protocol: HTTP, backendRef: {name: auth, port: 80}, http: {path: '\(prefix)'}}"
         let rule = "{filters: [{type: ExternalAuth, externalAuth: \(check)}], backendRefs: [{name: auth, port: 80}]}"
@@ -54,8 +54,8 @@ struct EnvoyProtocolTests {
         #expect(auth.requests.first?.head.uri == target)
     }
 
-    /// The outcomes are those for a header that is present in the request, that is present in the response, and that is
-    /// absent.
+    /// Each case has three outcomes: for a header that the request already has, one that the response already has, and
+    /// one that is absent.
     @Test(
         arguments: [
             ([], ["new", "old new", "new"]), ([24, 1], ["old", "old", "new"]), ([24, 2], ["new", "new", "new"]),

@@ -7,9 +7,9 @@ import TestSupport
 
 @testable import ApusGateway
 
-/// A gateway before the service `api`, whose limits and keys follow a driven clock.
+/// A gateway in front of the service `api`. Its rate limits and keys use a clock that the test advances.
 struct GuardedGateway {
-    /// With the secret `abc`.
+    /// An API key whose secret is `abc`.
     static let key =
         "{name: ci, scopes: read, sha256: ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad}"
 
@@ -34,7 +34,7 @@ struct GuardedGateway {
         try await gateway.ask(path, header).status
     }
 
-    /// How many of `count` requests reach the service.
+    /// Returns how many of `count` requests reach the service.
     func admitted(of count: Int, _ path: String, _ header: String = "accept: */*") async throws -> Int {
         try await gateway.tally(count, path, header)["api"] ?? 0
     }

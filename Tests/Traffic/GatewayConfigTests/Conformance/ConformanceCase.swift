@@ -7,8 +7,8 @@ import Testing
 struct ConformanceCase: Sendable, CustomTestStringConvertible {
     let testDescription: String
     let documents: [String]
-    /// A request is `[listener>][METHOD ]url[ header:value]…`. An outcome is the status, or the backend with what it saw,
-    /// and then the response's headers of interest. One word stands for the first word only.
+    /// A request is `[listener>][METHOD ]url[ header:value]…`. An outcome is the status, or the backend and the request
+    /// that it saw, followed by the relevant response headers. A one-word outcome is compared with the first word only.
     let outcomes: KeyValuePairs<String, String>
 
     init(_ name: String, _ documents: String..., outcomes: KeyValuePairs<String, String>) {
@@ -60,7 +60,7 @@ func gateway(_ listeners: String..., name: String = "g", with more: String = "")
     object("Gateway", name, "listeners: [\(listeners.joined(separator: ", "))]\n\(more)")
 }
 
-/// - Parameter rules: each in flow style, without its braces.
+/// - Parameter rules: the rules, each in YAML flow style without its braces.
 func route(
     _ rules: String..., kind: String = "HTTPRoute", name: String = "it",
     on parents: String = "{name: g, namespace: default}",
@@ -75,7 +75,7 @@ func to(_ backend: String, if matches: String = "", filters: String = "") -> Str
     "matches: [\(matches)], filters: [\(filters)], backendRefs: [{name: \(backend)}]"
 }
 
-/// - Parameter name: that of the field, such as `requestRedirect`.
+/// - Parameter name: the name of the filter's field, such as `requestRedirect`.
 func filter(_ name: String, _ settings: String) -> String {
     let type = ["urlRewrite": "URLRewrite", "cors": "CORS"][name] ?? name.prefix(1).uppercased() + name.dropFirst()
     return "{type: \(type), \(name): {\(settings)}}"

@@ -120,7 +120,7 @@ import Testing
                 try #require(issuedCount() == 1)
                 stored = try String(contentsOfFile: order, encoding: .utf8)
 
-                // A directory in the file's place fails the write, as a full disk does.
+                // A directory at the file's path makes the write fail, as a full disk does.
                 try fail("")
                 try files.createDirectory(atPath: file, withIntermediateDirectories: true)
                 advance(gateway, hours: 2)
@@ -133,7 +133,7 @@ import Testing
             }
             #expect(issuedCount() == 1 && !files.fileExists(atPath: order))
 
-            // An order that the authority has forgotten does not stand in the way.
+            // An order that the authority has forgotten does not block a new one.
             try fail("")
             try Data(stored.replacing("my-order", with: #"my-order\/unknown"#).utf8).write(to: URL(filePath: order))
             let pem = try String(contentsOfFile: file, encoding: .utf8)

@@ -123,7 +123,7 @@ import Testing
             try await eventually { faults(0) }
             #expect(try await gateway.askTLS("b.test")?.status == 404)
             #expect(try await gateway.askTLS("c.test", on: "444")?.status == 404)
-            // It is open, and requires a client certificate.
+            // The listener is open, and requires a client certificate.
             #expect(try await gateway.askTLS("d.test", on: "445") == nil)
             try await eventually { try await gateway.ask("/").bodyText == "cart" }
         }

@@ -39,7 +39,7 @@ import Testing
         try await eventually { await worker.perform { $0.clients.contains(where: condition) } == true }
     }
 
-    @Test func `the server speaks first, and replies after the client has shut its half`() async throws {
+    @Test func `the server speaks first, and replies after the client has half-closed`() async throws {
         let db = try await TCPBackend("db")
         try await connected(to: db) { gateway, client, server in
             #expect(try await client.greeting() == "db")
@@ -62,7 +62,7 @@ import Testing
         }
     }
 
-    @Test func `a slow server that has shut its half gets everything, through bounded buffers`() async throws {
+    @Test func `a slow server that has half-closed gets everything, through bounded buffers`() async throws {
         let db = try await TCPBackend("db", reads: false)
         try await connected(to: db) { gateway, client, server in
             try await server.close(mode: .output)

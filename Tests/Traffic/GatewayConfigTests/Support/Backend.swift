@@ -5,7 +5,7 @@ import NIOHTTP1
 import NIOPosix
 import NIOSSL
 
-/// An HTTP server that records its requests, and by default answers with its name.
+/// An HTTP server that records its requests, and by default responds with its name.
 final class Backend: Sendable {
     struct Seen: Sendable {
         let head: HTTPRequestHead
@@ -16,7 +16,7 @@ final class Backend: Sendable {
         subscript(name: String) -> [String] { head.headers[name] }
     }
 
-    /// Nil for no response. The status 0 closes the connection.
+    /// Returns the response to a request, or nil to send none. The status 0 closes the connection.
     typealias Script = @Sendable (Seen) -> (status: Int, body: String)?
 
     let name: String
@@ -50,7 +50,7 @@ final class Backend: Sendable {
     var port: Int { channel.localAddress?.port ?? 0 }
     var requests: [Seen] { seen.withLock { $0 } }
 
-    /// The version is also its zone.
+    /// The backend as a registered instance. Its version is also its zone.
     var instance: ServiceInstance {
         let parts = name.split(separator: "/", maxSplits: 1).map(String.init)
         return ServiceInstance(

@@ -78,7 +78,7 @@ extension Gateway {
             within: .seconds(60))
     }
 
-    /// How often each body came.
+    /// Sends `count` requests, and returns how often each response body occurred.
     func tally(_ count: Int, _ url: String, _ header: String = "accept: */*") async throws -> [String: Int] {
         var bodies: [String: Int] = [:]
         for _ in 0..<count { bodies[try await ask(url, header).bodyText, default: 0] += 1 }

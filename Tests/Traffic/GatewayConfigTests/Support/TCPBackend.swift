@@ -9,7 +9,7 @@ final class TCPBackend: Sendable {
     struct Connection: Sendable {
         let channel: any Channel
         var received: [UInt8] = []
-        /// Whether the client has shut its half or left.
+        /// Whether the client has half-closed or closed the connection.
         var hasEnded: Bool = false
 
         var text: String { String(decoding: received, as: UTF8.self) }

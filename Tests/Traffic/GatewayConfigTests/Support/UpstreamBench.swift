@@ -7,7 +7,7 @@ import TestSupport
 
 @testable import ApusGateway
 
-/// A gateway whose DNS answers, registry and policy a test can change, and whose log and metrics it can read.
+/// A gateway whose DNS records, registry and policy a test can change, and whose log and metrics it can read.
 final class UpstreamBench: Sendable {
     private struct UnknownName: Error {}
 

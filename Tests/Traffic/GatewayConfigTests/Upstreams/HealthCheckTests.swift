@@ -16,7 +16,7 @@ import Testing
 @Suite struct HealthCheckTests {
     private static let fast: String = "interval: 10ms, timeout: 60s"
 
-    /// The status with which each backend answers `/healthz`; 200 by default, and 0 for no response.
+    /// The status of each backend's `/healthz`; 200 by default, and 0 for no response.
     private let statuses: Locked<[String: Int]> = Locked([:])
 
     private func backend(_ name: String, host: String = "127.0.0.1", port: Int = 0) async throws -> Backend {
@@ -54,7 +54,7 @@ import Testing
         #expect(health == [false, false, false, false, true, true, true, true, true, true, false])
     }
 
-    @Test func `an endpoint leaves and returns, and all of it is visible`() async throws {
+    @Test func `an endpoint fails and recovers, and both changes are reported`() async throws {
         let (a, b) = try await (backend("a"), backend("b"))
         let check = "path: /healthz, statuses: [200, 401-403], host: api.example, headers: {x-key: k}, \(Self.fast)"
         let bench = try UpstreamBench(policy([a, b], check: check))
@@ -104,7 +104,7 @@ import Testing
         #expect(try await bench.gateway.tally(9, "/") == ["b": 9])
         #expect([a, b].map { $0.requests.count { $0.head.uri == "/healthz" } } == [1, 1])
 
-        // A changed check starts from the old results: no probe of the new one ever ends here.
+        // A changed check inherits the old results. No probe of the new check ever completes in this test.
         set("a", 0)
         set("b", 0)
         try await bench.reload(text.replacing("1h", with: "2h"), more)

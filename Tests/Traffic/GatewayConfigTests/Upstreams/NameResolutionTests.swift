@@ -84,7 +84,7 @@ import Testing
         #expect(bench.logged("name resolved").count == 1)
     }
 
-    @Test func `a name may fail at the start, and keeps its last answer when it fails later`() async throws {
+    @Test func `a lookup may fail at the start, and a later failure keeps the last addresses`() async throws {
         let backend = try await Backend("api")
         let bench = try UpstreamBench(policy(Self.balanced, backend))
         async let _ = bench.gateway.run()

@@ -1,12 +1,12 @@
 import NIOCore
 import NIOPosix
 
-/// A service that says one thing as soon as it has read anything, HTTP or not.
+/// A service that sends a fixed text as soon as it has read anything, HTTP or not.
 struct EarlyServer: Sendable {
     let port: Int
     private let channel: any Channel
 
-    /// - Parameter closes: whether the connection is closed after the answer.
+    /// - Parameter closes: whether the connection is closed after the response.
     static func start(_ answer: String, closes: Bool = false) async throws -> EarlyServer {
         let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .childChannelInitializer { channel in

@@ -32,7 +32,7 @@ final class Harness: Sendable {
         try await RawConnection.connect(port: port, reads: reads)
     }
 
-    /// One request on a connection of its own.
+    /// Sends one request on a new connection.
     func ask(_ text: String) async throws -> RawResponse {
         try await RawConnection.exchange(text, port: port)
     }
@@ -54,7 +54,7 @@ final class Harness: Sendable {
         }
     }
 
-    /// `/api` to a service that knows a repeated `Idempotency-Key`.
+    /// Routes `/api` to a service that deduplicates by `Idempotency-Key`.
     static let honouringRoutes = [GatewayRoute(.prefix("/api"), to: "api", honoursIdempotencyKey: true)]
 
     /// - Parameter changing: settings other than the defaults.

@@ -7,7 +7,7 @@ import TestSupport
 
 @testable import ApusGateway
 
-/// A gateway with a cleartext and a TLS listener, before the services of `proxy_services.py`, each at `/<name>`.
+/// A gateway with a plaintext and a TLS listener, in front of the services of `proxy_services.py`, each at `/<name>`.
 struct ProxyBench {
     let harness: Harness
     let securePort: Int
@@ -31,7 +31,7 @@ struct ProxyBench {
         return files
     }
 
-    /// No timeout passes on a busy machine.
+    /// Raises the timeouts, so that none expires on a busy machine.
     static func bePatient(_ settings: inout GatewaySettings) {
         settings.headerTimeout = .seconds(120)
         settings.bodyTimeout = .seconds(120)

@@ -3,15 +3,14 @@ import TestSupport
 @testable import ApusGateway
 
 extension RawResponse {
-    /// Whether the gateway itself says what is wrong.
+    /// Whether this is a problem document that the gateway generated.
     var isProblem: Bool {
         header("content-type") == "application/problem+json" && bodyText.contains("\"status\":\(status)")
     }
 }
 
 extension Harness {
-    /// Sends `text` on a connection of its own and expects a problem with `status`; whether the connection is then closed
-    /// is returned.
+    /// Sends `text` on a new connection. Returns the response, and whether the gateway then closed the connection.
     func refusal(_ text: String) async throws -> (response: RawResponse, closed: Bool) {
         let connection = try await connect()
         try await connection.send(text)

@@ -29,13 +29,13 @@ struct SeenRequest: Sendable {
     func all(_ name: String) -> [String] { headers.filter { $0.name.lowercased() == name }.map(\.value) }
 }
 
-/// What a scripted service does about a request.
+/// The reaction of a scripted service to a request.
 struct Reply: Sendable {
     enum After: Sendable { case keep, close, reset }
 
     var bytes: [UInt8]
     var after = After.keep
-    /// Sent again and again after `bytes`, as fast as it is taken.
+    /// A chunk that is sent repeatedly after `bytes`, as fast as the peer reads.
     var flood: (piece: ByteBuffer, times: Int)?
 
     static func raw(_ text: String, then after: After = .keep) -> Reply {
@@ -50,12 +50,12 @@ struct Reply: Sendable {
         raw("HTTP/1.1 \(status) X\r\ncontent-length: 0\r\n\(headers)\r\n")
     }
 
-    /// Says nothing and keeps the connection.
+    /// Sends nothing, and keeps the connection open.
     static let silence = raw("")
     static let hangUp = raw("", then: .close)
 }
 
-/// A service on a real socket that does what a test tells it, HTTP or not.
+/// A service on a real socket that follows a test's script, which need not be valid HTTP.
 final class ScriptedServer: Sendable {
     struct State {
         var requests: [SeenRequest] = []
@@ -108,7 +108,7 @@ final class ScriptedServer: Sendable {
         state.withLock { $0.lastChannel }?.writeAndFlush(ByteBuffer(bytes: reply.bytes), promise: nil)
     }
 
-    /// Ends as a killed process does: the listener and all connections at once.
+    /// Closes the listener and all connections together, as when a process is killed.
     func kill() async {
         try? await channel.close()
         for open in state.withLock({ $0.open.values.map { $0 } }) { try? await open.close() }

@@ -3,7 +3,7 @@ import NIOCore
 import NIOPosix
 import TestSupport
 
-/// A client that takes from its socket only what a test tells it to, a little at a time.
+/// A client that reads from its socket only when the test asks it to, a little at a time.
 struct SlowClient: Sendable {
     private struct State {
         var received = 0
@@ -34,12 +34,12 @@ struct SlowClient: Sendable {
         try await channel.writeAndFlush(ByteBuffer(string: text))
     }
 
-    /// Takes one piece when there is one.
+    /// Reads one chunk as soon as one is available.
     func readSome() {
         channel.read()
     }
 
-    /// Takes pieces until `condition` holds.
+    /// Reads chunks until `condition` holds.
     func read(until condition: () -> Bool) async throws {
         try await eventually {
             readSome()
@@ -51,7 +51,7 @@ struct SlowClient: Sendable {
         try await channel.close(mode: .output)
     }
 
-    /// Bytes so far.
+    /// The number of bytes received so far.
     var received: Int { state.withLock { $0.received } }
     /// Whether the last bytes are `text`.
     func ends(with text: String) -> Bool { state.withLock { $0.end.ends(with: text.utf8) } }

@@ -55,7 +55,7 @@ final class JoinedHosts: Sendable {
         tasks.withLock { $0.append(Task { try await service.run() }) }
     }
 
-    /// - Parameter namespace: of the certificate; the policies are those of `default`.
+    /// - Parameter namespace: the namespace of the certificate; the policies are those of `default`.
     func member(_ name: String, namespace: String = "default", of other: MeshAuthority? = nil) -> MeshMember {
         let logger = Logger(label: name) { [lines] label in
             JSONLogHandler(label: label, service: name) { line in
@@ -70,7 +70,7 @@ final class JoinedHosts: Sendable {
             logger: logger)
     }
 
-    /// It never tries again, so that no failure is hidden.
+    /// Returns a client that never retries, so that no failure is hidden.
     ///
     /// - Parameter member: nil for one outside the mesh.
     func client(_ member: MeshMember?) async throws -> ServiceClient {

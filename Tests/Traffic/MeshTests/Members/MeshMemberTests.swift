@@ -18,7 +18,7 @@ struct MeshMemberTests {
     private static let permissive = policy("PeerAuthentication", "{mtls: {mode: PERMISSIVE}}")
     private static let strict = policy("PeerAuthentication", "{mtls: {mode: STRICT}}")
 
-    /// The answer, or the text of the problem: net/rpc has no status.
+    /// Returns the response, or the text of the problem, since net/rpc has no status.
     private func ask(
         _ client: ServiceClient, by wire: RPCWire, _ method: RPCMethod<String, String> = JoinedHosts.who,
         of service: String = "bank"
@@ -30,7 +30,7 @@ struct MeshMemberTests {
         }
     }
 
-    @Test func `on every wire a handler knows its caller, and clear text is welcome until the policy is strict`()
+    @Test func `on every protocol a handler knows its caller, and plaintext is allowed unless the policy is strict`()
         async throws
     {
         try await JoinedHosts.run(policy: Self.permissive) { mesh, _ in
@@ -50,7 +50,7 @@ struct MeshMemberTests {
         }
     }
 
-    @Test func `on every wire the policy says who may call which method`() async throws {
+    @Test func `on every protocol the policy says who may call which method`() async throws {
         let rule = "{from: [{source: {principals: ['*/sa/teller']}}], to: [{operation: {paths: [/Bank/Who]}}]}"
         try await JoinedHosts.run(policy: Self.policy("AuthorizationPolicy", "{rules: [\(rule)]}")) { mesh, _ in
             let teller = try await mesh.client(mesh.member("teller"))
@@ -79,7 +79,7 @@ struct MeshMemberTests {
         }
     }
 
-    @Test func `no spelling of a path leads round a rule`() async throws {
+    @Test func `no spelling of a path bypasses a rule`() async throws {
         let spec = "{action: DENY, rules: [{to: [{operation: {paths: [/vault, '/vault/*']}}]}]}"
         try await JoinedHosts.run(policy: Self.policy("AuthorizationPolicy", spec)) { mesh, _ in
             let thief = try await mesh.client(mesh.member("thief"))
@@ -123,7 +123,7 @@ struct MeshMemberTests {
         }
     }
 
-    @Test func `a certificate of another namespace, or no proof, is named`() async throws {
+    @Test func `a certificate of another namespace, or a missing proof, is reported`() async throws {
         try await JoinedHosts.run(policy: Self.permissive) { mesh, _ in
             let misplaced = await #expect(throws: MeshError.self) {
                 try await mesh.member("bank", namespace: "prod").run()
@@ -136,7 +136,7 @@ struct MeshMemberTests {
         }
     }
 
-    /// In real time, since TLS reads the machine's clock.
+    /// This test runs in real time, since TLS reads the machine's clock.
     @Test(.timeLimit(.minutes(5)))
     func `connections under load outlive their certificates and the root without a failed call`() async throws {
         try await JoinedHosts.run(policy: Self.strict, life: .seconds(12)) { mesh, _ in

@@ -8,7 +8,7 @@ import Foundation
 import Logging
 import TestSupport
 
-/// A guard that runs as long as this lives, and its log.
+/// A `PolicyGuard` that runs for the lifetime of this object, and its log.
 final class RunningGuard: Sendable {
     let policy: PolicyGuard
     private let log = Locked<[String]>([])
@@ -46,7 +46,7 @@ final class RunningGuard: Sendable {
 
     func waitForLine(_ part: String) async throws { try await eventually { lines.contains { $0.contains(part) } } }
 
-    /// 200 for a request that is allowed.
+    /// Returns the status of the denial, or 200 for a request that is allowed.
     func status(_ request: MeshRequest) async -> Int {
         switch await policy.decide(request) {
         case .allow: 200
@@ -65,7 +65,7 @@ extension MeshWorkload {
 }
 
 extension MeshRequest {
-    /// - Parameter caller: `NAMESPACE/ACCOUNT`; nil is clear text.
+    /// - Parameter caller: `NAMESPACE/ACCOUNT`; nil for a plaintext caller.
     static func get(
         _ path: String = "/", from caller: String? = "foo/sleep", at address: String = "10.0.0.1", port: Int = 80,
         headers: [String: String] = [:]
