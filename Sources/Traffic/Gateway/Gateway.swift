@@ -151,7 +151,6 @@ public final class Gateway: Service {
         }
     }
 
-    /// Waits for the exchanges in flight.
     private func drain(_ workers: [NIOLoopBound<Worker>]) async {
         for worker in workers { await worker.perform { $0.drain() } }
         let end = ContinuousClock.now + settings.drainTimeout

@@ -25,14 +25,14 @@ import Testing
         var counts: [String: Int] = [:]
         for _ in 0..<400 {
             var tried: [EndpointTable.ID] = []
-            while let placed = set.place(besides: tried, at: now) {
-                let id = placed.endpoint.instance.id
+            while let selection = set.place(besides: tried, at: now) {
+                let id = selection.endpoint.instance.id
                 now = now + .milliseconds(latency[id] ?? 0)
-                _ = set.record(placed, id == "dead" ? .unreachable : .success, at: now)
-                if !slowHangs || id != "slow" { set.finish(placed, at: now) }
+                _ = set.record(selection, id == "dead" ? .unreachable : .success, at: now)
+                if !slowHangs || id != "slow" { set.finish(selection, at: now) }
                 counts[id, default: 0] += 1
                 if id != "dead" { break }
-                tried.append(placed.lease.id)
+                tried.append(selection.lease.id)
             }
         }
         #expect(counts["dead", default: 0] < 20, "five failures, and a probe now and then")

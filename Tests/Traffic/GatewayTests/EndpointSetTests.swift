@@ -31,16 +31,16 @@ import Testing
         _ set: EndpointSet, to id: String, _ outcome: EndpointTable.Outcome, times: Int = 1, at now: NIODeadline
     ) -> [String] {
         var tried: [EndpointTable.ID] = []
-        while let placed = set.place(besides: tried, at: now) {
-            guard placed.endpoint.instance.id == id else {
-                tried.append(placed.lease.id)
-                set.finish(placed, at: now)
+        while let selection = set.place(besides: tried, at: now) {
+            guard selection.endpoint.instance.id == id else {
+                tried.append(selection.lease.id)
+                set.finish(selection, at: now)
                 continue
             }
-            var ejected = set.record(placed, outcome, at: now)
-            set.finish(placed, at: now)
+            var ejected = set.record(selection, outcome, at: now)
+            set.finish(selection, at: now)
             for _ in 1..<max(times, 1) {
-                guard let again = set.placeAgain(placed, at: now) else { break }
+                guard let again = set.placeAgain(selection, at: now) else { break }
                 ejected += set.record(again, outcome, at: now)
                 set.finish(again, at: now)
             }
@@ -53,9 +53,9 @@ import Testing
     private func shares(_ set: EndpointSet, of count: Int, at now: NIODeadline) -> [Int] {
         var taken: [String] = []
         for _ in 0..<count {
-            guard let placed = set.place(at: now) else { continue }
-            taken.append(placed.endpoint.instance.id)
-            set.finish(placed, at: now)
+            guard let selection = set.place(at: now) else { continue }
+            taken.append(selection.endpoint.instance.id)
+            set.finish(selection, at: now)
         }
         return set.endpoints.map { endpoint in taken.count { $0 == endpoint.instance.id } }
     }
@@ -139,13 +139,13 @@ import Testing
         let one = ServiceInstance(service: "api", id: "1", host: "127.0.0.1", port: 1000)
         let list = Locked([one])
         let set = EndpointSet(service: "api", seed: 1) { _ in list.withLock { $0 } }
-        let placed = try #require(set.place(at: now))
-        let again = try #require(set.placeAgain(placed, at: now))
-        #expect(again.endpoint === placed.endpoint && set.inFlight == 2)
+        let selection = try #require(set.place(at: now))
+        let again = try #require(set.placeAgain(selection, at: now))
+        #expect(again.endpoint === selection.endpoint && set.inFlight == 2)
         list.withLock { $0 = [] }
         #expect(set.place(at: now + .milliseconds(30)) == nil)
-        #expect(set.placeAgain(placed, at: now + .milliseconds(30)) == nil)
-        set.finish(placed, at: now)
+        #expect(set.placeAgain(selection, at: now + .milliseconds(30)) == nil)
+        set.finish(selection, at: now)
         #expect(set.inFlight == 0)
     }
 

@@ -25,7 +25,6 @@ package struct ExternalGrant: Sendable {
 
     package init() {}
 
-    /// Returns the request with these changes.
     package func applied(to request: MeshRequest) -> MeshRequest {
         guard let original = request.http?.header, !removed.isEmpty else { return request }
         var request = request

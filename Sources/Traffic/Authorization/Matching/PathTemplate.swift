@@ -22,7 +22,6 @@ package struct PathTemplate: Hashable, Sendable {
         }
     }
 
-    /// The literal parts between the operators.
     var literals: [[UInt8]] { heads + [middle] + (tail.map { [$0] } ?? []) }
 
     func mapping(_ change: ([UInt8]) -> [UInt8]) -> Self {

@@ -88,7 +88,6 @@ struct ClientState: Hashable {
         if phase == .waiting { phase = .body }
     }
 
-    /// Moves the deadline of the exchange.
     mutating func answerDue(_ moment: NIODeadline) {
         if phase == .body || phase == .waiting { deadline = moment }
     }

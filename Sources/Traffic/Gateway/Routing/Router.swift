@@ -16,7 +16,6 @@ final class Router {
         let table: RouteTable
         /// The same rules, for the requests of trusted proxies.
         let proxied: RouteTable
-        /// The target of each rule.
         let targets: [RouteTarget]
         /// The exposures of the rules in `table`, then in `proxied`. Each is computed at the first request of its rule.
         private var exposures: [RouteExposure?]

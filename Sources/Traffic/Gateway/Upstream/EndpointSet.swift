@@ -92,7 +92,6 @@ final class EndpointSet {
         table.update([])
     }
 
-    /// Reloads the instances unless they are recent.
     func refresh(at now: NIODeadline) {
         if let refreshed, now < refreshed + Self.maxAge, !endpoints.isEmpty { return }
         reload(at: now)

@@ -10,7 +10,6 @@ final class Exchange {
     let request: Request
     let forwarding: Forwarding
     let pool: UpstreamPool
-    /// Whether the current attempt uses HTTP/2.
     private(set) var usesHTTP2: Bool
     /// The gateway's span, which all attempts share; nil if the request's own trace context is passed on.
     let newTrace: NewTrace?
@@ -20,7 +19,6 @@ final class Exchange {
     var upstream: (any UpstreamLink)?
     /// The instance of the current attempt, or of the previous one between attempts.
     var placed: EndpointSet.Placed?
-    /// Whether an attempt is in progress.
     var isPlaced = false
     var tried: [EndpointTable.ID] = []
     /// Whether the exchange counts towards `UpstreamCluster.Limits.maxRetries`.
@@ -59,7 +57,6 @@ final class Exchange {
     var worker: Worker { request.worker }
     /// The instance of the latest attempt.
     var endpoint: Endpoint? { placed?.endpoint }
-    /// The earliest of the deadlines.
     var due: NIODeadline { min(deadline, min(bodyDue, attemptDue)) }
     var needsNewConnection: Bool { state.mustConnectAnew || request.head.method == .connect }
 

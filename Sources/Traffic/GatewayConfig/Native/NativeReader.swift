@@ -10,7 +10,6 @@ struct NativeReader {
     private(set) var documents: [PolicyNode] = []
     private var routes: [PolicyNode] = []
     private var tcpRoutes: [PolicyNode] = []
-    /// The `access` of the top level.
     private var access: PolicyNode?
     private var origins: [String: String] = [:]
 

@@ -55,7 +55,6 @@ struct Trust: Codable, Hashable, Sendable {
         next = signer
     }
 
-    /// Moves a rollover to its next phase.
     mutating func advance() {
         if let next {
             (signer, self.next) = (next, nil)
