@@ -15,12 +15,8 @@ struct AuditDatabase: Sendable {
     var part: ShopPart? { ShopPart(rawValue: stored.schema.name) }
 
     func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
-        try await Self.namingFile(of: stored) { try await snapshot.read(body) }
-    }
-
-    static func namingFile<T>(of stored: StoredDatabase, _ body: () async throws -> T) async throws -> T {
         do {
-            return try await body()
+            return try await snapshot.read(body)
         } catch {
             throw stored.isOnServer ? error : AppError("cannot read \(stored.fileName): \(error)")
         }

@@ -14,31 +14,20 @@ struct AuditSnapshot: Sendable {
     static func open<T>(at location: DataLocation, _ body: (AuditSnapshot) async throws -> T) async throws -> T {
         var snapshot = AuditSnapshot(location: location)
         guard case .directory(let directory) = location else { return try await snapshot.hold(location, body) }
-        let isPartitioned = DataDirectory.hasPartitions(in: directory)
         let copy: AuditCopy
         do {
             copy = try await AuditCopy(of: directory)
-        } catch let error as AppError where isPartitioned && error.cause is FileLock.HeldError {
+        } catch let error as AppError where error.cause is FileLock.HeldError {
+            guard DataDirectory.hasPartitions(in: directory) else { throw error }
             snapshot.isRunning = true
             return try await snapshot.hold(location, body)
         }
         defer { withExtendedLifetime(copy) {} }
-        if isPartitioned {
-            do {
-                return try await snapshot.hold(.directory(copy.folder), body)
-            } catch {
-                throw AppError("\(error)".replacing(copy.folder.path, with: directory.path), cause: error)
-            }
+        do {
+            return try await snapshot.hold(.directory(copy.folder), body)
+        } catch {
+            throw AppError("\(error)".replacing(copy.folder.path, with: directory.path), cause: error)
         }
-        for stored in copy.databases {
-            // The copy is incomplete if data has moved away or belongs to a partition.
-            let isComplete: Bool = try await AuditDatabase.namingFile(of: stored) {
-                try await stored.isInUse() ? !stored.isPartitioned() : false
-            }
-            guard isComplete else { return try await snapshot.hold(location, body) }
-            snapshot.databases.append(try await AuditDatabase(stored, snapshot: stored.database))
-        }
-        return try await body(snapshot)
     }
 
     private func hold<T>(_ source: DataLocation, _ body: (AuditSnapshot) async throws -> T) async throws -> T {

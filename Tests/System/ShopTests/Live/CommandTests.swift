@@ -38,7 +38,7 @@ extension LiveTests {
             try Data("this is no database".utf8).write(to: URL(filePath: shop.data + "/order.db"))
             let damaged = try await shop.audit()
             #expect(damaged.status == 2)
-            #expect(damaged.output.contains("cannot open order.db"), "\(damaged.output)")
+            #expect(damaged.output.contains("cannot open the database \(shop.data)/order.db"), "\(damaged.output)")
             let refused = try await LiveShop.run(["run", "--port", "0", "--data", shop.data])
             #expect(refused.status == 1)
             #expect(refused.output.contains("cannot open the database \(shop.data)/order.db"), "\(refused.output)")
