@@ -23,15 +23,11 @@ extension Books {
     }
 
     func checkKeys() -> [Discrepancy] {
-        struct Key: Hashable {
-            let user: String
-            let key: String
-        }
-        var first: [Key: String] = [:]
+        var first: [[String]: String] = [:]
         var found: [Discrepancy] = []
         for order in orders {
             guard let text = order.idempotencyKey else { continue }
-            let key = Key(user: order.userID, key: text)
+            let key: [String] = [order.userID, text]
             guard let earlier = first[key] else {
                 first[key] = order.id
                 continue
@@ -43,9 +39,8 @@ extension Books {
 
     func checkSagas(_ orders: [String: Order]) -> [Discrepancy] {
         var found: [Discrepancy] = []
-        var known: Set<String> = []
+        let known: Set<String> = Set(sagas.map(\.id))
         for saga in sagas {
-            known.insert(saga.id)
             let subject = "saga \(saga.id)"
             guard let order = orders[saga.id] else {
                 found.add(subject, "has no order")

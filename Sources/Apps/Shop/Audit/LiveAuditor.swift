@@ -8,7 +8,7 @@ import Metrics
 /// its payments. It also rechecks older orders in a cycle.
 ///
 /// Services are read at different times, perhaps from replicas, so only a finding in two rounds in a row is a breach.
-final class LiveAuditor: Sendable {
+struct LiveAuditor: Sendable {
     static let pause = Duration.milliseconds(200)
     /// Every partition has an auditor, so their rounds would otherwise add up to much of a shared machine.
     private static let partitionPause: Duration = .seconds(1)
@@ -34,7 +34,7 @@ final class LiveAuditor: Sendable {
         }
     }
 
-    /// How far the orders of one shard have been checked.
+    /// How far the orders of one database have been checked.
     private struct Cursor {
         /// The orders that ended up to this time, and at it up to this ID, have been checked.
         var ended: (time: Int64, id: String) = (0, "")
@@ -42,7 +42,8 @@ final class LiveAuditor: Sendable {
     }
 
     private struct State {
-        var cursors: [Cursor]
+        /// By the index of the store.
+        var cursors: [Int: Cursor] = [:]
         var findings: [Discrepancy] = []
         var suspects: [String] = []
         /// Whether the last round has left ended orders unchecked.
@@ -50,18 +51,12 @@ final class LiveAuditor: Sendable {
         var status = Status()
     }
 
-    private let stores: [OrderStore]
-    private let inventory: Peer
-    private let payments: Peer
-    private let clock: WallClock
-    private let logger: Logger
-    private let state: Locked<State>
-
-    init(stores: [OrderStore], inventory: Peer, payments: Peer, clock: WallClock, logger: Logger) {
-        (self.stores, self.clock, self.logger) = (stores, clock, logger)
-        (self.inventory, self.payments) = (inventory, payments)
-        state = Locked(State(cursors: stores.map { _ in Cursor() }))
-    }
+    let stores: [OrderStore]
+    let inventory: Peer
+    let payments: Peer
+    let clock: WallClock
+    let logger: Logger
+    private let state: Locked<State> = Locked(State())
 
     var status: Status { state.withLock { $0.status } }
 
@@ -83,7 +78,7 @@ final class LiveAuditor: Sendable {
         let settled = clock.milliseconds - Self.commitLag
         var (mark, batches, freshCount) = (Identifiers.first(at: settled), [[String]](), 0)
         for (index, store) in stores.enumerated() {
-            var cursor = next.cursors[index]
+            var cursor: Cursor = next.cursors[index] ?? Cursor()
             // A crash may have left the last finished orders unchecked.
             if next.status.rounds == 0 { cursor.ended.time = (try await store.lastEnd() ?? 0) - 5 * Self.commitLag }
             let (oldestOpen, fresh, old) = try await store.database.read { [cursor] connection in
