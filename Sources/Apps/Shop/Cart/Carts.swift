@@ -4,6 +4,7 @@ import ApusConsistency
 import ApusHTTP
 import ApusMesh
 import ApusPlacement
+import HTTPTypes
 
 /// The carts, priced by the inventory.
 struct Carts: Component {
@@ -36,8 +37,83 @@ struct Carts: Component {
         app.run(replica?.services(listeningAt: replication?.address(of: app.instance), certificate: certificate) ?? [])
 
         let verifier: TokenVerifier = try app.verifier()
-        CartRPC.serve(service, in: app)
-        CartRoutes(service: service, verifier: verifier, waitingRoom: WaitingRoom(in: app)).add(to: app)
+        let partition: Partition? = app.partition
+        app.serve(CartRPC.records) { try await service.store.workingRecords.page($0) }
+        app.serve(CartRPC.removeRecords) { try await service.store.workingRecords.remove($0) }
+        app.serve(CartRPC.forget) { user in
+            // Unlike the order service, its caller holds no pass.
+            let pass: PartitionPass?
+            do { pass = try await partition?.enter(user) } catch is WrongPartition { throw Problem.keyIsElsewhere }
+            defer { pass?.end() }
+            try await service.forget(checked(user, in: partition))
+            return NoContent()
+        }
+        app.serve(CartRPC.get) { try await service.cartToOrder(of: try checked($0, in: partition)) }
+        app.serve(CartRPC.checkOut) {
+            try await service.checkOut($0.request, userID: try checked($0.userID, in: partition))
+        }
+        app.serve(CartRPC.restore) {
+            try await service.restore($0.request, userID: try checked($0.userID, in: partition))
+        }
+        addRoutes(of: service, verifier: verifier, to: app)
         app.serveBehindGateway(buyers: verifier)
+    }
+
+    private static func addRoutes(of service: CartService, verifier: TokenVerifier, to app: ComponentContext) {
+        let (router, waitingRoom) = (app.router, WaitingRoom(in: app))
+        router.get("/cart") { request, _ in
+            Self.tagged(
+                try await service.cart(
+                    of: try await verifier.caller(of: request, needing: ShopScope.cart.rawValue).user, asksTotals: true)
+            )
+        }
+        router.post("/cart") { request, context in
+            let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
+            let body = try await request.decodeQuickly(as: CartAPI.AddRequest.self, context: context)
+            let key: IdempotencyKey? = try request.idempotencyKey()
+            return Self.tagged(try await waitingRoom.admit { try await service.add(body, to: caller.user, key: key) })
+        }
+        router.put("/cart/:product_id") { request, context in
+            let user: String = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue).user
+            let body: CartAPI.SetRequest = try await request.decodeQuickly(
+                as: CartAPI.SetRequest.self, context: context)
+            let id: String = try context.productID("product_id")
+            return Self.tagged(try await waitingRoom.admit { try await service.set(body.quantity, of: id, for: user) })
+        }
+        router.delete("/cart/:product_id") { request, context in
+            let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
+            try await service.remove(try context.productID("product_id"), from: caller.user)
+            var response = Response.noContent
+            // The line is removed even if the rest of the cart cannot be priced now.
+            response.headers[.eTag] = try? await CartTag.of(service.cart(of: caller.user))
+            return response
+        }
+        // The HTTP equivalents of `CartRPC`. The gateway does not route to them.
+        app.internalRoutes { router in
+            router.get("/internal/carts/:user") { _, context in
+                try Response.json(try await service.cartToOrder(of: try context.identifier("user")))
+            }
+            router.post("/internal/carts/:user/checkout") { request, context in
+                let body = try await request.decodeStrictly(as: CartAPI.CheckoutRequest.self, context: context)
+                return try Response.json(try await service.checkOut(body, userID: try context.identifier("user")))
+            }
+            router.post("/internal/carts/:user/restore") { request, context in
+                let body = try await request.decodeStrictly(as: CartAPI.RestoreRequest.self, context: context)
+                return try Response.json(try await service.restore(body, userID: try context.identifier("user")))
+            }
+        }
+    }
+
+    private static func tagged(_ cart: CartAPI.CartResponse) -> Response {
+        var response = Response.json(encoded: cart.json)
+        response.headers[.eTag] = CartTag.of(cart)
+        return response
+    }
+
+    private static func checked(_ userID: String, in partition: Partition?) throws -> String {
+        guard Identifiers.isRecordID(userID) else { throw FieldErrors.fail("userID", "must be an identifier") }
+        // The order service holds the pass. A nested one would be delayed by a move, and so keep the slot busy.
+        guard partition?.serves(userID) ?? true else { throw Problem.keyIsElsewhere }
+        return userID
     }
 }

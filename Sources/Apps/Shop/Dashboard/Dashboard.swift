@@ -39,7 +39,18 @@ struct Dashboard: Component {
         if let credentials = try app.cluster.credentials { app.internalMiddleware(OperatorGuard(credentials)) }
         app.internalRoutes { router in
             settings.addRoutes(to: router)
-            OverdueRoutes(overview: overview).add(to: router)
+            router.get("/internal/overdue") { _, _ in
+                try Response.json(try await overview.overdueOrders(limit: OrderRoutes.maxRecent))
+            }
+            for (verb, kind) in [("retry", SagaIntervention.Kind.retried), ("resolve", .resolved)] {
+                router.post(RouterPath("/internal/overdue/:id/:step/" + verb)) { request, context -> Response in
+                    let decision = try await request.decodeStrictly(as: Decision.self, context: context)
+                    let asked = OrderService.Intervention(
+                        orderID: try context.identifier("id"), step: try context.parameters.require("step"), kind: kind,
+                        by: decision.by, reason: decision.reason)
+                    return try Response.json(try await overview.intervene(asked))
+                }
+            }
             router.get(RouterPath(path)) { _, _ in operators.response(await pages.overview.value, at: path) }
             router.get(RouterPath(path + "/sale")) { _, _ in
                 operators.response(await pages.sale(isPublic: false), at: path + "/sale")
@@ -66,6 +77,11 @@ struct Dashboard: Component {
         if let policies = app.policies { known.add(policies.center) { policies.validationError(of: $1, for: $0) } }
         if let faults = app.faults { known.add(faults.center) { FaultInjector.validationError(of: $1) } }
         return known
+    }
+
+    private struct Decision: Decodable {
+        let by: String
+        let reason: String
     }
 
     private struct StockChange: Decodable {

@@ -46,8 +46,14 @@ struct Inventory: Component {
 
         app.hostSettings.admitOrders()
         app.hostSettings.maxBodyBytes = ImportSettings.maxFileBytes
-        InventoryRPC.serve(service, in: app)
-        InventoryRoutes(service: service, catalogue: catalogue, gate: OrderGate(partition: partition)).add(to: app)
+        serve(service, in: app)
+        app.router.get("/products") { request, _ in
+            try Response.json(try await catalogue.page(ProductQuery(request)))
+        }
+        app.router.get("/products/:id") { _, context in
+            try Response.json(try await catalogue.product(try context.productID("id")))
+        }
+        app.internalRoutes { addInternalRoutes(of: service, gate: OrderGate(partition: partition), to: $0) }
         // Only the home partition changes the catalog.
         if isHome {
             let merchants = MerchantGuard(verifier: try app.verifier(), users: app.optionalPeer(Users.self))
@@ -56,5 +62,60 @@ struct Inventory: Component {
         }
         shares?.serve(in: app)
         app.serveBehindGateway()
+    }
+
+    private static func serve(_ service: InventoryService, in app: ComponentContext) {
+        let (database, auditor) = (app.database, StockAuditor(database: app.database))
+        app.serve(InventoryRPC.records) { try await service.store.workingRecords.page($0) }
+        app.serve(InventoryRPC.removeRecords) { try await service.store.workingRecords.remove($0) }
+        app.serve(InventoryRPC.stock) { _ in try await service.stock() }
+        if service.borrower == nil { app.serve(InventoryRPC.restock) { try await service.restock($0) } }
+        // A move changes the rows of ended orders, so each check would have to count everything.
+        app.serve(InventoryRPC.audit) { service.store.isMoving() ? [] : try await auditor.findings(settledBefore: $0) }
+        app.serve(InventoryRPC.reservations) { try await Books.reservations(of: $0, in: database) }
+        app.serve(InventoryRPC.products) {
+            InventoryAPI.ProductList(products: try await service.products(ids: $0, isLocal: true))
+        }
+        app.serve(InventoryRPC.totals) { InventoryAPI.ProductList(products: try await service.products(ids: $0)) }
+        app.serve(InventoryRPC.reserveWithLease) {
+            try await service.reserve($0.request, token: $0.token, waits: true).state
+        }
+        app.serve(InventoryRPC.reserve) {
+            try await service.reserve($0.request, token: $0.token, waits: true, isTry: true).state
+        }
+        app.serve(InventoryRPC.commit) { try await service.commit(orderID: $0.request, token: $0.token).state }
+        app.serve(InventoryRPC.takeBack) { try await service.takeBack($0.request, token: $0.token) }
+        app.serve(InventoryRPC.release) { try await service.release(orderID: $0.request, token: $0.token).state }
+    }
+
+    /// Adds the HTTP equivalents of `InventoryRPC`. The gateway does not route to them.
+    private static func addInternalRoutes(
+        of service: InventoryService, gate: OrderGate, to router: Router<ServiceContext>
+    ) {
+        router.get("/internal/products") { request, _ in
+            let values = request.uri.queryParameters.getAll("ids")
+            guard values.count == 1, let list = values.first else {
+                throw Problem.badRequest("\"ids\" must be given once.", field: "ids")
+            }
+            let ids = list.split(separator: ",").map(String.init)
+            return try Response.json(InventoryAPI.ProductList(products: try await service.products(ids: ids)))
+        }
+        router.post("/internal/reservations") { request, context in
+            let token = try request.fencingToken()
+            let body = try await request.decodeStrictly(as: InventoryAPI.ReserveRequest.self, context: context)
+            return try await gate.respond(for: body.orderID) { try await service.reserve(body, token: token) }
+        }
+        router.post("/internal/reservations/:order_id/commit") { request, context in
+            let orderID = try context.identifier("order_id")
+            return try await gate.respond(for: orderID) {
+                try await service.commit(orderID: orderID, token: try request.fencingToken())
+            }
+        }
+        router.post("/internal/reservations/:order_id/release") { request, context in
+            let orderID = try context.identifier("order_id")
+            return try await gate.respond(for: orderID) {
+                try await service.release(orderID: orderID, token: try request.fencingToken())
+            }
+        }
     }
 }

@@ -23,16 +23,4 @@ enum MailRPC {
         /// The `ShopMail.digest` of its address, which finds the files of earlier releases: they have no user ID.
         var addressDigest: String?
     }
-
-    /// - Parameter erasures: nil if no instance keeps files.
-    static func serve(_ mails: MailService, _ erasures: MailErasures?, in app: ComponentContext) {
-        app.serve(send) { request in
-            try await mails.send(request)
-            return NoContent()
-        }
-        app.serve(forget) { account in
-            try await erasures?.add(account)
-            return NoContent()
-        }
-    }
 }

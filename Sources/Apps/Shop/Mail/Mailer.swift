@@ -27,6 +27,7 @@ struct Mailer: Component {
             spools: spools, direct: spools == nil ? direct : nil, sender: sender, shopName: settings.mail.shopName,
             publicURL: try app.cluster.publicURL, clock: app.clock, findOrders: { await orders.contents(of: $0) },
             users: users)
+        let erasures = MailErasures(store: app.store, instance: instance)
         if let spools {
             if let retention = settings.retention { app.run([expiry(of: spools.files, after: retention, in: app)]) }
             if let server {
@@ -35,19 +36,29 @@ struct Mailer: Component {
                 app.run([relay, expiry(of: relay.receipts, after: MailRelay.receiptLifetime, in: app)])
                 measureDelay(in: app) { try await relay.delays.longest(at: .now) }
             }
-            serve(service, from: spools, in: app)
+            serve(service, from: spools, erasures: erasures, in: app)
         } else {
             if server != nil { measureDelay(in: app) { Double(direct.delaySeconds) } }
             // Each mail then has its own outcome, and all share one connection.
             app.onMessages(OrderEvent.event, maxBatchSize: 1) { try await service.send($0) }
-            MailRPC.serve(service, nil, in: app)
+        }
+        app.serve(MailRPC.send) { request in
+            try await service.send(request)
+            return NoContent()
+        }
+        app.serve(MailRPC.forget) { account in
+            // Without spools, no instance keeps files.
+            if spools != nil { try await erasures.add(account) }
+            return NoContent()
         }
         app.serveBehindGateway()
     }
 
     /// Handles events and erasures once the spools are repaired, and the instance can no longer miss an erasure.
-    private static func serve(_ service: MailService, from spools: MailSpools, in app: ComponentContext) {
-        let (erasures, logger) = (MailErasures(store: app.store, instance: app.instance.id), app.logger)
+    private static func serve(
+        _ service: MailService, from spools: MailSpools, erasures: MailErasures, in app: ComponentContext
+    ) {
+        let logger: Logger = app.logger
         let prepared: Signal<Void> = Signal()
         let erasing: any Service = app.repeating("erasing the mails of deleted accounts", every: .seconds(1)) {
             try await erasures.apply(to: service)
@@ -69,7 +80,6 @@ struct Mailer: Component {
             try await prepared.value
             return try await service.send(messages)
         }
-        MailRPC.serve(service, erasures, in: app)
     }
 
     private static func measureDelay(in app: ComponentContext, _ delay: @escaping @Sendable () async throws -> Double) {

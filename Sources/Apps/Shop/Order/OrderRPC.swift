@@ -29,15 +29,4 @@ enum OrderRPC {
     static let contents: RPCMethod<[OrderKey], [OrderContents]> = RPCMethod("shop.Orders.Contents", .safe)
     /// Takes the ID of a deleted user, at that user's partition. It fails with 409 while the user has an open order.
     static let forget: RPCMethod<String, NoContent> = RPCMethod("shop.Orders.Forget", .idempotent)
-
-    static func serve(_ orders: OrderManager, _ auditor: LiveAuditor, in app: ComponentContext) {
-        app.serve(sale) { _ in try await orders.sale(audit: auditor.status) }
-        app.serve(recent) { try await orders.recent(limit: min(max($0, 1), OrderRoutes.maxRecent)) }
-        app.serve(overdue) { try await orders.overdue(limit: min($0, OrderRoutes.maxRecent)) }
-        app.serve(status) { try await orders.status(of: $0) }
-        app.serve(steps) { try await orders.service(of: $0.userID).order($0.orderID, of: $0.userID).steps ?? [] }
-        app.serve(contents) { try await orders.contents(of: $0) }
-        app.serve(intervene) { try await orders.intervene($0) }
-        app.serve(outboxLength) { _ in try await orders.outboxLength() }
-    }
 }

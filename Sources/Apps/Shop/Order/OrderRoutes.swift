@@ -11,17 +11,13 @@ final class OrderRoutes: Sendable {
     let waitingRoom: WaitingRoom
     /// Nil for a shop on its own.
     let shared: (any SharedOrders)?
-    /// Returns the user ID of the request's bearer token.
-    let authenticate: @Sendable (Request) async throws -> String
+    let verifier: TokenVerifier
 
-    init(
-        manager: OrderManager, waitingRoom: WaitingRoom, shared: (any SharedOrders)?,
-        authenticate: @escaping @Sendable (Request) async throws -> String
-    ) {
+    init(manager: OrderManager, waitingRoom: WaitingRoom, shared: (any SharedOrders)?, verifier: TokenVerifier) {
         self.manager = manager
         self.waitingRoom = waitingRoom
         self.shared = shared
-        self.authenticate = authenticate
+        self.verifier = verifier
     }
 
     func add(to app: ComponentContext) {
@@ -38,7 +34,7 @@ final class OrderRoutes: Sendable {
     }
 
     private func place(_ request: Request, _ context: ServiceContext) async throws -> Response {
-        let user = try await authenticate(request)
+        let user = try await verifier.caller(of: request, needing: ShopScope.orders.rawValue).user
         let key = try request.idempotencyKey()
         let body = try await request.decodeQuickly(as: OrderRequest.self, context: context)
         let card: CardNumber? = body.cardNumber.flatMap { CardNumber($0) }
@@ -64,7 +60,7 @@ final class OrderRoutes: Sendable {
     }
 
     private func list(_ request: Request) async throws -> Response {
-        let user = try await authenticate(request)
+        let user = try await verifier.caller(of: request, needing: ShopScope.orders.rawValue).user
         let service = try manager.service(of: user)
         let most = service.settings().maxPage
         let limit = try request.queryNumber("limit", in: 1...most) ?? min(OrderSettings.defaultPage, most)
@@ -80,7 +76,7 @@ final class OrderRoutes: Sendable {
     }
 
     private func show(_ request: Request, _ context: ServiceContext) async throws -> Response {
-        let user = try await authenticate(request)
+        let user = try await verifier.caller(of: request, needing: ShopScope.orders.rawValue).user
         let wait = try request.queryNumber("wait_ms", in: 0...Self.maxWaitMilliseconds) ?? 0
         let id = try context.identifier("id")
         let view =

@@ -72,10 +72,17 @@ struct Orders: Component {
         }
 
         let (verifier, waitingRoom) = (try app.verifier(), WaitingRoom(in: app))
-        OrderRPC.serve(manager, auditor, in: app)
-        OrderRoutes(manager: manager, waitingRoom: waitingRoom, shared: shared) {
-            try await verifier.caller(of: $0, needing: ShopScope.orders.rawValue).user
-        }.add(to: app)
+        app.serve(OrderRPC.sale) { _ in try await manager.sale(audit: auditor.status) }
+        app.serve(OrderRPC.recent) { try await manager.recent(limit: min(max($0, 1), OrderRoutes.maxRecent)) }
+        app.serve(OrderRPC.overdue) { try await manager.overdue(limit: min($0, OrderRoutes.maxRecent)) }
+        app.serve(OrderRPC.status) { try await manager.status(of: $0) }
+        app.serve(OrderRPC.steps) {
+            try await manager.service(of: $0.userID).order($0.orderID, of: $0.userID).steps ?? []
+        }
+        app.serve(OrderRPC.contents) { try await manager.contents(of: $0) }
+        app.serve(OrderRPC.intervene) { try await manager.intervene($0) }
+        app.serve(OrderRPC.outboxLength) { _ in try await manager.outboxLength() }
+        OrderRoutes(manager: manager, waitingRoom: waitingRoom, shared: shared, verifier: verifier).add(to: app)
         let admin: OrderAdmin = .serving(manager, shared: shared, payments: payments, in: app)
         let merchants = MerchantGuard(verifier: verifier, users: app.optionalPeer(Users.self))
         OrderAdminRoutes(admin: admin, merchants: merchants).add(to: app.router)

@@ -12,15 +12,4 @@ enum PaymentRPC {
     static let ledger = RPCMethod<[String], [Books.LedgerEntry]>("shop.Payments.Ledger", .safe)
     /// Takes the IDs of a deleted user's orders.
     static let forget: RPCMethod<[String], NoContent> = RPCMethod("shop.Payments.Forget", .idempotent)
-
-    static func serve(_ payments: PaymentService, in app: ComponentContext) {
-        app.serve(ledger) { try await Books.ledger(of: $0, in: payments.store.database) }
-        app.serve(forget) { ids in
-            try await payments.store.forgetCards(ofOrders: ids)
-            return NoContent()
-        }
-        app.serve(tokenize) { try await payments.tokenize($0) }
-        app.serve(charge) { try await payments.charge($0.request, token: $0.token).state }
-        app.serve(refund) { try await payments.refund(orderID: $0.request, token: $0.token).state }
-    }
 }

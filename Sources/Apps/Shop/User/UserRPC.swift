@@ -23,24 +23,4 @@ enum UserRPC {
         /// Nil rather than a 404, which could also mean that the instance lacks the method.
         let user: UserAPI.UserResponse?
     }
-
-    static func serve(_ users: UserService, in app: ComponentContext) {
-        app.serve(logIn) { try await users.logIn($0) }
-        app.serve(passwordVersion) { try await users.store.account(email: $0)?.state.passwordVersion ?? 0 }
-        app.serve(findByEmail) { typed in
-            guard let email = EmailAddress(typed) else { return Found(user: nil) }
-            return Found(user: try await users.store.account(email: email.text).map(UserAPI.UserResponse.init))
-        }
-        app.serve(verify) { try await users.verify($0) }
-        app.serve(find) { Found(user: try await users.store.user(id: $0).map(UserAPI.UserResponse.init)) }
-        app.serve(findAll) { try await users.store.users(ids: validIDs($0)).map(UserAPI.UserResponse.init) }
-        app.serve(deleted) {
-            try await users.store.accounts(ids: validIDs($0)).filter(\.state.isDeleted).map(\.id)
-        }
-    }
-
-    private static func validIDs(_ ids: [String]) throws -> [String] {
-        guard ids.count <= maxIDs else { throw FieldErrors.fail("ids", "must be at most \(maxIDs) identifiers") }
-        return ids.filter(Identifiers.isRecordID)
-    }
 }

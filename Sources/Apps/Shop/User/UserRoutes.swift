@@ -7,8 +7,21 @@ struct UserRoutes: Sendable {
 
     func add(to app: ComponentContext) {
         let router: RouteCollection<ServiceContext> = app.router
-        router.post("/users") { request, context in try await create(request, context) }
-        router.get("/users/:id") { request, context in try await show(request, context) }
+        router.post("/users") { request, context -> Response in
+            let user = try await service.create(try await request.decodeStrictly(context: context))
+            var response = try Response.json(UserAPI.UserResponse(user), status: .created)
+            response.headers[.location] = "/users/\(user.id)"
+            return response
+        }
+        // Users can only see themselves; the response for another ID does not reveal whether that user exists.
+        router.get("/users/:id") { request, context -> Response in
+            let caller = try await verifier.caller(of: request, needing: ShopScope.profile.rawValue)
+            guard try context.identifier("id") == caller.user else {
+                throw Problem.forbidden("You can only view your own account.")
+            }
+            guard let user = try await service.store.user(id: caller.user) else { throw UserService.accountGone }
+            return try Response.json(UserAPI.UserResponse(user))
+        }
         router.delete("/users/:id") { request, context -> Response in
             let caller: Caller = try await owner(request, context)
             let body: UserAPI.DeleteRequest = try await request.decodeStrictly(context: context)
@@ -33,23 +46,6 @@ struct UserRoutes: Sendable {
                 return try Response.json(UserAPI.VerifyResponse(userID: userID))
             }
         }
-    }
-
-    private func create(_ request: Request, _ context: ServiceContext) async throws -> Response {
-        let user = try await service.create(try await request.decodeStrictly(context: context))
-        var response = try Response.json(UserAPI.UserResponse(user), status: .created)
-        response.headers[.location] = "/users/\(user.id)"
-        return response
-    }
-
-    /// Users can only see themselves; the response for another ID does not reveal whether that user exists.
-    private func show(_ request: Request, _ context: ServiceContext) async throws -> Response {
-        let caller = try await verifier.caller(of: request, needing: ShopScope.profile.rawValue)
-        guard try context.identifier("id") == caller.user else {
-            throw Problem.forbidden("You can only view your own account.")
-        }
-        guard let user = try await service.store.user(id: caller.user) else { throw UserService.accountGone }
-        return try Response.json(UserAPI.UserResponse(user))
     }
 
     /// Returns the caller, who must have logged in to the account in the path.

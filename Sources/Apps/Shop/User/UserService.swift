@@ -12,18 +12,14 @@ struct UserService: Sendable {
     static let emailRule: String = "must be an e-mail address of at most 254 characters"
     static let passwordRule: String = "must have 8 to 128 characters"
 
-    let store: UserStore
+    let database: any SQLDatabase
     let hasher: PasswordHasher
     let clock: WallClock
     /// The settings of the auth service, whose login limits apply here too.
     var authTunables = SettingValues.defaults
     private let logins = LoginGuard()
 
-    init(database: any SQLDatabase, hasher: PasswordHasher, clock: WallClock) {
-        store = UserStore(database: database)
-        self.hasher = hasher
-        self.clock = clock
-    }
+    var store: UserStore { UserStore(database: database) }
 
     /// - Throws: `Problem`: 422 naming the fields, 409 `email-taken`, 503.
     func create(_ request: UserAPI.CreateRequest) async throws -> Account {

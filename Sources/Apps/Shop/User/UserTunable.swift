@@ -9,8 +9,4 @@ enum UserTunable {
     static let scryptP: Setting<Int64> = Setting("scrypt_p", default: Int64(PasswordHash.Cost.owasp.p), in: 1...16)
 
     static let all: [any AnySetting] = [scryptLog2N, scryptP]
-
-    static func hasher(_ tunables: SettingValues) -> PasswordHasher {
-        PasswordHasher { PasswordHash.Cost(log2N: Int(tunables[scryptLog2N]), r: 8, p: Int(tunables[scryptP])) }
-    }
 }
