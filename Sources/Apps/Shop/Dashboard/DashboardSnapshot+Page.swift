@@ -18,7 +18,7 @@ extension DashboardSnapshot {
             content: """
                 <p>\(summary)</p>\(if: orders.isPartial, warning)
                 \(HTML.tiles("Services", services.map(\.tile), whenEmpty: "No service has registered yet."))
-                \(HTML.tiles("Queues", messages.tiles, whenEmpty: ""))
+                \(HTML.tiles("Queues", queues, whenEmpty: ""))
                 \(list.isEmpty ? nil : problem.map { HTML.notice($0, .warning) })\(tiles)
                 """)
     }
@@ -56,35 +56,5 @@ extension DashboardSnapshot.Service {
                 """
         }
         return .tile(name, caption: instances.count == 1 ? "1 instance" : "\(instances.count) instances", "\(lines)")
-    }
-}
-
-extension DashboardSnapshot.Messages {
-    /// The tiles of the outbox and the brokers, in the order in which an event passes through them.
-    fileprivate var tiles: [HTML] {
-        let length = outbox.map { HTML.facts([("waiting", String($0), .plain)]) } ?? .remark("No response.", .bad)
-        let problem = HTML.remark("No instance of mail is running. Events wait in the outbox.", .bad)
-        return [.tile("outbox", caption: "order service", length)]
-            + (brokers.isEmpty
-                ? [.tile(OrderEvent.event.name, caption: "no broker", problem)] : brokers.flatMap(\.tiles))
-    }
-}
-
-extension DashboardSnapshot.Broker {
-    fileprivate var tiles: [HTML] {
-        guard !groups.isEmpty else {
-            let why = problem.map { "Cannot query the broker: \($0)." } ?? "Not declared yet."
-            return [.tile(OrderEvent.event.name, caption: name, .remark(why, .bad))]
-        }
-        return groups.map { group in
-            let facts = HTML.facts([
-                ("lag", String(group.lag), .plain),
-                ("dead letters", String(group.deadLetters), group.deadLetters > 0 ? .bad : .plain),
-                ("consumers", String(group.consumers), group.consumers == 0 ? .bad : .plain),
-            ])
-            let expired = HTML.remark("Expired before they were consumed: \(group.expired).", .bad)
-            return .tile(
-                "\(OrderEvent.event.name) → \(group.name)", caption: name, "\(facts)\(if: group.expired > 0, expired)")
-        }
     }
 }

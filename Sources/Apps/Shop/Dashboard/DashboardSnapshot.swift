@@ -1,4 +1,4 @@
-import ApusMessaging
+import ApusConsole
 
 /// The state of the platform that the dashboard shows.
 struct DashboardSnapshot: Sendable {
@@ -24,20 +24,8 @@ struct DashboardSnapshot: Sendable {
     let takenAt: Int64
     let services: [Service]
     let orders: Orders
-    var messages = Messages()
-
-    struct Messages: Sendable {
-        /// The length of the outbox, or nil if the order service did not report it.
-        var outbox: Int?
-        var brokers: [Broker] = []
-    }
-
-    struct Broker: Sendable {
-        let name: String
-        /// The consumer groups of the orders' topic.
-        var groups: [TopicStatus.Group] = []
-        var problem: String?
-    }
+    /// The tiles of the outbox and the brokers.
+    var queues: [HTML] = []
 
     struct Orders: Sendable {
         /// Nil if the order service has never responded.

@@ -26,10 +26,10 @@ struct DashboardSource: Sendable {
     func snapshot() async -> DashboardSnapshot {
         await RequestPriority.$current.withValue(.background) {
             async let recent = orders()
-            async let queued = messages()
+            async let queued = queues()
             let found = await services()
             return DashboardSnapshot(
-                takenAt: clock.milliseconds, services: found, orders: await recent, messages: await queued)
+                takenAt: clock.milliseconds, services: found, orders: await recent, queues: await queued)
         }
     }
 
@@ -76,30 +76,25 @@ struct DashboardSource: Sendable {
         let services = directory.services.filter { $0 != EventLog.service }.map { name in
             (name: name, instances: Array(directory.instances(of: name).prefix(Self.maxInstances)))
         }
-        let health = await health(of: services.flatMap(\.instances))
-        return services.map { name, instances in
-            DashboardSnapshot.Service(
-                name: name,
-                instances: instances.map { instance in
-                    DashboardSnapshot.Instance(
-                        id: instance.id, address: "\(instance.host):\(instance.port)",
-                        health: health[instance] ?? .unreachable(detail: "not checked"))
-                })
-        }
-    }
-
-    private func health(of instances: [ServiceInstance]) async -> [ServiceInstance: DashboardSnapshot.Health] {
         let health = Locked<[ServiceInstance: DashboardSnapshot.Health]>([:])
         // This throws only if the request for the page was cancelled.
         try? await withWaitGroup(atMost: Self.maxConcurrent) { group in
-            for instance in instances {
+            for instance in services.flatMap(\.instances) {
                 try await group.go {
                     let found = await Self.health(of: instance)
                     health.withLock { $0[instance] = found }
                 }
             }
         }
-        return health.withLock { $0 }
+        return services.map { name, instances in
+            DashboardSnapshot.Service(
+                name: name,
+                instances: instances.map { instance in
+                    DashboardSnapshot.Instance(
+                        id: instance.id, address: "\(instance.host):\(instance.port)",
+                        health: health.withLock { $0[instance] } ?? .unreachable(detail: "not checked"))
+                })
+        }
     }
 
     private static func health(of instance: ServiceInstance) async -> DashboardSnapshot.Health {
@@ -113,8 +108,7 @@ struct DashboardSource: Sendable {
             guard answer.status == .ok else { return .unready(detail: reasons(body) ?? "status \(answer.status.code)") }
             return .up(milliseconds: Int(start.duration(to: .now) / .milliseconds(1)))
         } catch {
-            let took = start.duration(to: .now)
-            let isLate = took >= healthTimeout
+            let isLate: Bool = start.duration(to: .now) >= healthTimeout
             return .unreachable(
                 detail: isLate ? "no response in \(Int(healthTimeout / .milliseconds(1))) ms" : "no connection")
         }
@@ -129,10 +123,9 @@ struct DashboardSource: Sendable {
             }
             let checks: [Check]
         }
-        guard let report = try? JSONDecoder().decode(Report.self, from: Data(body.readableBytesView)) else {
-            return nil
+        let report: Report? = try? JSONCoding.decode(Report.self, from: Array(body.readableBytesView))
+        let reasons: [String] = (report?.checks ?? []).compactMap { check in check.detail.map { "\(check.name): \($0)" }
         }
-        let reasons = report.checks.compactMap { check in check.detail.map { "\(check.name): \($0)" } }
         return reasons.isEmpty ? nil : reasons.joined(separator: "; ")
     }
 }
