@@ -133,3 +133,31 @@ struct OrderShards: Sendable {
         return (index, try set.layout.slot(of: key))
     }
 }
+
+extension OrderManager {
+    /// Returns the index in `services` of the one that has the user's orders.
+    func index(of user: String) throws -> Int { try shards?.place(of: user).index ?? 0 }
+}
+
+extension OrderService {
+    func slot(of user: String) throws -> Int? { try shards?.place(of: user).slot }
+}
+
+extension OrderStore.NewOrder {
+    func insertion(inSlot slot: Int) -> SQLQuery {
+        """
+        INSERT INTO orders (id, user_id, status, total, currency, idempotency_key, fingerprint, created_at, slot)
+        VALUES (\(order.id), \(order.userID), \(order.status.rawValue), \(order.total), \(order.currency),
+            \(attempt?.key.text), \(attempt?.fingerprint), \(order.createdAt), \(slot))
+        """
+    }
+}
+
+extension OrderSettings {
+    /// Returns one shard's share of the limits, because each shard has its own queue.
+    func shared(among shards: Int) -> OrderSettings {
+        var share = self
+        (share.maxPending, share.maxRunning) = ((maxPending + shards - 1) / shards, (maxRunning + shards - 1) / shards)
+        return share
+    }
+}

@@ -7,7 +7,7 @@ struct OrderLookup: Sendable {
 
     let orders: Peer
 
-    /// Returns an error only for the orders whose partition or shard is unavailable, so that the other mails are not delayed.
+    /// Returns an error only for the orders whose database is unavailable, so that the other mails are not delayed.
     func contents(of keys: [OrderRPC.OrderKey]) async -> Results {
         let labels: [PartitionLabel] = orders.instances.compactMap(\.partition)
         let groups: [Int?: [OrderRPC.OrderKey]] = Dictionary(grouping: keys) { key in

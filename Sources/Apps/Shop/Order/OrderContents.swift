@@ -14,22 +14,20 @@ struct OrderContents: Codable, Sendable {
 }
 
 extension OrderManager {
-    /// Returns the contents of as many orders as fit into a response, without those of other partitions and unavailable shards.
+    /// Returns the contents of as many orders as fit into a response, without those of other partitions and unavailable databases.
     ///
-    /// - Throws: `Problem` 422 for too many keys; the error of a shard, if there is nothing else to return.
+    /// - Throws: `Problem` 422 for too many keys; the error of a database, if there is nothing else to return.
     func contents(of keys: [OrderRPC.OrderKey]) async throws -> [OrderContents] {
         guard keys.count <= OrderContents.maxCount else {
             throw FieldErrors.fail("keys", "must be at most \(OrderContents.maxCount)")
         }
-        let byShard: [Int: [OrderRPC.OrderKey]] = try Dictionary(grouping: keys) {
-            try shards?.place(of: $0.userID).index ?? 0
-        }
+        let byDatabase: [Int: [OrderRPC.OrderKey]] = try Dictionary(grouping: keys) { try self.index(of: $0.userID) }
         var contents: [OrderContents] = []
         var lineCount: Int = 0
         var failure: (any Error)?
         for (index, service) in services.enumerated() {
             let store: OrderStore = service.store
-            guard let own = byShard[index]?.filter({ store.serves($0.userID) }), !own.isEmpty else { continue }
+            guard let own = byDatabase[index]?.filter({ store.serves($0.userID) }), !own.isEmpty else { continue }
             do {
                 let found: [OrderRecord] = try await store.records(own.map(\.orderID))
                 let records: [String: OrderRecord] = Dictionary(zip(found.map(\.order.id), found)) { first, _ in first }

@@ -1,27 +1,23 @@
 import ApusApp
 import ApusSecurity
-import ApusSharding
 
-/// The order service of an instance. It has an `OrderService` for each shard, and the operations that span them.
+/// The order service of an instance. It has one `OrderService`, or one for each of the `OrderShards`.
 struct OrderManager: Sendable {
     /// At least one.
     let services: [OrderService]
     let shards: OrderShards?
 
-    func service(of user: String) throws -> OrderService { services[try shards?.place(of: user).index ?? 0] }
+    func service(of user: String) throws -> OrderService { services[try index(of: user)] }
 
     /// Returns the latest orders of all users, without user data.
     func recent(limit: Int) async throws -> RecentOrders {
-        guard let shards else { return try await services[0].recent(limit: limit) }
-        let latest = try await shards.set.queryAll(
-            "SELECT slot, id, user_id FROM orders", orderedBy: [.descending("id")], limit: limit)
         var orders: [RecentOrder] = []
-        for row in try latest.complete() {
-            let service = try service(of: row.decode("user_id"))
-            guard let order = try await service.store.order(row.decode("id")) else { continue }
-            orders.append(RecentOrder(order, saga: try await service.sagaStatus(of: order)))
+        for service in services {
+            for order in try await service.store.recent(limit: limit) where service.store.serves(order.userID) {
+                orders.append(RecentOrder(order, saga: try await service.sagaStatus(of: order)))
+            }
         }
-        return RecentOrders(orders: orders)
+        return RecentOrders(orders: Array(orders.sorted { $0.id > $1.id }.prefix(limit)))
     }
 
     /// Searches all shards, or the buyers that this partition serves.
@@ -51,7 +47,14 @@ struct OrderManager: Sendable {
     /// Returns the overdue orders of all shards, longest overdue first.
     func overdue(limit: Int) async throws -> RecentOrders {
         var orders: [RecentOrder] = []
-        for service in services { orders += try await service.overdue(limit: limit).orders }
+        for service in services {
+            for saga in try await service.coordinator.overdue(limit: limit) {
+                guard let order = try await service.store.order(saga.id), service.store.serves(order.userID) else {
+                    continue
+                }
+                orders.append(RecentOrder(order, saga: saga))
+            }
+        }
         return RecentOrders(orders: orders.longestOverdue(limit: max(limit, 1)))
     }
 

@@ -24,7 +24,7 @@ extension OrderService {
                 "It is not known yet whether the order was placed. Retry with the same Idempotency-Key.")
         }
         let new = OrderStore.NewOrder(
-            order: draft.order, attempt: draft.attempt, slot: try shards?.place(of: draft.order.userID).slot,
+            order: draft.order, attempt: draft.attempt, slot: try slot(of: draft.order.userID),
             place: try await nextPlace())
         let wasSettled = try await coordinator.start(saga, id: new.order.id, state: draft.state) {
             connection -> Bool? in

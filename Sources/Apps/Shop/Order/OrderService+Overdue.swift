@@ -10,17 +10,6 @@ extension OrderService {
         let reason: String
     }
 
-    /// Returns the orders with an overdue step, longest overdue first.
-    func overdue(limit: Int) async throws -> RecentOrders {
-        var orders: [RecentOrder] = []
-        for saga in try await coordinator.overdue(limit: limit) {
-            if let order = try await store.order(saga.id), store.serves(order.userID) {
-                orders.append(RecentOrder(order, saga: saga))
-            }
-        }
-        return RecentOrders(orders: orders)
-    }
-
     /// - Returns: the order afterwards.
     /// - Throws: `Problem`: 404, 409 unless the step is being compensated or confirmed, 422, 503.
     func intervene(_ asked: Intervention) async throws -> RecentOrder {

@@ -125,15 +125,6 @@ extension OrderService {
     /// The first interval for polling the database, which is necessary because another instance may run the order.
     private static let firstPause = Duration.milliseconds(150)
 
-    /// Returns the latest orders of all users, without user data.
-    func recent(limit: Int) async throws -> RecentOrders {
-        var recent: [RecentOrder] = []
-        for order in try await store.recent(limit: limit) where store.serves(order.userID) {
-            recent.append(RecentOrder(order, saga: try await sagaStatus(of: order)))
-        }
-        return RecentOrders(orders: recent)
-    }
-
     /// The coordinator that runs an order knows of progress that it has not saved.
     func sagaStatus(of order: Order) async throws -> SagaStatus? {
         if order.status == .pending, let running = coordinator.runningStatus(of: order.id) { return running }

@@ -126,7 +126,7 @@ final class OrderService: Sendable {
         let state: OrderSagaState = OrderSagaState(order, cartVersion: cart.version, cardToken: token)
         let place = try await nextPlace()
         let new = OrderStore.NewOrder(
-            order: order, attempt: attempt, limits: settings.limits, slot: try shards?.place(of: user).slot,
+            order: order, attempt: attempt, limits: settings.limits, slot: try slot(of: user),
             place: place, address: address)
         guard condition == nil else { return try await acceptAfterCheckOut(new, state) }
         // Before the commit, because the saga may end before this task continues. Nobody can know the ID of an order that is not stored.

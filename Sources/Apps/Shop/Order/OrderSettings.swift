@@ -42,26 +42,19 @@ struct OrderSettings: Sendable, Equatable {
         Setting<Int>("event_delay_seconds", default: 0),
     ]
 
-    /// Returns a function that gives the current settings of one shard, and parses them only after a change.
-    static func reader(of config: ConfigCenter, sharedAmong shards: Int) -> @Sendable () -> OrderSettings {
+    /// Returns a function that gives the current settings of one of `count` databases, and parses them only after a change.
+    static func reader(of config: ConfigCenter, sharedAmong count: Int) -> @Sendable () -> OrderSettings {
         let last = Locked<(texts: [String: String], settings: OrderSettings)?>(nil)
         return {
             // Two references to one dictionary are compared in constant time.
             let texts = config.texts
             return last.withLock { last in
                 let settings = last?.texts == texts ? last?.settings : nil
-                let current = settings ?? OrderSettings(SettingValues(config)).shared(among: shards)
+                let current = settings ?? OrderSettings(SettingValues(config)).shared(among: count)
                 last = (texts, current)
                 return current
             }
         }
-    }
-
-    /// Returns one shard's share of the limits, because each shard has its own queue.
-    private func shared(among shards: Int) -> OrderSettings {
-        var share = self
-        (share.maxPending, share.maxRunning) = ((maxPending + shards - 1) / shards, (maxRunning + shards - 1) / shards)
-        return share
     }
 
     /// Returns the validation error for a setting that needs more than a type check.

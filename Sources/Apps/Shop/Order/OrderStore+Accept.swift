@@ -8,7 +8,7 @@ extension OrderStore {
         let order: Order
         let attempt: Attempt?
         let limits: BuyerLimits
-        /// Nil in a shop without shards, which has no such column.
+        /// The value of `orders.slot`, or nil if the database has no such column.
         let slot: Int?
         /// Nil unless it has to queue.
         let place: QueueEstimate.Place?
@@ -97,17 +97,11 @@ extension OrderStore {
 
     private static func insertion(of new: NewOrder) -> SQLQuery {
         let order = new.order
-        guard let slot = new.slot else {
-            return """
-                INSERT INTO orders (id, user_id, status, total, currency, idempotency_key, fingerprint, created_at)
-                VALUES (\(order.id), \(order.userID), \(order.status.rawValue), \(order.total), \(order.currency),
-                    \(new.attempt?.key.text), \(new.attempt?.fingerprint), \(order.createdAt))
-                """
-        }
+        if let slot = new.slot { return new.insertion(inSlot: slot) }
         return """
-            INSERT INTO orders (id, user_id, status, total, currency, idempotency_key, fingerprint, created_at, slot)
+            INSERT INTO orders (id, user_id, status, total, currency, idempotency_key, fingerprint, created_at)
             VALUES (\(order.id), \(order.userID), \(order.status.rawValue), \(order.total), \(order.currency),
-                \(new.attempt?.key.text), \(new.attempt?.fingerprint), \(order.createdAt), \(slot))
+                \(new.attempt?.key.text), \(new.attempt?.fingerprint), \(order.createdAt))
             """
     }
 }

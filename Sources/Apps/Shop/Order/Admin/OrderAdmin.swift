@@ -7,7 +7,7 @@ struct OrderAdmin: Sendable {
     /// How long a search waits for buyers who are between two partitions.
     private static let moveTimeout: Duration = .seconds(3)
 
-    /// Searches every shard and partition once.
+    /// Searches every database once.
     let search: @Sendable (OrderFilter) async throws -> [OrderBatch]
     /// Returns those of up to `UserRPC.maxIDs` users that exist.
     let users: @Sendable ([String]) async throws -> [OrderRecord.Buyer]

@@ -1,7 +1,7 @@
 import ApusApp
 import HTTPTypes
 
-/// The merchant's endpoints for orders. Any instance serves them for all shards and partitions.
+/// The merchant's endpoints for orders. Any instance serves them for all orders.
 struct OrderAdminRoutes: Sendable {
     let admin: OrderAdmin
     let merchants: MerchantGuard

@@ -3,7 +3,7 @@ import ApusSecurity
 
 /// The databases of a shop as `shop orders` opens them, whether the shop runs or not.
 struct OrderDatabases: Sendable {
-    /// All shards and partitions.
+    /// All databases of orders.
     private let orders: [StoredDatabase]
     private let users: any SQLDatabase
     private let map: PartitionMap

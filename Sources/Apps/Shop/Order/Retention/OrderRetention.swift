@@ -10,7 +10,7 @@ struct OrderRetention: Sendable {
     private static let unpaidWindow: Int64 = 3_600_000
 
     let period: Duration
-    /// One for each shard.
+    /// One for each database.
     let stores: [OrderStore]
     let carts: Peer
     let inventory: Peer
@@ -43,9 +43,9 @@ struct OrderRetention: Sendable {
         var balances: [String: Int64] = [:]
         let ledger: [Books.LedgerEntry] = try await payments.call(PaymentRPC.ledger, ids)
         for entry in ledger { balances[entry.orderID, default: 0].add(entry.amount) }
-        let removed: [String] = try await withThrowingTaskGroup(of: [String].self) { [balances] shards in
+        let removed: [String] = try await withThrowingTaskGroup(of: [String].self) { [balances] tasks in
             for store in stores {
-                shards.addTask {
+                tasks.addTask {
                     let orders: [ExpiredOrder] = try await store.expiredOrders(among: ids, endedBefore: cutoff).filter {
                         $0.agrees(
                             reservation: reservations[$0.id], checkout: checkouts[$0.id], balance: balances[$0.id] ?? 0)
@@ -54,9 +54,7 @@ struct OrderRetention: Sendable {
                     return orders.map(\.id)
                 }
             }
-            var all: [String] = []
-            for try await ids in shards { all += ids }
-            return all
+            return try await tasks.reduce(into: [String]()) { $0 += $1 }
         }
         guard !removed.isEmpty else { return next }
         async let cartCount: Int = carts.call(CartRPC.removeRecords, removed.compactMap { checkouts[$0] })

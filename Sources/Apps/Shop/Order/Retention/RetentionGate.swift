@@ -48,7 +48,7 @@ extension OrderManager {
             do {
                 if let status = try await service.store.status(of: orderID) { return status }
             } catch {
-                // An unavailable shard must not delay the orders of the others.
+                // An unavailable database must not delay the orders of the others.
                 failure = error
             }
         }
