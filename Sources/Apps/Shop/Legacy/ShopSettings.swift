@@ -1,6 +1,9 @@
 import ApusApp
+import ApusMail
 import ApusPromQL
 import ApusRedis
+import ApusSites
+import Foundation
 
 /// The `SHOP_` variables that stand for no variable of an `App`.
 struct ShopSettings: Sendable {
@@ -98,5 +101,49 @@ struct ShopSettings: Sendable {
         // It does not connect before it is used.
         do { _ = try RedisClient(url: url) } catch { throw AppError.invalid("\(name): \(error.message)") }
         return url
+    }
+}
+
+extension MailSettings {
+    /// - Throws: `AppError.invalid`, which never quotes the URL.
+    init(smtp: String?, from: String?) throws {
+        do { server = try smtp.map(SMTPSettings.init(url:)) } catch { throw AppError.invalid("SHOP_SMTP: \(error)") }
+        self.from = from ?? Self.defaultSender
+        guard let mailbox = MailAddress(self.from) else {
+            throw AppError.invalid(
+                "SHOP_MAIL_FROM: \(self.from.debugDescription) is not one mail address; use the form 'My Shop <shop@example.com>'"
+            )
+        }
+        sender = mailbox
+    }
+
+    /// Throws if a process that keeps no files would lose mails, or strand those that are queued in `data`.
+    func checkStateless(data: URL) throws {
+        guard server != nil else { throw AppError.invalid("set SHOP_SMTP: with APUS_STATELESS, mails cannot be files") }
+        let queue: String = data.appending(path: "mail/outgoing").path
+        let names: [String] = (try? FileManager.default.contentsOfDirectory(atPath: queue)) ?? []
+        guard names.contains(where: { $0.hasSuffix(".eml") }) else { return }
+        throw AppError("mails wait in \(queue); run without APUS_STATELESS until they are sent, or move them away")
+    }
+}
+
+extension SiteChoice {
+    /// Nil for a shop on its own.
+    ///
+    /// - Throws: `AppError.invalid`.
+    init?(_ variables: AppVariables) throws {
+        guard let name = variables["SHOP_SITE"], variables["SHOP_SITES"] != nil,
+            let file = variables.values["SHOP_SITES"]
+        else {
+            guard variables["SHOP_SITE"] ?? variables["SHOP_SITES"] != nil else { return nil }
+            throw AppError.invalid(
+                variables["SHOP_SITE"] == nil ? "SHOP_SITES: needs --site" : "SHOP_SITE: needs --sites")
+        }
+        do { map = try SiteMap(contentsOf: file) } catch { throw AppError.invalid("SHOP_SITES: \(error)") }
+        (self.name, self.file) = (name.lowercased(), URL(filePath: file).path(percentEncoded: false))
+        guard map[self.name] != nil else {
+            let names = map.sites.map(\.name).joined(separator: ", ")
+            throw AppError.invalid("SHOP_SITE: \(file) has no site '\(name)'; it has \(names)")
+        }
     }
 }

@@ -1,6 +1,5 @@
 import ApusApp
 import ApusSites
-import Foundation
 
 struct SiteChoice: Sendable, Equatable {
     let name: String
@@ -9,25 +8,6 @@ struct SiteChoice: Sendable, Equatable {
 
     var isFirst: Bool { map.sites.first?.name == name }
     var doorCount: Int { map[name]?.links.count ?? 0 }
-
-    /// Nil for a shop on its own.
-    ///
-    /// - Throws: `AppError.invalid`.
-    init?(_ variables: AppVariables) throws {
-        guard let name = variables["SHOP_SITE"], variables["SHOP_SITES"] != nil,
-            let file = variables.values["SHOP_SITES"]
-        else {
-            guard variables["SHOP_SITE"] ?? variables["SHOP_SITES"] != nil else { return nil }
-            throw AppError.invalid(
-                variables["SHOP_SITE"] == nil ? "SHOP_SITES: needs --site" : "SHOP_SITE: needs --sites")
-        }
-        do { map = try SiteMap(contentsOf: file) } catch { throw AppError.invalid("SHOP_SITES: \(error)") }
-        (self.name, self.file) = (name.lowercased(), URL(filePath: file).path(percentEncoded: false))
-        guard map[self.name] != nil else {
-            let names = map.sites.map(\.name).joined(separator: ", ")
-            throw AppError.invalid("SHOP_SITE: \(file) has no site '\(name)'; it has \(names)")
-        }
-    }
 
     /// Marks the databases as this site's, and runs its network, and its endpoint beside a gateway.
     func attach(to process: inout ProcessContext) async throws {
