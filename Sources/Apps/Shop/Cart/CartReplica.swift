@@ -151,23 +151,15 @@ struct CartReplica: Sendable {
         guard let address, sweep?.partition.number ?? 1 == 1 else { return [store, adoption] }
         var settings = FrameSettings()
         settings.certificate = certificate
-        return [
-            store, adoption,
-            Door(server: FrameServer([store.service], settings: settings, logger: logger), address: address),
-        ]
-    }
-
-    private struct Door: Service {
-        let server: FrameServer
-        let address: HostPort
-
-        func run() async throws {
+        let server = FrameServer([store.service], settings: settings, logger: logger)
+        let listener = ClosureService {
             do {
                 try await cancelWhenGracefulShutdown { try await server.run(host: address.host, port: address.port) }
             } catch  where !(error is CancellationError) {
                 throw AppError("--cart-listen: cannot listen on \(address): \(error)")
             }
         }
+        return [store, adoption, listener]
     }
 }
 

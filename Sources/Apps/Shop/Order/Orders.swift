@@ -1,6 +1,8 @@
 import ApusApp
 import ApusCoordination
+import ApusObservability
 import ApusSecurity
+import Metrics
 import ServiceLifecycle
 
 /// The orders, with the sagas that complete and refund them.
@@ -36,7 +38,7 @@ struct Orders: Component {
             for service in manager.services { service.coordinator.update(retryBudget: $0.retryBudget) }
         }
         let shared: (any SharedOrders)? = app.topology?.orders(in: app, manager: manager)
-        app.run([Pace(config: config, manager: manager)])
+        app.run([ClosureService { await cancelWhenGracefulShutdown { await follow(config, in: services) } }])
         if let shards { app.run([shards.set]) }
         for service in manager.services {
             for restocks in [true, false] {
@@ -58,7 +60,11 @@ struct Orders: Component {
         let stores: [OrderStore] = manager.services.map(\.store)
         let auditor = LiveAuditor(
             stores: stores, inventory: inventory, payments: payments, clock: app.clock, logger: app.logger)
-        if app.partition != nil { app.run([OrderHandover(health: app.health, manager: manager, auditor: auditor)]) }
+        if app.partition != nil {
+            app.run([
+                ClosureService { [health = app.health] in await handOver(services, auditor: auditor, health: health) }
+            ])
+        }
         app.run([
             app.repeating("the live audit", every: auditor.nextPause) {
                 if OrderSettings(SettingValues(config)).isAuditing { try await auditor.round() }
@@ -91,22 +97,26 @@ struct Orders: Component {
     }
 
     /// Follows the settings `max_running` and `overdue_seconds`.
-    private struct Pace: Service {
-        let config: ConfigCenter
-        let manager: OrderManager
-
-        func run() async {
-            await cancelWhenGracefulShutdown {
-                for await _ in config.changes() {
-                    for service in manager.services {
-                        let count = service.settings().maxRunning
-                        service.open.update(concurrency: count)
-                        service.coordinator.update(maxConcurrent: count)
-                        service.coordinator.update(overdueAfter: .seconds(service.settings().overdueSeconds))
-                    }
-                }
+    private static func follow(_ config: ConfigCenter, in services: [OrderService]) async {
+        for await _ in config.changes() {
+            for service in services {
+                let count = service.settings().maxRunning
+                service.open.update(concurrency: count)
+                service.coordinator.update(maxConcurrent: count)
+                service.coordinator.update(overdueAfter: .seconds(service.settings().overdueSeconds))
             }
         }
+    }
+
+    /// Ends the long polls of a partition that stops, which would delay its next owner, and clears its alert in this process.
+    private static func handOver(_ services: [OrderService], auditor: LiveAuditor, health: HealthRegistry) async {
+        defer { auditor.breachGauge.set(0.0) }
+        // A host stops its services only after its last request, so the graceful shutdown would come too late.
+        try? await cancelWhenGracefulShutdown {
+            while !health.isDraining { try await Task.sleep(for: .milliseconds(100)) }
+        }
+        for service in services { service.open.endWaits() }
+        try? await gracefulShutdown()
     }
 
     /// Each batch costs a write that competes with the orders for the database, and no mail is urgent.
