@@ -26,7 +26,11 @@ struct AuthService: Sendable {
         var settings: SessionSettings = SessionSettings(
             issuer: ShopTokens.issuer, audience: ShopTokens.audience, revocationPrefix: ShopTokens.revocationPrefix)
         settings.clientID = ShopTokens.clientID
-        settings.lifetimes = { AuthTunable.lifetimes(tunables) }
+        settings.lifetimes = {
+            TokenLifetimes(
+                accessSeconds: tunables[AuthTunable.accessTokenSeconds],
+                refreshSeconds: tunables[AuthTunable.refreshTokenSeconds])
+        }
         settings.keyRotationSeconds = { tunables[AuthTunable.keyRotationSeconds] }
         if let shared {
             settings.furtherKeys = { try await shared.keys() }

@@ -15,16 +15,4 @@ enum AuthTunable {
     static let all: [any AnySetting] = [
         accessTokenSeconds, refreshTokenSeconds, keyRotationSeconds, loginFreeFailures, loginMaxPauseSeconds,
     ]
-
-    /// Call this once per response, so that a concurrent change cannot make the response inconsistent.
-    static func lifetimes(_ tunables: SettingValues) -> TokenLifetimes {
-        TokenLifetimes(accessSeconds: tunables[accessTokenSeconds], refreshSeconds: tunables[refreshTokenSeconds])
-    }
-
-    static func loginLimits(_ tunables: SettingValues) -> LoginThrottle.Limits {
-        var limits = LoginThrottle.Limits()
-        limits.freeFailures = Int(tunables[loginFreeFailures])
-        limits.maxPause = .seconds(tunables[loginMaxPauseSeconds])
-        return limits
-    }
 }

@@ -1,4 +1,5 @@
 import ApusApp
+import ApusSecurity
 
 extension LoginGuard {
     /// Returns the result of `check`, which is nil for a wrong password.
@@ -10,8 +11,11 @@ extension LoginGuard {
     func attempt(
         _ email: String, passwordVersion: Int64, tunables: SettingValues, _ check: () async throws -> CredentialVersion?
     ) async throws -> CredentialVersion? {
+        var limits = LoginThrottle.Limits()
+        limits.freeFailures = Int(tunables[AuthTunable.loginFreeFailures])
+        limits.maxPause = .seconds(tunables[AuthTunable.loginMaxPauseSeconds])
         do {
-            return try await attempt("\(email) \(passwordVersion)", limits: AuthTunable.loginLimits(tunables), check)
+            return try await attempt("\(email) \(passwordVersion)", limits: limits, check)
         } catch let blocked as BlockedError {
             throw Problem(
                 "too-many-failed-logins", status: 429, title: "Too Many Failed Logins",

@@ -58,7 +58,6 @@ struct Inventory: Component {
         if isHome {
             let merchants = MerchantGuard(verifier: try app.verifier(), users: app.optionalPeer(Users.self))
             CatalogRoutes(editor: service.editor, merchants: merchants).add(to: app.router)
-            ProductImportRoutes(editor: service.editor, merchants: merchants).add(to: app.router)
         }
         shares?.serve(in: app)
         app.serveBehindGateway()

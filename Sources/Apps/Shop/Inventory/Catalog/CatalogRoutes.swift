@@ -40,5 +40,6 @@ struct CatalogRoutes: Sendable {
             let body = try await request.decodeStrictly(as: CatalogAPI.StockRequest.self, context: context)
             return try Response.json(try await editor.changeStock(of: context.productID("id"), body, key: key))
         }
+        addImport(to: router)
     }
 }

@@ -9,9 +9,7 @@ enum AccountPages {
     private static let deletePath: String = "/store/account/delete"
 
     static func add(to routes: StoreRoutes) {
-        routes.form(path, for: .buyer) {
-            .page(try await accountPage($0))
-        } submit: { request in
+        routes.form(path, for: .buyer, page: accountPage) { request in
             let change: UserAPI.ChangePasswordRequest = .init(
                 currentPassword: request["current_password"], newPassword: request["new_password"])
             do {
@@ -23,17 +21,13 @@ enum AccountPages {
             }
             return .redirect(path, notice: "Your password has been changed.")
         }
-        routes.form(deletePath, for: .buyer) {
-            .page(deletePage($0))
-        } submit: { request in
+        routes.form(deletePath, for: .buyer, page: deletePage) { request in
             try await request.api.send(
                 "DELETE", .user, request.api.userPath, UserAPI.DeleteRequest(password: request["password"]))
             request.api.session = nil
             return .redirect("/", notice: "Your account has been deleted.")
         }
-        routes.form(forgotPath, for: .anyone) {
-            .page(forgotPage($0))
-        } submit: { request in
+        routes.form(forgotPath, for: .anyone, page: forgotPage) { request in
             try await request.api.send(
                 "POST", .user, "/users/password-resets", UserAPI.ResetRequest(email: request["email"]))
             return .redirect(

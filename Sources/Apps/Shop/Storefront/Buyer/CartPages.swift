@@ -6,9 +6,7 @@ enum CartPages {
     static let path: String = "/store/cart"
 
     static func add(to routes: StoreRoutes) {
-        routes.form(path, for: .buyer) {
-            .page(try await page($0))
-        } submit: { request in
+        routes.form(path, for: .buyer, page: page) { request in
             let quantity: Int64 = request["remove"].isEmpty ? try request.number("quantity") : 0
             try await request.api.send(
                 "PUT", .cart, "/cart/\(request.segment("product"))", CartAPI.SetRequest(quantity: quantity))

@@ -20,8 +20,8 @@ enum LoginPages {
     }
 
     static func add(to routes: StoreRoutes) {
-        routes.form(path, for: .anyone, show: { .page(loginPage($0)) }, submit: logIn)
-        routes.form(signUpPath, for: .anyone, show: { .page(signUpPage($0)) }, submit: signUp)
+        routes.form(path, for: .anyone, page: loginPage, submit: logIn)
+        routes.form(signUpPath, for: .anyone, page: signUpPage, submit: signUp)
         routes.form(logoutPath, for: .buyer) { request in
             .page(
                 StorePage(

@@ -9,9 +9,7 @@ enum ProductPages {
 
     static func add(to routes: StoreRoutes) {
         routes.get("/", for: .anyone) { .page(try await list($0)) }
-        routes.form("/store/products/:id", for: .anyone) {
-            .page(try await detail($0))
-        } submit: { request in
+        routes.form("/store/products/:id", for: .anyone, page: detail) { request in
             do {
                 try await CartPages.add(request["id"], from: request)
                 return .redirect(CartPages.path)

@@ -11,9 +11,7 @@ struct MerchantOrderPage: Sendable {
     static func path(of id: String) -> String { "\(MerchantOrderList.path)/\(id)" }
 
     func add(to routes: StoreRoutes) {
-        routes.form(Self.path(of: ":id"), for: .merchant) {
-            .page(try await page($0))
-        } submit: { request in
+        routes.form(Self.path(of: ":id"), for: .merchant, page: page) { request in
             let id: String = request.segment("id")
             guard let restock = Bool(request["restock"]) else {
                 throw Problem(status: 422, detail: "Choose whether the units go on sale again.")

@@ -12,14 +12,10 @@ enum MerchantProductPages {
     static func path(of id: String) -> String { "/merchant/products/\(ServiceRequest.pathSegment(id))" }
 
     static func add(to routes: StoreRoutes) {
-        routes.form(newPath, for: .merchant) {
-            .page(newPage($0))
-        } submit: {
+        routes.form(newPath, for: .merchant, page: newPage) {
             .redirect(path(of: try await create($0).id), notice: "The product has been added.")
         }
-        routes.form("/merchant/products/:id", for: .merchant) {
-            .page(try await editPage($0))
-        } submit: {
+        routes.form("/merchant/products/:id", for: .merchant, page: editPage) {
             .redirect(path(of: $0["id"]), notice: try await change($0))
         }
     }

@@ -4,26 +4,20 @@ import ApusPrimitives
 /// Calls the public JSON API for one page request, and renews the access token of its session when that has expired.
 ///
 /// Calls throw the API's `Problem`, or `LoginRequiredError`.
-final class StoreClient: Sendable {
+struct StoreClient: Sendable {
     struct LoginRequiredError: Error {}
 
     /// Shorter than the timeouts of the host and the gateway, whose responses are not pages.
     static let timeout: Duration = .seconds(8)
 
-    private let client: ServiceClient
-    private let auth: Peer
-    private let current: Locked<StoreSession?>
-
-    init(_ client: ServiceClient, auth: Peer, session: StoreSession?) {
-        self.client = client
-        self.auth = auth
-        current = Locked(session)
-    }
+    let client: ServiceClient
+    let auth: Peer
+    private let current: Locked<StoreSession?> = Locked(nil)
 
     /// The session that the response stores in the cookie.
     var session: StoreSession? {
         get { current.withLock { $0 } }
-        set { current.withLock { $0 = newValue } }
+        nonmutating set { current.withLock { $0 = newValue } }
     }
 
     var userPath: String {

@@ -19,6 +19,7 @@ struct StoreRoutes {
     }
 
     typealias Handler = @Sendable (StoreRequest) async throws -> Outcome
+    typealias Page = @Sendable (StoreRequest) async throws -> StorePage
 
     private static let foreignForm: Problem = Problem(
         "form-expired", status: 403,
@@ -44,6 +45,10 @@ struct StoreRoutes {
         on(.post, path, access, show: show, submit: submit)
     }
 
+    func form(_ path: String, for access: Access, page: @escaping Page, submit: @escaping Handler) {
+        form(path, for: access, show: { .page(try await page($0)) }, submit: submit)
+    }
+
     private func on(
         _ method: HTTPRequest.Method, _ path: String, _ access: Access, show: @escaping Handler, submit: Handler?
     ) {
@@ -54,8 +59,9 @@ struct StoreRoutes {
             let secret: String? = cookies.csrf.value(in: http)
             let firstSecret: String = secret ?? Secrets.newToken()
             var request: StoreRequest = StoreRequest(
-                http: http, context: context, api: StoreClient(client, auth: auth, session: session), publicURL: origin,
+                http: http, context: context, api: StoreClient(client: client, auth: auth), publicURL: origin,
                 secret: firstSecret)
+            request.api.session = session
             let outcome: Outcome = try await Self.outcome(of: &request, access, show: show, submit: submit)
             var response: Response = await Self.response(outcome, to: request, notices: cookies.notice)
             // A form from another domain arrives without the cookie, and must not replace it.

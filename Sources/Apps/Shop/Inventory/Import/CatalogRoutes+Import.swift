@@ -3,13 +3,10 @@ import ApusCSV
 import HTTPTypes
 import NIOCore
 
-struct ProductImportRoutes: Sendable {
+extension CatalogRoutes {
     private static let parameters: [String] = ["dry_run", "decimal", "ignore_currency", "column", "default_stock"]
 
-    let editor: CatalogEditor
-    let merchants: MerchantGuard
-
-    func add(to router: RouteCollection<ServiceContext>) {
+    func addImport(to router: RouteCollection<ServiceContext>) {
         router.post("/admin/products/import") { request, context -> Response in
             _ = try await merchants.authorize(request)
             // Browsers and curl label CSV with many types, so only those that certainly wrap it are rejected.
