@@ -1,5 +1,4 @@
 import ApusApp
-import ApusSecurity
 
 extension LoginGuard {
     /// Returns the result of `check`, which is nil for a wrong password.

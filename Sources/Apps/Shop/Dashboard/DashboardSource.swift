@@ -4,7 +4,6 @@ import ApusCoordination
 import ApusPrimitives
 import ApusSecurity
 import AsyncHTTPClient
-import Foundation
 import NIOCore
 import NIOHTTP1
 
@@ -124,8 +123,7 @@ struct DashboardSource: Sendable {
             let checks: [Check]
         }
         let report: Report? = try? JSONCoding.decode(Report.self, from: Array(body.readableBytesView))
-        let reasons: [String] = (report?.checks ?? []).compactMap { check in check.detail.map { "\(check.name): \($0)" }
-        }
+        let reasons: [String] = report?.checks.compactMap { check in check.detail.map { "\(check.name): \($0)" } } ?? []
         return reasons.isEmpty ? nil : reasons.joined(separator: "; ")
     }
 }

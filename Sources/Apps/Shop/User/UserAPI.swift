@@ -65,10 +65,4 @@ enum UserAPI {
         let email: String
         let password: String
     }
-
-    struct VerifyResponse: Codable, Hashable, Sendable {
-        let userID: String
-
-        enum CodingKeys: String, CodingKey { case userID = "user_id" }
-    }
 }

@@ -43,7 +43,7 @@ struct UserRoutes: Sendable {
         app.internalRoutes { router in
             router.post("/internal/credentials/verify") { request, context -> Response in
                 let userID = try await service.verify(try await request.decodeStrictly(context: context))
-                return try Response.json(UserAPI.VerifyResponse(userID: userID))
+                return try Response.json(["user_id": userID])
             }
         }
     }

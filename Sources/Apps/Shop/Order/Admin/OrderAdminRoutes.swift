@@ -1,7 +1,7 @@
 import ApusApp
 import HTTPTypes
 
-/// The merchant's endpoints for orders. Any instance serves them for all orders.
+/// The merchant's endpoints for orders. Any instance serves them for every database.
 struct OrderAdminRoutes: Sendable {
     let admin: OrderAdmin
     let merchants: MerchantGuard

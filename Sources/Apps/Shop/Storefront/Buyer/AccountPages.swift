@@ -34,15 +34,7 @@ enum AccountPages {
                 LoginPages.path, notice: "If this address has an account, we have sent it a link to reset the password."
             )
         }
-        routes.form(resetPath, for: .anyone) { request in
-            guard !request["token"].isEmpty, request.problem?.fieldErrors["token"] == nil else {
-                return .redirect(
-                    forgotPath,
-                    notice: "This link is incomplete, has expired or was already used. "
-                        + "If you have just set a password, log in with it. Otherwise, request a new link.")
-            }
-            return .page(resetPage(request))
-        } submit: { request in
+        routes.form(resetPath, for: .anyone, show: showReset) { request in
             let reset: UserAPI.ConfirmResetRequest = .init(
                 token: request["token"], newPassword: request["new_password"])
             try await request.api.send("POST", .user, "/users/password-resets/confirm", reset)
@@ -86,12 +78,18 @@ enum AccountPages {
                 forgotPath, class: "card", "\(request.emailField)<button class='primary'>Send link</button>"))
     }
 
-    private static func resetPage(_ request: StoreRequest) -> StorePage {
+    private static func showReset(_ request: StoreRequest) -> StoreRoutes.Outcome {
+        guard !request["token"].isEmpty, request.problem?.fieldErrors["token"] == nil else {
+            return .redirect(
+                forgotPath,
+                notice: "This link is incomplete, has expired or was already used. "
+                    + "If you have just set a password, log in with it. Otherwise, request a new link.")
+        }
         let fields: HTML = """
             \(HTML.hidden("token", request["token"]))\(request.newPasswordField("New password", "new_password"))
             <button class='primary'>Set password</button>
             """
-        return StorePage(
-            title: "Choose a new password", isNarrow: true, content: request.form(resetPath, class: "card", fields))
+        let form: HTML = request.form(resetPath, class: "card", fields)
+        return .page(StorePage(title: "Choose a new password", isNarrow: true, content: form))
     }
 }

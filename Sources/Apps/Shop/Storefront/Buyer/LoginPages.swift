@@ -22,12 +22,7 @@ enum LoginPages {
     static func add(to routes: StoreRoutes) {
         routes.form(path, for: .anyone, page: loginPage, submit: logIn)
         routes.form(signUpPath, for: .anyone, page: signUpPage, submit: signUp)
-        routes.form(logoutPath, for: .buyer) { request in
-            .page(
-                StorePage(
-                    title: "Log out", isNarrow: true,
-                    content: request.form(logoutPath, "<button class='primary'>Log out</button>")))
-        } submit: { request in
+        routes.form(logoutPath, for: .buyer, page: logoutPage) { request in
             // The browser discards the only copy of the tokens, even if the auth service is unavailable.
             _ = try? await request.api.send("POST", .auth, "/auth/logout")
             request.api.session = nil
@@ -86,6 +81,11 @@ enum LoginPages {
                 \(if: !request["add"].isEmpty, "We will then add the product to your cart.<br>")
                 New here? \(HTML.link("Create an account", to: url(signUpPath, from: request))).
                 """, isNarrow: true, content: request.form(url(path, from: request), class: "card", fields))
+    }
+
+    private static func logoutPage(_ request: StoreRequest) -> StorePage {
+        let form: HTML = request.form(logoutPath, "<button class='primary'>Log out</button>")
+        return StorePage(title: "Log out", isNarrow: true, content: form)
     }
 
     private static func signUpPage(_ request: StoreRequest) -> StorePage {
