@@ -49,6 +49,22 @@ public struct SQLQuery: Sendable {
         return text
     }
 
+    /// Returns the query with each `IN` list filled up to a power of two by repeating its last value.
+    ///
+    /// Each length is another statement for a server, and so many would evict the frequent ones from its cache.
+    package func paddingLists() -> SQLQuery {
+        guard !isReusable, failure == nil, bindings.count <= 16_384 else { return self }
+        var padded: SQLQuery = self
+        for end in tails.indices.reversed() where tails[end].utf8.first == UInt8(ascii: ")") {
+            let count: Int = tails[..<end].reversed().prefix { $0 == ", " }.count + 1
+            guard count > 2, (count > end ? head : tails[end - count]).hasSuffix(" IN (") else { continue }
+            let missing: Int = 1 << (Int.bitWidth - (count - 1).leadingZeroBitCount) - count
+            padded.tails.insert(contentsOf: repeatElement(", ", count: missing), at: end)
+            padded.bindings.insert(contentsOf: repeatElement(bindings[end], count: missing), at: end)
+        }
+        return padded
+    }
+
     /// - Throws: if the query has a value that cannot be stored, or a `\(raw:)` that is not an identifier.
     public func validate() throws(SQLError) {
         guard let failure, var error = failure as? SQLError else { return }

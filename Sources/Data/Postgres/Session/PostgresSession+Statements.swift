@@ -35,6 +35,7 @@ extension PostgresSession {
     /// - Parameter isOwn: whether the engine itself takes care of the state that it sets.
     @discardableResult
     func queue(_ query: SQLQuery, isOwn: Bool = false) throws -> PostgresReply {
+        let query: SQLQuery = query.paddingLists()
         let key = PreparedStatements.Key(sql: query.sql, types: query.bindings.map(PostgresType.init))
         return try queued(send(statement(for: query, as: key, isOwn: isOwn), query.bindings), sql: key.sql)
     }
