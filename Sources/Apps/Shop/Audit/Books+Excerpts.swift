@@ -9,8 +9,9 @@ extension Books {
         let rows = try await rows(of: ids, in: database) {
             """
             SELECT id, orders.user_id, status, orders.total, currency, product_id, quantity,
-                (SELECT MIN(twin.id) FROM orders AS twin WHERE twin.user_id = orders.user_id
-                    AND twin.idempotency_key = orders.idempotency_key AND twin.id <> orders.id) AS twin_id,
+                (SELECT CASE WHEN twin.idempotency_key = orders.idempotency_key THEN twin.id END FROM orders AS twin
+                    WHERE twin.user_id = orders.user_id AND twin.idempotency_key >= orders.idempotency_key
+                    AND twin.id <> orders.id ORDER BY twin.idempotency_key LIMIT 1) AS twin_id,
                 (SELECT phase FROM apus_sagas WHERE apus_sagas.id = orders.id) AS order_phase,
                 refunds.order_id, refunds.ended_at,
                 CASE WHEN refunds.order_id IS NOT NULL

@@ -44,11 +44,14 @@ extension OrderStore {
     }
 
     static func obstacles(to orders: [NewOrder], in connection: any SQLConnection) throws -> [Obstacle?] {
-        // No key is empty.
+        // No key is empty. With a plain equality, PostgreSQL plans an empty table with `orders_by_user`, and then reads all
+        // orders of the user. Only `orders_by_key` has this sort order.
         let matches = try connection.query(each: orders) {
             """
             SELECT 1 FROM order_drafts WHERE user_id = \($0.order.userID) UNION ALL
-            SELECT 1 FROM orders WHERE user_id = \($0.order.userID) AND idempotency_key = \($0.attempt?.key.text ?? "")
+            SELECT 1 FROM (SELECT idempotency_key FROM orders WHERE user_id = \($0.order.userID)
+                AND idempotency_key >= \($0.attempt?.key.text ?? "") ORDER BY idempotency_key LIMIT 1) AS nearest
+            WHERE idempotency_key = \($0.attempt?.key.text ?? "")
             """
         }
         var found = try zip(orders, matches).map { $1.isEmpty ? nil : try predecessor(of: $0, in: connection) }
