@@ -29,14 +29,11 @@ extension OrderManager {
             let store: OrderStore = service.store
             guard let own = byDatabase[index]?.filter({ store.serves($0.userID) }), !own.isEmpty else { continue }
             do {
-                let found: [OrderRecord] = try await store.records(own.map(\.orderID))
-                let records: [String: OrderRecord] = Dictionary(zip(found.map(\.order.id), found)) { first, _ in first }
                 // A move may have taken the rows away during the read.
-                for key in own where lineCount < OrderStore.maxBatchLines && store.serves(key.userID) {
-                    // Anybody can publish an event, and must not get another user's address by that.
-                    let record: OrderRecord? = records[key.orderID].flatMap { $0.order.userID == key.userID ? $0 : nil }
-                    contents.append(OrderContents(key: key, lines: record?.order.lines ?? [], address: record?.address))
-                    lineCount += record?.order.lines.count ?? 0
+                for found in try await store.contents(of: own)
+                where lineCount < OrderStore.maxBatchLines && store.serves(found.key.userID) {
+                    contents.append(found)
+                    lineCount += found.lines.count
                 }
             } catch {
                 failure = error

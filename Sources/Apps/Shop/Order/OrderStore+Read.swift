@@ -80,7 +80,7 @@ extension OrderStore {
             createdAt: try row.decode("created_at"))
     }
 
-    private static func line(_ row: SQLRow) throws -> OrderLine {
+    static func line(_ row: SQLRow) throws -> OrderLine {
         OrderLine(
             productID: try row.decode("product_id"), name: try row.decode("name"),
             unitPrice: try row.decode("unit_price"), quantity: try row.decode("quantity"),

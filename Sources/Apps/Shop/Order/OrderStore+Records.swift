@@ -29,17 +29,27 @@ extension OrderStore {
         return record
     }
 
-    /// Returns those of the orders that exist.
-    func records(_ ids: [String]) async throws -> [OrderRecord] {
-        @Sendable func read(_ connection: any SQLConnection) throws -> [OrderRecord] {
-            let rows: [SQLRow] = try connection.query(
-                "SELECT \(Self.detailColumns) FROM \(Self.detailTables) WHERE id IN (\(list: ids))")
-            return try zip(Self.orders(rows, in: connection), rows).map { try Self.record(of: $0, $1) }
+    /// Returns the lines and the address of each order, which are missing if the user has no such order.
+    func contents(of keys: [OrderRPC.OrderKey]) async throws -> [OrderContents] {
+        @Sendable func read(_ connection: any SQLConnection) throws -> [OrderContents] {
+            // Anybody can publish an event, and must not get another user's address by that.
+            let found: [[SQLRow]] = try connection.query(each: keys) {
+                """
+                SELECT orders.user_id, product_id, name, unit_price, quantity, order_lines.total AS line_total,
+                    recipient, street, postal_code, city, country
+                FROM orders JOIN order_lines ON order_lines.order_id = id
+                LEFT JOIN order_addresses ON order_addresses.user_id = orders.user_id AND order_addresses.order_id = id
+                WHERE id = \($0.orderID) ORDER BY position
+                """
+            }
+            return try zip(keys, found).map { key, rows in
+                guard let first = rows.first, try first.decode(at: 0) == key.userID else { return OrderContents(key: key) }
+                return try OrderContents(key: key, lines: rows.map(Self.line), address: Self.address(in: first))
+            }
         }
-        let found: [OrderRecord] = try await database.read(read)
-        if found.count == Set(ids).count { return found }
+        let found: [OrderContents] = try await database.read(read)
         // A transaction reads from the primary, and a replica might not have an order yet.
-        return try await database.transaction(read)
+        return found.contains(where: \.lines.isEmpty) ? try await database.transaction(read) : found
     }
 
     /// Returns the newest orders that match, including the copies of a partition move.
@@ -63,14 +73,17 @@ extension OrderStore {
         }
     }
 
+    private static func address(in row: SQLRow) throws -> Address? {
+        guard let name = try row.decode("recipient", as: String?.self) else { return nil }
+        return try Address(
+            name: name, street: row.decode("street"), postalCode: row.decode("postal_code", as: String?.self),
+            city: row.decode("city"), country: row.decode("country"))
+    }
+
     private static func record(of order: Order, _ row: SQLRow) throws -> OrderRecord {
         var record: OrderRecord = OrderRecord(order: order)
-        if let name = try row.decode("recipient", as: String?.self) {
-            record.address = try Address(
-                name: name, street: row.decode("street"), postalCode: row.decode("postal_code", as: String?.self),
-                city: row.decode("city"), country: row.decode("country"))
-            record.traceID = try row.decode("trace_id", as: String?.self)
-        }
+        record.address = try address(in: row)
+        record.traceID = try row.decode("trace_id", as: String?.self)
         if let start = try row.decode("requested_at", as: Int64?.self) {
             let end: Int64? = try row.decode("refunded_at", as: Int64?.self)
             record.refund = try Refund(
