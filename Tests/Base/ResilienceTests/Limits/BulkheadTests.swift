@@ -300,7 +300,7 @@ import Testing
             }
             try await group.waitForAll()
         }
-        #expect(counts.withLock { $0.most } <= places, "seed \(seed)")
+        #expect(counts.withLock { $0.most } <= permits, "seed \(seed)")
         #expect(bulkhead.running == 0 && bulkhead.waiting == 0, "seed \(seed)")
     }
 }
