@@ -54,6 +54,19 @@ import Testing
         #expect(try await failure { try await database.query("SELECT 1 IN (\(list: 0...65_535))") }?.code == .tooBig)
     }
 
+    @Test func `lists of many lengths share a few prepared statements`() async throws {
+        let database = try await PostgresServer.shared.open { $0.maxConnections = 1 }
+        defer { database.close() }
+        for last in 1...64 {
+            let query: SQLQuery = """
+                SELECT COUNT(*) + \(100) FROM generate_series(1, 70) AS n WHERE n IN (\(list: 1...last)) AND n > \(0)
+                """
+            #expect(try await database.number(query) == 100 + last)
+        }
+        let prepared: SQLQuery = "SELECT COUNT(*) FROM pg_prepared_statements WHERE statement LIKE \("%series%")"
+        #expect(try await database.number(prepared) == 7)
+    }
+
     @Test func `a listener gets what was committed, and is notified of a gap`() async throws {
         let server = try await PostgresServer.shared
         let database = try await server.open()

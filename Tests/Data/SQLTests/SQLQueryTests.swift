@@ -16,6 +16,12 @@ import Testing
         #expect(query.bindings == [.integer(1), .text("x"), .text("y"), .real(2.5)])
     }
 
+    @Test func `only the lists after IN are padded`() {
+        let query: SQLQuery = "f(\(list: [1, 2, 3])) NOT IN (\(list: [4, 5, 6])) OR a IN (\(list: [7, 8]))"
+        #expect(query.paddingLists().sql == "f(?, ?, ?) NOT IN (?, ?, ?, ?) OR a IN (?, ?)")
+        #expect(query.paddingLists().bindings == [1, 2, 3, 4, 5, 6, 6, 7, 8].map(SQLValue.integer))
+    }
+
     @Test func valuesOfEnumsAndOptionalsBind() {
         enum Colour: String, SQLBindable, SQLDecodable { case red, blue }
         let none: Int? = nil
