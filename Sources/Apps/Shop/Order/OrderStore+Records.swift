@@ -32,7 +32,6 @@ extension OrderStore {
     /// Returns the lines and the address of each order, which are missing if the user has no such order.
     func contents(of keys: [OrderRPC.OrderKey]) async throws -> [OrderContents] {
         @Sendable func read(_ connection: any SQLConnection) throws -> [OrderContents] {
-            // Anybody can publish an event, and must not get another user's address by that.
             let found: [[SQLRow]] = try connection.query(each: keys) {
                 """
                 SELECT orders.user_id, product_id, name, unit_price, quantity, order_lines.total AS line_total,
@@ -43,7 +42,10 @@ extension OrderStore {
                 """
             }
             return try zip(keys, found).map { key, rows in
-                guard let first = rows.first, try first.decode(at: 0) == key.userID else { return OrderContents(key: key) }
+                // Anybody can publish an event, so a key may name the order of another user.
+                guard let first = rows.first, try first.decode(at: 0) == key.userID else {
+                    return OrderContents(key: key)
+                }
                 return try OrderContents(key: key, lines: rows.map(Self.line), address: Self.address(in: first))
             }
         }

@@ -116,6 +116,33 @@ struct OrderBatchTests {
         #expect(accepted.sorted() == ["ada", "bob", "bob"])
     }
 
+    /// PostgreSQL keeps the plan that it made while the table was empty.
+    @Test(.tags(.system)) func `the lookup of a key does not read the buyer's earlier orders`() async throws {
+        let database = try await StoreEngine.postgres.database(OrderStore.migrations + [Outbox.batchMigration])
+        let rowsRead = try await database.transaction { connection in
+            for number in 0..<100 {
+                let attempt = IdempotencyKey("k\(number)").map { OrderStore.Attempt(key: $0, fingerprint: [1]) }
+                _ = try OrderStore.accept(
+                    [.init(order: Self.order(number, of: "ada"), attempt: attempt)], in: connection)
+            }
+            let query: SQLQuery = """
+                SELECT idx_tup_fetch + seq_tup_read FROM pg_stat_xact_user_tables WHERE relid = CAST('orders' AS regclass)
+                """
+            return try connection.query(query)[0].decode(at: 0) as Int
+        }
+        #expect(rowsRead < 1_000)
+    }
+
+    @Test(arguments: StoreEngine.inTier)
+    func `the contents of an order are only returned for its buyer`(engine: StoreEngine) async throws {
+        let store = OrderStore(database: try await engine.database(OrderStore.migrations + [Outbox.batchMigration]))
+        let order = Self.order(1, of: "ada", products: ["mug", "cup"])
+        _ = try await store.database.transaction { try OrderStore.accept([.init(order: order)], in: $0) }
+        let keys = [("ada", order.id), ("bob", order.id), ("ada", "none")]
+        let found = try await store.contents(of: keys.map { .init(orderID: $1, userID: $0) })
+        #expect(found.map(\.lines) == [order.lines, [], []])
+    }
+
     @Test(arguments: [1, 50])
     func `the number of statements does not depend on the number of orders`(count: Int) async throws {
         let database = try await Fixtures.database(OrderStore.migrations + [Outbox.batchMigration])
