@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows the upgrade steps of docs/operations/operations.md under load, and checks that no acknowledged write is lost. Needs root.
+"""Follows the upgrade steps of docs/operations/upgrading.md under load, and checks that no acknowledged write is lost. Needs root.
 
 It runs in the namespaces of Tests/System/SiteLab, so it changes nothing outside them, and all its processes end with it.
 """
