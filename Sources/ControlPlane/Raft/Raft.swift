@@ -4,7 +4,7 @@ import DequeModule
 /// One Raft node as a pure state machine: inputs produce a `Ready`. It has no I/O, clock or randomness of its own.
 ///
 /// It follows Ongaro and Ousterhout, "In search of an understandable consensus algorithm" (USENIX ATC 2014, extended
-/// version), and Ongaro's dissertation (Stanford 2014). `docs/internals/raft.md` maps their rules to functions.
+/// version), and Ongaro's dissertation (Stanford 2014). The comments in the directory Rules cite their sections.
 ///
 /// The owner calls `tick()` at a fixed interval and `step(_:)` for each message. After any input, it takes and
 /// processes the `Ready` if `hasReady` is true. Late, duplicated and lost inputs are safe.
