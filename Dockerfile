@@ -19,14 +19,14 @@ FROM ${ARCHIVE} AS unpacked
 RUN mkdir /apus && tar -xzf /src/dist/*.tar.gz --strip-components=1 -C /apus
 
 FROM ${BASE_IMAGE} AS system
-# A new volume takes its owner from the folder that it is mounted on.
+# A new volume takes its owner from the directory that it is mounted on.
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates libpq5 libsqlite3-0 \
     && apt-get clean && rm -rf /var/lib/apt/lists/* \
     && groupadd --gid 65532 apus \
     && useradd --no-log-init --uid 65532 --gid 65532 --home-dir /var/lib/apus --shell /usr/sbin/nologin apus \
     && install -d -o 65532 -g 65532 /var/lib/apus /var/lib/apus-keys
-# Nobody installs, logs in or administers here. The list of packages stays, for scanners.
+# Remove the tools for installing, logging in and administration. The list of packages stays, for scanners.
 RUN cd /usr && rm -rf bin/apt* bin/dpkg* bin/gpgv bin/localedef bin/openssl bin/perl* bin/*bash sbin/* lib/apt \
     lib/*/gconv lib/*/libapt* lib/*/libdb-* lib/*/libext2fs* lib/*/libsemanage* lib/*/libsepol* lib/*/perl* lib/*/security \
     share/bash-completion share/doc/*/changelog* share/locale share/man share/perl* share/zoneinfo/right \

@@ -92,7 +92,7 @@ run:
 	@exec "$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/shop" run --port $(PORT) --data "$(DATA)" \
 		$(if $(CONSOLE),--console $(CONSOLE))
 
-# Its data are not those of `make run`, which has a registry of its own.
+# This has its own data directory, because `make run` uses a separate registry.
 run-cluster:
 	@scripts/prepare
 	scripts/build --configuration $(CONFIGURATION) --product apus
@@ -153,12 +153,12 @@ attack:
 	@folder="$$(swift build --show-bin-path)"; \
 	"$$folder/attack" --program "$$folder/apus server" --seconds $(ATTACK_SECONDS) --seed $(SEED)
 
-# What the policies do together, simulated: the table of Benchmarks/Base/resilience/RESULTS.md.
+# Simulates the policies in combination, for the table of Benchmarks/Base/resilience/RESULTS.md.
 resilience-figures:
 	@scripts/prepare
 	@APUS_PROVE=1 swift test --filter 'ResilienceTests\.SimulationTests' 2>&1 | grep -aE '^\||✘|error:'; test $${PIPESTATUS[0]} -eq 0
 
-# Only Primitives and Channels are built. A planted race must be found, or the sanitizer does not look.
+# Only Primitives and Channels are built. A planted race must be found, to show that the sanitizer is active.
 tsan:
 	@scripts/prepare
 	scripts/build --sanitize=thread --scratch-path .build-tsan --product channels-stress
@@ -172,8 +172,8 @@ tsan:
 bench: bench-cache bench-channels bench-dns bench-gateway bench-grpc bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql \
 	bench-shards bench-telemetry bench-transactions bench-bookings
 
-# NAB names a clone of numenta/NAB, or a folder with its data/, windows.json and profiles.json, and CLOUD a clone of
-# microsoft/cloud-monitoring-dataset. Both are optional. Only the cores are built.
+# NAB names a clone of numenta/NAB, or a directory with its data/, windows.json and profiles.json. CLOUD names a clone
+# of microsoft/cloud-monitoring-dataset. Both are optional. Only the cores are built.
 bench-anomaly:
 	@[[ -z "$(NAB)" || -d "$(NAB)/data" ]] || { echo 'NAB must name a clone of numenta/NAB, with its data/' >&2; exit 1; }
 	@[[ -z "$(CLOUD)" || -d "$(CLOUD)/data" ]] || { echo 'CLOUD must name a clone of microsoft/cloud-monitoring-dataset, with its data/' >&2; exit 1; }
@@ -245,7 +245,7 @@ bench-kv: unpacked
 	@scripts/prepare bench
 	Benchmarks/ControlPlane/kv/run.py --apus "$(UNPACKED)/bin/apus"
 
-# The Raft log's appends beside the disk's own rate, in one run; BENCH_DISK is the folder whose disk is measured.
+# Compares the Raft log's appends with the disk's own rate. BENCH_DISK is a directory on the disk to measure.
 bench-log:
 	swift build --configuration release --package-path Benchmarks --product raftlog
 	Benchmarks/ControlPlane/raftlog/run.py --folder "$${BENCH_DISK:-/tmp}"

@@ -57,7 +57,7 @@ services:
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?put one into .env}
     volumes: ["postgres:/var/lib/postgresql/data"]
     healthcheck:
-      # Over TCP: while the database is being created, a temporary server answers on the socket.
+      # Check over TCP, because a temporary server listens on the Unix socket while the database is being created.
       test: [CMD, pg_isready, --host=127.0.0.1, --username=shop]
       interval: 2s
       start_period: 60s

@@ -11,7 +11,7 @@ int apus_main(int, char **);
 int shop_main(int, char **);
 
 int main(int count, char **words) {
-    // The file's name rather than the caller's, so that a symbolic link may have any.
+    // Use the name of the executable file and not argv[0], so that a symbolic link may have any name.
     char path[PATH_MAX] = "";
     const char *name = readlink("/proc/self/exe", path, sizeof path - 1) < 0 && count > 0 ? words[0] : path;
     return (strstr(basename(name), "shop") ? shop_main : apus_main)(count, words);

@@ -1,10 +1,10 @@
 import ApusChannels
 
-/// Two people talk at their own pace, and one listener hears whoever speaks first (Rob Pike's "boring" program).
+/// Merges the messages of two producers in the order of their arrival (Rob Pike's "boring" program).
 ///
 /// - Parameters:
 ///   - people: two names.
-///   - sayings: how much the listener hears before it has had enough.
+///   - sayings: the number of messages to receive before returning.
 func listen(to people: [String], sayings: Int) async throws -> [String] {
     let (left, right) = (Channel<String>(), Channel<String>())
     return try await withThrowingTaskGroup(of: Void.self) { group in
@@ -13,15 +13,15 @@ func listen(to people: [String], sayings: Int) async throws -> [String] {
                 for number in 1... { try await mouth.send("\(name) \(number)") }
             }
         }
-        var heard: [String] = []
-        while heard.count < sayings {
+        var received: [String] = []
+        while received.count < sayings {
             let saying = try await select {
                 receive(from: left) { $0 }
                 receive(from: right) { $0 }
             }
-            if let saying { heard.append(saying) }
+            if let saying { received.append(saying) }
         }
         group.cancelAll()
-        return heard
+        return received
     }
 }

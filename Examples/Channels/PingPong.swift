@@ -1,8 +1,8 @@
 import ApusChannels
 
-/// Two players, one ball, a table of two channels without room: each stroke waits for the other player.
+/// Two tasks pass a ball over two unbuffered channels, so each send waits for the other task.
 ///
-/// - Returns: how often the ball was touched.
+/// - Returns: the number of strokes.
 func playPingPong(rounds: Int) async throws -> Int {
     let (there, back) = (Channel<Int>(), Channel<Int>())
     async let partner: Void = returnEachBall(from: there.receiver, to: back.sender)

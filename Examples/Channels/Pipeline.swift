@@ -1,6 +1,6 @@
 import ApusChannels
 
-/// Stages that run side by side, each with a channel to the next; the end of the input runs down the pipe as closes.
+/// Runs concurrent stages that are connected by channels. Each stage closes its output when its input ends.
 ///
 /// - Returns: the sum of the squares of the even numbers up to `limit`.
 func runPipeline(upTo limit: Int) async throws -> Int {

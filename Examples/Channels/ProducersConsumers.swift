@@ -1,9 +1,9 @@
 import ApusChannels
 
-/// Several producers and several consumers of one channel, with a clean end: when the last producer is done, the channel is
-/// closed; the consumers take what is left, and their loops end.
+/// Runs several producers and consumers on one channel. The channel is closed when the last producer has finished.
+/// The consumers then receive the remaining values, and their loops end.
 ///
-/// - Returns: how much each consumer got.
+/// - Returns: the amount that each consumer has received.
 func produceAndConsume(producers: Int, consumers: Int, each count: Int) async throws -> [Int] {
     let goods = Channel<Int>(capacity: 16)
     return try await withThrowingTaskGroup(of: Int?.self) { group in

@@ -1,7 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 
-/// The classic programs of the Go world: `swift run channels ping-pong`, or without a name, all of them.
+/// The classic channel programs of Go. `swift run channels ping-pong` runs one, and without a name all of them run.
 @main
 struct Programs {
     static func main() async throws {

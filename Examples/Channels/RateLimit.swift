@@ -1,8 +1,8 @@
 import ApusChannels
 import ApusPrimitives
 
-/// Requests at a limited rate: a few at once, then one at each tick. Permits that nobody takes are not piled up beyond
-/// `burst`, because the channel has no more room.
+/// Sends requests at a limited rate: an initial burst, then one for each tick. At most `burst` unused permits
+/// accumulate, because that is the capacity of the channel.
 ///
 /// - Returns: when each request was sent.
 func sendAtLimitedRate(

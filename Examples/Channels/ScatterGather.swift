@@ -1,6 +1,6 @@
 import ApusChannels
 
-/// A copy of the data on some machine; here it only takes its time.
+/// A replica of the data on another machine. This one only simulates the latency.
 struct Replica: Sendable, CustomStringConvertible {
     struct IsDown: Error {}
 
@@ -17,7 +17,7 @@ struct Replica: Sendable, CustomStringConvertible {
     }
 }
 
-/// Asks all replicas and takes the answer of a majority: the slowest are not waited for, and one may be down.
+/// Queries all replicas and returns when a majority has responded, so a slow or failed replica causes no delay.
 func readFromReplicas(
     of count: Int, within limit: Duration, time: TimeSource = .continuous
 ) async throws -> Gathered<Replica, String> {

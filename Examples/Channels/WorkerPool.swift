@@ -1,7 +1,7 @@
 import ApusChannels
 
-/// A few workers take jobs from one channel and put results on another; both are bounded, so a slow reader of the results
-/// slows the workers, and busy workers slow whoever has jobs.
+/// Runs workers that receive jobs from one channel and send results to another. Both channels are bounded, so a slow
+/// reader of the results slows the workers, and busy workers slow the producer of the jobs.
 ///
 /// - Returns: the results, in the order in which they were done.
 func runWorkerPool(workers: Int, jobs: [Int]) async throws -> [(job: Int, result: Int)] {

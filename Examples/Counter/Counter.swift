@@ -2,11 +2,11 @@ import ApusNode
 import ApusPrimitives
 import ApusRaft
 
-/// What is replicated: one number.
+/// The replicated state, which is one number.
 struct Counter: StateMachine {
     private(set) var value: Int64 = 0
 
-    /// Eight bytes: how much to add.
+    /// Encodes a command as eight bytes with the amount to add.
     static func adding(_ amount: Int64) -> [UInt8] {
         var writer = ByteWriter()
         writer.write(amount)
@@ -15,7 +15,7 @@ struct Counter: StateMachine {
 
     mutating func apply(_ command: ArraySlice<UInt8>, at index: LogIndex) -> Int64 {
         var reader = ByteReader(command)
-        // What cannot be understood, and what would overflow, is answered on every node alike: nothing changes.
+        // Every node treats a malformed command or an overflow in the same way, and leaves the value unchanged.
         if let amount = try? reader.read(Int64.self) {
             let (sum, overflow) = value.addingReportingOverflow(amount)
             if !overflow { value = sum }

@@ -19,7 +19,7 @@ struct CounterCommand: AsyncParsableCommand {
     @Option(help: "All nodes: id=host:port, separated by commas. The same for each of them.")
     var nodes: String
 
-    @Option(help: "Where to answer HTTP on 127.0.0.1.")
+    @Option(help: "The HTTP port on 127.0.0.1.")
     var port: Int
 
     @Option(help: "The folder of this node's log.")
@@ -40,13 +40,15 @@ struct CounterCommand: AsyncParsableCommand {
         let service = ServiceHost("counter", id: "counter-\(id)", settings: settings, services: [node]) { router in
             router.post("/add/{amount}") { _, context in
                 let amount = try context.parameters.require("amount", as: Int64.self)
-                return try await answer { Value(node: id, value: try await node.propose(Counter.adding(amount))) }
+                return try await mappingNodeErrors {
+                    Value(node: id, value: try await node.propose(Counter.adding(amount)))
+                }
             }
             router.get("/value") { _, _ in
-                try await answer { Value(node: id, value: try await node.read { $0.value }) }
+                try await mappingNodeErrors { Value(node: id, value: try await node.read { $0.value }) }
             }
             router.get("/status") { _, _ in
-                try await answer { Status(node: id, try await node.status) }
+                try await mappingNodeErrors { Status(node: id, try await node.status) }
             }
         }
         try await service.runService()
@@ -82,8 +84,8 @@ struct Status: ResponseCodable {
     }
 }
 
-/// What a node refuses becomes an answer that says whether to ask again.
-func answer<Answer>(_ body: () async throws -> Answer) async throws -> Answer {
+/// Runs `body`, and converts a `NodeError` to a 503 response that says whether to retry.
+func mappingNodeErrors<Output>(_ body: () async throws -> Output) async throws -> Output {
     do {
         return try await body()
     } catch let error as NodeError {

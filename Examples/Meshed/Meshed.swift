@@ -7,7 +7,7 @@ import Foundation
 import Hummingbird
 import Logging
 
-/// A service that is in the mesh without a sidecar. It says who calls it, and asks other services who it is.
+/// A service that joins the mesh without a sidecar. It reports its caller's identity, and calls other services.
 @main
 struct Meshed {
     static func main() async throws {
@@ -23,8 +23,8 @@ struct Meshed {
             router.get("/{path}") { request, _ in "meshed \(request.uri.path) \(CallingWorkload.id ?? "nobody")" }
             router.get("/call/{service}/{path}") { _, context in
                 let request = ServiceRequest("GET", "/" + (try context.parameters.require("path")))
-                let answer = try await client.send(request, to: try context.parameters.require("service"))
-                return "\(answer.status) \(String(decoding: answer.body, as: UTF8.self))"
+                let response = try await client.send(request, to: try context.parameters.require("service"))
+                return "\(response.status) \(String(decoding: response.body, as: UTF8.self))"
             }
         }
         try await host.runService(beside: [store])

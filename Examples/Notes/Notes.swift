@@ -21,7 +21,7 @@ struct Notes {
 
         var session = SessionToken()
         if let text {
-            // On a quorum; where there is none, on one replica, and the receipt says so.
+            // Writes to a quorum, or to one replica if no quorum is available. The receipt says which.
             let receipt = try await store.write(name, Bytes(text), .readYourWrites(session), otherwise: .degrade)
             print("written: \(receipt.level.rawValue)")
             session = receipt.token

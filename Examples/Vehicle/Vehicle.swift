@@ -25,15 +25,15 @@ struct Vehicle {
             }
             for second in 1...300 {
                 let (speed, gap) = (Float.random(in: 0...40), Float.random(in: 2...200))
-                // The nearest tier with a model judges; before the first model, none can.
+                // The nearest tier that has a model makes the prediction. Without any model, the call throws.
                 if let judgement = try? await device.judge([speed, gap]), judgement.isAlarm {
                     print("\(second) s: alarm, by model \(judgement.version) on the \(judgement.tier)")
                 }
-                // What really happened trains the next model, and judges the one on trial.
+                // The actual outcome trains the next model, and evaluates the canary model.
                 let hadToBrake = speed + speed * speed / 14 > gap
                 try await device.report(.outcome(EdgeSample([speed, gap], isAlarm: hadToBrake)))
             }
-            // What has not left by then stays on the disk, for the next drive.
+            // Reports that are not sent by then stay on disk for the next drive.
             try? await Deadline.within(.seconds(3)) { try await device.flush() }
             print("\(device.status.queued) reports wait")
         }

@@ -40,7 +40,7 @@ def query(port: int, text: str) -> Any:
                 return json.load(response)["data"]["result"]
         except OSError:
             time.sleep(0.05)
-    sys.exit(f"the server on port {port} does not answer {text}")
+    sys.exit(f"the server on port {port} does not respond to {text}")
 
 
 class Bench:

@@ -1,4 +1,4 @@
-// Stands in for glibc's allocator and counts: the tools that count by a hook read 0 in this toolchain.
+// Wraps glibc's allocator and counts the allocations. Tools that count through a hook report 0 with this toolchain.
 #include "allocations.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-// What the scheduler and the replaced functions share.
+// The declarations that the scheduler and the replaced functions share.
 #pragma once
 
 #define _GNU_SOURCE

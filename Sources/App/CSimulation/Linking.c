@@ -1,4 +1,4 @@
-// What the simulation needs from the dynamic linker.
+// The simulation's interface to the dynamic linker.
 #include "Internal.h"
 
 #ifdef APUS_SIM_IS_SUPPORTED

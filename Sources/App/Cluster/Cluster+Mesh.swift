@@ -80,7 +80,7 @@ extension Cluster {
 }
 
 extension MeshCredentials {
-    /// Returns the lines that tell the operator how to get in.
+    /// Returns the lines that show the operator how to connect.
     func instructions(includesControlPlane: Bool) -> String {
         "The console and the operator's routes need the token in \(tokenFile) (Authorization: Bearer …)."
             + (commandLineHint(includesControlPlane: includesControlPlane).map { "\n\($0)" } ?? "")

@@ -6,7 +6,9 @@ import NIOCore
 public struct TestResponse: Sendable {
     /// The HTTP status code.
     public let status: Int
+    /// The header fields of the response.
     public let headers: HTTPFields
+    /// The bytes of the whole body.
     public let body: [UInt8]
 
     /// The body as UTF-8.

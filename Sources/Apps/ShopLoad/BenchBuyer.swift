@@ -52,58 +52,58 @@ struct BenchBuyer: Sendable {
     init(_ number: Int, of run: String, client: BenchClient, tally: BenchTally) async throws {
         (self.number, self.client, self.tally) = (number, client, tally)
         credentials = #""email":"buyer-\#(number)@\#(run).bench.example","password":"\#(run) aloft""#
-        let answer = try await client.untilAnswered("sign-up") { [credentials] in
+        let response = try await client.retrying("sign-up") { [credentials] in
             try await client.send("POST", "/users", body: #"{"name":"Buyer \#(number)",\#(credentials)}"#)
         }
         // 409 means that an earlier attempt succeeded, but its response was lost.
-        guard [201, 409].contains(answer.status) else { throw answer.unexpected("sign-up") }
+        guard [201, 409].contains(response.status) else { throw response.unexpected("sign-up") }
         try await logIn()
     }
 
     mutating func browse(_ path: String, due: MonotonicTime) async throws {
-        let answer = try await call("GET", path)
-        guard answer.status == 200 else { throw answer.unexpected("GET \(path)") }
+        let response = try await call("GET", path)
+        guard response.status == 200 else { throw response.unexpected("GET \(path)") }
         tally.record(.browse, since: due)
     }
 
     mutating func add(_ quantity: Int, of product: String, due: MonotonicTime) async throws {
-        let answer = try await call(
+        let response = try await call(
             "POST", "/cart", body: #"{"product_id":"\#(product)","quantity":\#(quantity)}"#, unlessInCart: product)
         // 422 means that the cart is full of products that could not be ordered.
-        guard [200, 422].contains(answer.status) else { throw answer.unexpected("POST /cart") }
+        guard [200, 422].contains(response.status) else { throw response.unexpected("POST /cart") }
         tally.record(.cart, since: due)
     }
 
     /// Orders the cart, and waits until the order has finished.
     mutating func order(with card: Card, due: MonotonicTime) async throws {
         orderCount += 1
-        var answer = try await call(
+        var response = try await call(
             "POST", "/orders", headers: "Idempotency-Key: \(orderCount)\r\n",
             body: #"{"card_number":"\#(card.rawValue)"}"#)
-        guard ![422, 429].contains(answer.status) else { return tally.count { $0.rejected += 1 } }
-        guard answer.status / 100 == 2, let id = answer["id"] else { throw answer.unexpected("POST /orders") }
-        let (accepted, estimate) = (time.now(), answer["estimated_wait_ms"].flatMap(Int.init))
+        guard ![422, 429].contains(response.status) else { return tally.count { $0.rejected += 1 } }
+        guard response.status / 100 == 2, let id = response["id"] else { throw response.unexpected("POST /orders") }
+        let (accepted, estimate) = (time.now(), response["estimated_wait_ms"].flatMap(Int.init))
         tally.record(.accepted, since: due)
         var backoff = Backoff(from: .milliseconds(10), to: .seconds(1))
-        while answer["status"] == "pending" {
+        while response["status"] == "pending" {
             guard time.now() - accepted < Self.wait.order else { throw AppError("the order \(id) does not end") }
             // Far back in the queue, a long poll would only tie up a connection.
-            let left = answer["estimated_wait_ms"].flatMap(Int.init) ?? 0
+            let left = response["estimated_wait_ms"].flatMap(Int.init) ?? 0
             let isFar = left > Self.wait.request / 2
             if isFar { try await time.sleep(for: .milliseconds(min(left, Self.wait.longestSleep))) }
             let asked = time.now()
-            answer = try await call("GET", "/orders/\(id)?wait_ms=\(isFar ? 0 : Self.wait.request)")
-            guard answer.status == 200 else { throw answer.unexpected("the order \(id) was accepted, and then") }
-            let pause = backoff.next()
+            response = try await call("GET", "/orders/\(id)?wait_ms=\(isFar ? 0 : Self.wait.request)")
+            guard response.status == 200 else { throw response.unexpected("the order \(id) was accepted, and then") }
+            let delay = backoff.next()
             // Earlier releases do not support long polling.
-            if !isFar, answer["status"] == "pending" { try await time.sleep(until: asked + pause) }
+            if !isFar, response["status"] == "pending" { try await time.sleep(until: asked + delay) }
         }
-        let isConfirmed = answer["status"] == "confirmed"
+        let isConfirmed = response["status"] == "confirmed"
         tally.record(isConfirmed ? .confirmed : .cancelled, since: due)
         // Only a sample is measured, because decoding is expensive.
         let ratio = try estimate.flatMap { estimate in
             (number + orderCount) % 8 == 0
-                ? try answer.decode(Ended.self, of: id).milliseconds.map { $0 / Double(max(estimate, 1)) } : nil
+                ? try response.decode(Ended.self, of: id).milliseconds.map { $0 / Double(max(estimate, 1)) } : nil
         }
         tally.ended(.init(id: id, pays: card == .approves, isConfirmed: isConfirmed), ratioToEstimate: ratio)
     }
@@ -111,11 +111,11 @@ struct BenchBuyer: Sendable {
     /// - Parameter product: for `POST /cart`, which is not idempotent. After a lost response the cart is read first.
     private mutating func call(
         _ method: String, _ path: String, headers: String = "", body: String = "", unlessInCart product: String? = nil
-    ) async throws -> BenchAnswer {
+    ) async throws -> BenchResponse {
         let isInDoubt = Locked(false)
-        let answer = try await client.untilAnswered("\(method) \(path)") { [tally] refusal in
-            tally.count { if refusal?.status == 503 { $0.refused += 1 } else { $0.unanswered += 1 } }
-            if refusal?.status != 503 { isInDoubt.withLock { $0 = true } }
+        let response = try await client.retrying("\(method) \(path)") { [tally] failure in
+            tally.count { if failure?.status == 503 { $0.refused += 1 } else { $0.unanswered += 1 } }
+            if failure?.status != 503 { isInDoubt.withLock { $0 = true } }
         } _: { [client, tally, authorization] in
             if let product, isInDoubt.withLock({ $0 }) {
                 let cart = try await client.send("GET", "/cart", headers: authorization)
@@ -124,16 +124,16 @@ struct BenchBuyer: Sendable {
             defer { tally.count { $0.requests += 1 } }
             return try await client.send(method, path, headers: authorization + headers, body: body)
         }
-        guard answer.status == 401, answer.text.contains("expired") else { return answer }
+        guard response.status == 401, response.text.contains("expired") else { return response }
         try await logIn()
         return try await call(method, path, headers: headers, body: body, unlessInCart: product)
     }
 
     private mutating func logIn() async throws {
-        let answer = try await client.untilAnswered("login") { [client, credentials] in
+        let response = try await client.retrying("login") { [client, credentials] in
             try await client.send("POST", "/auth/login", body: "{\(credentials)}")
         }
-        guard let token = answer["access_token"] else { throw answer.unexpected("login") }
+        guard let token = response["access_token"] else { throw response.unexpected("login") }
         authorization = "Authorization: Bearer \(token)\r\n"
     }
 }

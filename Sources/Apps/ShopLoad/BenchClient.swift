@@ -33,21 +33,21 @@ final class BenchClient: Sendable {
     /// The read timeout, which is longer than the shop takes to respond with a timeout of its own.
     private static let silence = TimeAmount.seconds(30)
     /// How long a request is retried.
-    static let patience = Duration.seconds(60)
+    static let retryTimeout = Duration.seconds(60)
 
     private let addresses: [Address]
     let loop: any EventLoop
-    private let places: ApusChannels.Semaphore
-    private let state = Locked((idle: [Link](), turn: 0))
+    private let permits: ApusChannels.Semaphore
+    private let state = Locked((idle: [Link](), cursor: 0))
 
     init(_ addresses: [Address], connections: Int, on loop: any EventLoop) {
-        (self.addresses, self.loop, places) = (addresses, loop, ApusChannels.Semaphore(permits: connections))
+        (self.addresses, self.loop, permits) = (addresses, loop, ApusChannels.Semaphore(permits: connections))
     }
 
     /// - Parameter headers: complete lines, each ending in CRLF.
     /// - Throws: if no response arrives, in which case the request may still have been executed.
-    func send(_ method: String, _ path: String, headers: String = "", body: String = "") async throws -> BenchAnswer {
-        try await places.withPermit {
+    func send(_ method: String, _ path: String, headers: String = "", body: String = "") async throws -> BenchResponse {
+        try await permits.withPermit {
             let link = try await link()
             var bytes = ByteBuffer()
             bytes.reserveCapacity(256 + headers.utf8.count + body.utf8.count)
@@ -59,35 +59,35 @@ final class BenchClient: Sendable {
             }
             bytes.writeString("\r\n")
             bytes.writeString(body)
-            let answer = try await withCheckedThrowingContinuation { [bytes] continuation in
+            let response = try await withCheckedThrowingContinuation { [bytes] continuation in
                 loop.execute { link.connection.value.send(bytes, on: link.channel, resuming: continuation) }
             }
             state.withLock { $0.idle.append(link) }
-            return answer
+            return response
         }
     }
 
     /// Retries an idempotent request after a 5xx or no response, with the delay that the shop asks for.
     ///
     /// - Parameter onRetry: receives the response, if there was one.
-    /// - Throws: `AppError` after `patience`.
-    func untilAnswered(
-        _ what: @autoclosure () -> String, onRetry: (BenchAnswer?) -> Void = { _ in },
-        _ send: () async throws -> BenchAnswer
-    ) async throws -> BenchAnswer {
-        let end = TimeSource.continuous.now() + Self.patience
+    /// - Throws: `AppError` after `retryTimeout`.
+    func retrying(
+        _ what: @autoclosure () -> String, onRetry: (BenchResponse?) -> Void = { _ in },
+        _ send: () async throws -> BenchResponse
+    ) async throws -> BenchResponse {
+        let end = TimeSource.continuous.now() + Self.retryTimeout
         while true {
-            var (refusal, reason) = (BenchAnswer?.none, "")
+            var (failure, reason) = (BenchResponse?.none, "")
             do {
-                let answer = try await send()
-                guard answer.status >= 500 else { return answer }
-                (refusal, reason) = (answer, answer.text)
+                let response = try await send()
+                guard response.status >= 500 else { return response }
+                (failure, reason) = (response, response.text)
             } catch {
                 reason = "\(error)"
             }
             guard TimeSource.continuous.now() < end else { throw AppError("\(what()): \(reason)") }
-            onRetry(refusal)
-            let asked = refusal?["retry_after_seconds"].flatMap(Double.init) ?? 0.1
+            onRetry(failure)
+            let asked = failure?["retry_after_seconds"].flatMap(Double.init) ?? 0.1
             // The jitter keeps requests that were rejected together from retrying together.
             try await TimeSource.continuous.sleep(for: .seconds(min(asked, 30) * .random(in: 1..<1.5)))
         }
@@ -98,8 +98,8 @@ final class BenchClient: Sendable {
             if link.channel.isActive { return link }
         }
         let address = state.withLock { state in
-            state.turn += 1
-            return addresses[state.turn % addresses.count]
+            state.cursor += 1
+            return addresses[state.cursor % addresses.count]
         }
         return try await ClientBootstrap(group: loop).connect(host: address.host, port: address.port) { channel in
             channel.eventLoop.makeCompletedFuture {

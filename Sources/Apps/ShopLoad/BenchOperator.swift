@@ -45,7 +45,7 @@ struct BenchOperator: Sendable {
         async throws -> Value
     {
         let what = "--dashboard: \(method) \(path)"
-        return try await client.untilAnswered(what) { try await client.send(method, path, body: body) }.decode(
+        return try await client.retrying(what) { try await client.send(method, path, body: body) }.decode(
             type, of: what)
     }
 }

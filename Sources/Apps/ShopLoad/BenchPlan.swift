@@ -1,7 +1,6 @@
 import ApusText
 import ArgumentParser
 
-/// The load that `shop bench` generates.
 struct BenchPlan: ParsableArguments, Sendable {
     enum Scenario: String, CaseIterable, ExpressibleByArgument, Codable {
         case orders

@@ -3,7 +3,6 @@ import ApusResilience
 import ApusText
 import Foundation
 
-/// The result of a run, as JSON or as text.
 struct BenchReport: Codable, Sendable {
     /// Statistics of the requests that ended after the ramp-up. Latencies are in milliseconds, accurate to 6 %.
     struct Row: Codable, Sendable {
@@ -45,13 +44,13 @@ struct BenchReport: Codable, Sendable {
     var sale: Sale?
     var audit: BenchAudit?
     /// Whether the audit after the run passed. It runs only on a shop that the benchmark started itself.
-    var booksAgree: Bool?
+    var isReconciled: Bool?
     /// The violated guarantees.
     var faults: [String] = []
 
     enum CodingKeys: String, CodingKey {
         case scenario, buyers, rate, seconds, totals, measured, estimates, sale, audit, faults
-        case booksAgree = "books_agree"
+        case isReconciled = "books_agree"
     }
 
     init(_ plan: BenchPlan, _ tally: BenchTally.State, seconds: Double) {
@@ -71,14 +70,14 @@ struct BenchReport: Codable, Sendable {
     }
 
     /// Checks a sale in which each buyer wanted one unit, and nobody else ordered.
-    mutating func judgeSale(of pieces: Int64, left: Int64, ends: [BenchTally.End]) {
+    mutating func checkSale(of units: Int64, left: Int64, ends: [BenchTally.End]) {
         let paying = ends.filter(\.pays).sorted { $0.id < $1.id }
-        let (sold, due) = (ends.count(where: \.isConfirmed), min(Int(pieces), paying.count))
+        let (sold, due) = (ends.count(where: \.isConfirmed), min(Int(units), paying.count))
         sale = Sale(
-            pieces: pieces, sold: sold, left: left,
+            pieces: units, sold: sold, left: left,
             overtaken: paying.drop(while: \.isConfirmed).count(where: \.isConfirmed))
         if sold != due { faults.append("\(sold) units were sold, and \(due) should have been") }
-        if left != pieces - Int64(sold) { faults.append("\(left) of \(pieces) units are left after \(sold) were sold") }
+        if left != units - Int64(sold) { faults.append("\(left) of \(units) units are left after \(sold) were sold") }
     }
 
     mutating func add(_ audit: BenchAudit?) {
@@ -106,7 +105,7 @@ struct BenchReport: Codable, Sendable {
                 "\($0.sold) of \($0.pieces) units were sold; no order was overtaken by more than \($0.overtaken)."
             },
             audit.map { "The live auditor checked \($0.orders) orders, and reports \($0.breaches.count) breaches." },
-            booksAgree.map { $0 ? "Reconciliation passed." : "Reconciliation failed." },
+            isReconciled.map { $0 ? "Reconciliation passed." : "Reconciliation failed." },
         ]
         return (lines.compactMap(\.self) + faults.map { "FAULT: \($0)" }).joined(separator: "\n") + "\n"
     }

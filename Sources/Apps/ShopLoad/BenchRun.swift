@@ -10,22 +10,22 @@ struct BenchRun: Sendable {
         let available: Int64
     }
 
-    /// Enough to keep a shop's password hashing busy, and too few to overflow its queue.
-    private static let signUpsAtOnce = 16
-    private static let browsePause = Duration.milliseconds(50)
+    /// This many sign-ups keep a shop's password hashing busy, but do not overflow its queue.
+    private static let maxConcurrentSignUps = 16
+    private static let browseInterval = Duration.milliseconds(50)
 
     let plan: BenchPlan
     let client: BenchClient
-    /// Has its own connections and thread, so that the buyers' work in this process does not distort its latencies.
+    /// Lists products on its own connections and thread, so that the buyers' work does not distort its latencies.
     let browser: BenchClient
-    let keeper: BenchOperator?
+    let admin: BenchOperator?
     private let products: [String]
     private let tally = BenchTally()
     private let visits = Locked(0)
     private let time = TimeSource.continuous
 
-    init(plan: BenchPlan, client: BenchClient, browser: BenchClient, keeper: BenchOperator?) {
-        (self.plan, self.client, self.browser, self.keeper, products) = (plan, client, browser, keeper, plan.products)
+    init(plan: BenchPlan, client: BenchClient, browser: BenchClient, admin: BenchOperator?) {
+        (self.plan, self.client, self.browser, self.admin, products) = (plan, client, browser, admin, plan.products)
     }
 
     func report() async throws -> BenchReport {
@@ -36,10 +36,10 @@ struct BenchRun: Sendable {
             } catch {
                 throw error as? AppError ?? AppError("cannot reach the shop: \(error)")
             }
-            try await keeper?.restock(
+            try await admin?.restock(
                 product, available: plan.scenario == .flashSale ? plan.pieces : BenchPlan.maxStock)
         }
-        let (pieces, buyers) = (try await available(), try await signUp())
+        let (units, buyers) = (try await available(), try await signUp())
         StandardStream.error.print("\(buyers.count) buyers are logged in.")
         let start = time.now()
         let window =
@@ -60,14 +60,14 @@ struct BenchRun: Sendable {
         }
         let isSale = plan.scenario == .flashSale
         var report = BenchReport(plan, tally.state, seconds: isSale ? (time.now() - start).seconds : plan.seconds)
-        if isSale { report.judgeSale(of: pieces, left: try await available(), ends: tally.state.ends) }
-        report.add(try await keeper?.audit())
+        if isSale { report.checkSale(of: units, left: try await available(), ends: tally.state.ends) }
+        report.add(try await admin?.audit())
         return report
     }
 
     private func available() async throws -> Int64 {
         let path = "/products/\(products[0])"
-        return try await client.untilAnswered(path) { try await client.send("GET", path) }.decode(
+        return try await client.retrying(path) { try await client.send("GET", path) }.decode(
             Product.self, of: path
         ).available
     }
@@ -76,7 +76,7 @@ struct BenchRun: Sendable {
         var random = SecureRandom()
         let id = ULID(unixMilliseconds: UInt64(WallClock.system.milliseconds), using: &random)
         let (run, buyers) = (id.description.lowercased(), Locked([BenchBuyer]()))
-        try await withWaitGroup(atMost: Self.signUpsAtOnce) { group in
+        try await withWaitGroup(atMost: Self.maxConcurrentSignUps) { group in
             for number in 0..<plan.buyers {
                 if number > 0, number % 1_000 == 0 {
                     StandardStream.error.print("Signing up: \(number) of \(plan.buyers)")
@@ -122,8 +122,8 @@ struct BenchRun: Sendable {
         }
     }
 
-    /// The weights of Online Boutique's load generator: home 1, set currency 2, product 10, add to cart 2, view cart 3, checkout 1.
-    /// The shop has one currency, so both of the first list the products.
+    /// Uses the weights of Online Boutique's load generator: home 1, set currency 2, product 10, add to cart 2, view
+    /// cart 3, checkout 1. The shop has one currency, so both "home" and "set currency" list the products.
     private func visitBoutique(as buyer: inout BenchBuyer, due: MonotonicTime) async throws {
         let (product, task) = (products.randomElement() ?? "", Int.random(in: 0..<19))
         try await buyer.browse(task < 3 ? "/products" : task < 6 ? "/cart" : "/products/\(product)", due: due)
@@ -134,16 +134,16 @@ struct BenchRun: Sendable {
     /// Requests the product list at a constant rate.
     private func browse() async {
         var due = time.now()
-        await withDiscardingTaskGroup { looks in
+        await withDiscardingTaskGroup { requests in
             while (try? await time.sleep(until: due)) != nil, !Task.isCancelled {
-                looks.addTask { [due] in
-                    if (try? await browser.untilAnswered("browse") { try await browser.send("GET", "/products") })
+                requests.addTask { [due] in
+                    if (try? await browser.retrying("browse") { try await browser.send("GET", "/products") })
                         != nil
                     {
                         tally.record(.browse, since: due)
                     }
                 }
-                due = due + Self.browsePause
+                due = due + Self.browseInterval
             }
         }
     }

@@ -10,16 +10,16 @@ struct BenchShop {
 
     let url: String
     let dashboard: String
-    private let folder: URL
+    private let directory: URL
     private let process: ChildProcess
 
     /// Starts the shop, and returns once it accepts requests.
     init(port: Int) async throws {
-        folder = FileManager.default.temporaryDirectory.appending(path: "shop-bench-\(UUID().uuidString)")
+        directory = FileManager.default.temporaryDirectory.appending(path: "shop-bench-\(UUID().uuidString)")
         try FileManager.default.createDirectory(
-            at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: NSNumber(value: 0o700)])
-        let log = folder.appending(path: "shop.log").path
-        process = try await Self.start(["run", "--port", "\(port)", "--data", folder.path], log: log)
+            at: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: NSNumber(value: 0o700)])
+        let log = directory.appending(path: "shop.log").path
+        process = try await Self.start(["run", "--port", "\(port)", "--data", directory.path], log: log)
         let end = ContinuousClock.now + Self.startLimit
         while true {
             let (isRunning, text) = (process.isRunning, try String(contentsOfFile: log, encoding: .utf8))
@@ -29,7 +29,7 @@ struct BenchShop {
             }
             guard isRunning, ContinuousClock.now < end else {
                 process.signal(SIGKILL)
-                try? FileManager.default.removeItem(at: folder)
+                try? FileManager.default.removeItem(at: directory)
                 throw AppError("its shop did not start: \(text.split(separator: "\n").last ?? "no output")")
             }
             try await Task.sleep(for: .milliseconds(20))
@@ -45,15 +45,15 @@ struct BenchShop {
         var isKept = true
         defer {
             if isKept {
-                StandardStream.error.print("The data and the log are kept in \(folder.path)")
+                StandardStream.error.print("The data and the log are kept in \(directory.path)")
             } else {
-                try? FileManager.default.removeItem(at: folder)
+                try? FileManager.default.removeItem(at: directory)
             }
         }
         var report = try outcome.get()
         let findings: [String] = try await audit()
         report.faults += findings
-        report.booksAgree = findings.isEmpty
+        report.isReconciled = findings.isEmpty
         isKept = !report.faults.isEmpty
         return report
     }
@@ -66,8 +66,8 @@ struct BenchShop {
     }
 
     private func audit() async throws -> [String] {
-        let log: String = folder.appending(path: "audit.log").path
-        let end: ChildProcess.End = try await Self.start(["audit", "--data", folder.path], log: log).end()
+        let log: String = directory.appending(path: "audit.log").path
+        let end: ChildProcess.End = try await Self.start(["audit", "--data", directory.path], log: log).end()
         guard end.exitStatus != 0 else { return [] }
         let output = try String(contentsOfFile: log, encoding: .utf8)
         let findings: [String] = Self.findings(in: output)

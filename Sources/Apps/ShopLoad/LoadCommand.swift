@@ -77,13 +77,13 @@ public struct LoadCommand: AsyncParsableCommand {
         func client(_ urls: [String], _ connections: Int, on loop: any EventLoop) throws -> BenchClient {
             BenchClient(try urls.map { try .init($0, from: "") }, connections: connections, on: loop)
         }
-        let keeper = dashboards.isEmpty ? nil : BenchOperator(client: try client(dashboards, 1, on: loop))
+        let admin = dashboards.isEmpty ? nil : BenchOperator(client: try client(dashboards, 1, on: loop))
         let run = BenchRun(
             plan: plan, client: try client(gateways, plan.connections, on: loop),
             browser: try client(gateways, 16, on: quiet),
-            keeper: keeper)
+            admin: admin)
         return try await withTaskExecutorPreference(LoopExecutor(loop)) {
-            if isOwn { try await keeper?.makeSignUpCheap() }
+            if isOwn { try await admin?.makeSignUpCheap() }
             StandardStream.error.print("Watch it at \(gateways[0])/sale")
             return try await run.report()
         }

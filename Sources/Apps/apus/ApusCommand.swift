@@ -2,7 +2,6 @@ import ApusObservability
 import ApusText
 import ArgumentParser
 
-/// The operator's command line.
 @main
 struct ApusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

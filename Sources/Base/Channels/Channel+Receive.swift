@@ -21,7 +21,7 @@ extension Channel where Element: ~Copyable {
             lock.unlock()
             if let cause { throw cause }
         case .empty:
-            let handle = ChannelPlace(state.reserve())
+            let handle = ChannelQueueEntry(state.reserve())
             lock.unlock()
             parcel = try await waitToReceive(handle)
         }
@@ -50,7 +50,7 @@ extension Channel where Element: ~Copyable {
     }
 
     @inlinable
-    func waitToReceive(_ handle: ChannelPlace<Element>) async throws -> ChannelParcel<Element>? {
+    func waitToReceive(_ handle: ChannelQueueEntry<Element>) async throws -> ChannelParcel<Element>? {
         let wake = await suspendCancellably {
             self.lock.lock()
             let waiter = self.state.withdrawReceiver(handle.node)
@@ -74,7 +74,7 @@ extension Channel where Element: ~Copyable {
 
     /// Retries the receive under the lock, and parks the task if the channel is still empty. See `parkSender`.
     @inlinable
-    func parkReceiver(_ handle: ChannelPlace<Element>, _ continuation: UnsafeContinuation<ChannelWake, Never>) {
+    func parkReceiver(_ handle: ChannelQueueEntry<Element>, _ continuation: UnsafeContinuation<ChannelWake, Never>) {
         let node = handle.node
         lock.lock()
         if Task.isCancelled {

@@ -19,7 +19,7 @@ extension Channel where Element: ~Copyable {
             lock.unlock()
             throw closedError()
         case .full:
-            let handle = ChannelPlace(state.reserve())
+            let handle = ChannelQueueEntry(state.reserve())
             handle.node.pointee.parcel = parcel.take()
             lock.unlock()
             try await waitToSend(handle)
@@ -54,7 +54,7 @@ extension Channel where Element: ~Copyable {
     }
 
     @inlinable
-    func waitToSend(_ handle: ChannelPlace<Element>) async throws {
+    func waitToSend(_ handle: ChannelQueueEntry<Element>) async throws {
         let wake = await suspendCancellably {
             self.lock.lock()
             let waiter = self.state.withdrawSender(handle.node)
@@ -78,7 +78,7 @@ extension Channel where Element: ~Copyable {
     /// Retries the send under the lock, and parks the task if the channel is still full. Cancellation sets its flag
     /// before it runs the handler, so either this sees the flag or the handler finds the node.
     @inlinable
-    func parkSender(_ handle: ChannelPlace<Element>, _ continuation: UnsafeContinuation<ChannelWake, Never>) {
+    func parkSender(_ handle: ChannelQueueEntry<Element>, _ continuation: UnsafeContinuation<ChannelWake, Never>) {
         let node = handle.node
         lock.lock()
         if Task.isCancelled {

@@ -81,7 +81,7 @@ public final class Channel<Element: ~Copyable>: @unchecked Sendable {
 /// A reference to a node that a cancellation handler can capture.
 // Safe: the node is accessed only under the channel's lock, and before the operation that owns it has ended.
 @usableFromInline
-struct ChannelPlace<Element: ~Copyable>: @unchecked Sendable {
+struct ChannelQueueEntry<Element: ~Copyable>: @unchecked Sendable {
     @usableFromInline let node: ChannelNode<Element, ChannelWaiter>.Reference
 
     @inlinable

@@ -1,8 +1,8 @@
 /// Estimates a thread's queueing delay from its progress between two polls of the watcher.
-struct ExecutorPulse {
+struct ExecutorProgress {
     /// Jobs that would wait longer than this are stolen. It is a few times the cost of moving a task to another thread;
     /// communicating tasks wait less, and so stay together.
-    static let patience = Duration.microseconds(20)
+    static let maxQueueDelay = Duration.microseconds(20)
 
     private var jobsDone: UInt64 = 0
 
@@ -11,10 +11,10 @@ struct ExecutorPulse {
     ///   - jobsDone: the total number of jobs that it has run.
     ///   - elapsed: the time since the last poll.
     /// - Returns: whether to steal some of its jobs.
-    mutating func look(waiting: Int, jobsDone: UInt64, elapsed: Duration) -> Bool {
+    mutating func poll(waiting: Int, jobsDone: UInt64, elapsed: Duration) -> Bool {
         let done = jobsDone &- self.jobsDone
         self.jobsDone = jobsDone
         guard waiting > 0 else { return false }
-        return done == 0 || elapsed * waiting > Self.patience * Int(clamping: done)
+        return done == 0 || elapsed * waiting > Self.maxQueueDelay * Int(clamping: done)
     }
 }

@@ -5,7 +5,7 @@ import Synchronization
 // Safe: `makesWork`, `jobCount`, `progress` and `keptAlive` belong to the worker's own thread.
 final class ExecutorWorker: @unchecked Sendable {
     /// A worker checks the shared queue once in this many jobs, even while its own is not empty.
-    private static let turnsPerForeignLook = 64
+    private static let jobsPerForeignPoll = 64
     /// The watcher's polling interval, which doubles while there is nothing to steal.
     private static let shortestNapNanoseconds = 50_000
     private static let longestNapNanoseconds = 1_000_000
@@ -19,14 +19,14 @@ final class ExecutorWorker: @unchecked Sendable {
     private let jobsDone = Atomic<UInt64>(0)
     /// Whether the worker has enqueued a job since it was last idle.
     private var makesWork = false
-    private var turns = 0
-    private var pulses: [ExecutorPulse]
+    private var jobCount = 0
+    private var progress: [ExecutorProgress]
 
     init(_ executor: ChannelExecutor, index: Int, of count: Int) {
         self.executor = executor
         keptAlive = executor
         self.index = index
-        pulses = Array(repeating: ExecutorPulse(), count: count)
+        progress = Array(repeating: ExecutorProgress(), count: count)
     }
 
     /// Queues a job. Must be called on the worker's own thread.
@@ -59,8 +59,8 @@ final class ExecutorWorker: @unchecked Sendable {
     }
 
     private func next() -> UnownedJob? {
-        turns &+= 1
-        if turns % Self.turnsPerForeignLook == 0, let job = executor.foreign.popFirst() { return job }
+        jobCount &+= 1
+        if jobCount % Self.jobsPerForeignPoll == 0, let job = executor.foreign.popFirst() { return job }
         return queue.popFirst() ?? executor.foreign.popFirst()
     }
 
@@ -68,7 +68,7 @@ final class ExecutorWorker: @unchecked Sendable {
     private func rest() {
         var role = executor.rest(index)
         var interval = Self.shortestNapNanoseconds
-        var lastPoll = lookAround()
+        var lastPoll = recordBaseline()
         while role != .working {
             // A thread that enqueues a job after this check sees that this one is idle, and wakes it.
             if executor.hasForeignWork { return executor.work(index) }
@@ -76,7 +76,7 @@ final class ExecutorWorker: @unchecked Sendable {
                 parker.park()
                 role = executor.role(index)
                 interval = Self.shortestNapNanoseconds
-                lastPoll = lookAround()
+                lastPoll = recordBaseline()
                 continue
             }
             if parker.park(nanoseconds: interval) {
@@ -84,7 +84,7 @@ final class ExecutorWorker: @unchecked Sendable {
                 continue
             }
             let now = ContinuousClock.now
-            if takeOver(now - lastPoll) { return executor.work(index) }
+            if steal(now - lastPoll) { return executor.work(index) }
             lastPoll = now
             interval = min(interval * 2, Self.longestNapNanoseconds)
             role = executor.keepWatch(index)
@@ -92,13 +92,13 @@ final class ExecutorWorker: @unchecked Sendable {
     }
 
     /// Records the progress of the other workers, as the baseline for the next poll.
-    private func lookAround() -> ContinuousClock.Instant {
+    private func recordBaseline() -> ContinuousClock.Instant {
         for other in executor.workers where other !== self { _ = isLate(other, .zero) }
         return .now
     }
 
     /// Steals half the jobs of one worker whose queue is too slow. Returns whether it stole any.
-    private func takeOver(_ elapsed: Duration) -> Bool {
+    private func steal(_ elapsed: Duration) -> Bool {
         var tookOver = false
         for other in executor.workers where other !== self && isLate(other, elapsed) {
             guard !tookOver else { continue }
@@ -111,7 +111,7 @@ final class ExecutorWorker: @unchecked Sendable {
     }
 
     private func isLate(_ other: ExecutorWorker, _ elapsed: Duration) -> Bool {
-        pulses[other.index].look(
+        progress[other.index].poll(
             waiting: other.queue.count, jobsDone: other.jobsDone.load(ordering: .relaxed), elapsed: elapsed)
     }
 }

@@ -4,7 +4,7 @@ public import ApusPrimitives
 public struct SelectReceive<Element: ~Copyable, Output>: SelectCases, ~Copyable {
     @usableFromInline let channel: Channel<Element>?
     @usableFromInline let handler: SelectHandler<Element?, Output>
-    @usableFromInline var place: ChannelPlace<Element>?
+    @usableFromInline var queueEntry: ChannelQueueEntry<Element>?
     @usableFromInline var parcel: ChannelParcel<Element>?
     @usableFromInline var cause: (any Error)?
 
@@ -64,12 +64,12 @@ public struct SelectReceive<Element: ~Copyable, Output>: SelectCases, ~Copyable 
         guard let channel else { return }
         let node = channel.state.reserve()
         channel.state.parkReceiver(node, .select(.passUnretained(ticket), first))
-        place = ChannelPlace(node)
+        queueEntry = ChannelQueueEntry(node)
     }
 
     @inlinable
     public mutating func leave(_ won: Int, _ ticket: SelectTicket) {
-        guard let channel, let node = place?.node else { return }
+        guard let channel, let node = queueEntry?.node else { return }
         channel.lock.lock()
         _ = channel.state.withdrawReceiver(node)
         parcel = channel.state.release(node)

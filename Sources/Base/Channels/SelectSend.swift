@@ -4,7 +4,7 @@ public import ApusPrimitives
 public struct SelectSend<Element: ~Copyable, Output>: SelectCases, ~Copyable {
     @usableFromInline let channel: Channel<Element>?
     @usableFromInline let handler: SelectHandler<Void, Output>
-    @usableFromInline var place: ChannelPlace<Element>?
+    @usableFromInline var queueEntry: ChannelQueueEntry<Element>?
     @usableFromInline var parcel: ChannelParcel<Element>?
     @usableFromInline var closed: ChannelClosed?
 
@@ -69,12 +69,12 @@ public struct SelectSend<Element: ~Copyable, Output>: SelectCases, ~Copyable {
         let node = channel.state.reserve()
         node.pointee.parcel = parcel.take()
         channel.state.parkSender(node, .select(.passUnretained(ticket), first))
-        place = ChannelPlace(node)
+        queueEntry = ChannelQueueEntry(node)
     }
 
     @inlinable
     public mutating func leave(_ won: Int, _ ticket: SelectTicket) {
-        guard let channel, let node = place?.node else { return }
+        guard let channel, let node = queueEntry?.node else { return }
         channel.lock.lock()
         _ = channel.state.withdrawSender(node)
         parcel = channel.state.release(node)

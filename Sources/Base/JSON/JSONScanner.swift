@@ -115,7 +115,7 @@ public struct JSONScanner {
     }
 
     private mutating func begin(isObject: Bool) throws(Malformed) {
-        guard open.count < depthLimit else { throw refused("nested deeper than \(depthLimit) levels") }
+        guard open.count < depthLimit else { throw invalid("nested deeper than \(depthLimit) levels") }
         open.append(Open(isObject: isObject, token: tokens.count))
         tokens.append(JSONToken(start: position, end: 0, next: 0))
         position += 1
@@ -134,7 +134,7 @@ public struct JSONScanner {
         try checkMarks(from: start, isEscaped: isEscaped, limit: CombiningMarks.maxRun)
         guard !hasMember(name) else {
             position = start
-            throw refused("duplicate member name \"\(String(decoding: content(name).utf8.prefix(64), as: UTF8.self))\"")
+            throw invalid("duplicate member name \"\(String(decoding: content(name).utf8.prefix(64), as: UTF8.self))\"")
         }
         tokens.append(name)
         skipSpace()
@@ -194,7 +194,7 @@ public struct JSONScanner {
             : CombiningMarks.exceed(limit, in: UnsafeRawBufferPointer(string))
         guard isExceeded else { return }
         position = start
-        var error = refused("a string has \(CombiningMarks.excess(over: limit))")
+        var error = invalid("a string has \(CombiningMarks.excess(over: limit))")
         error.hasTooManyMarks = true
         throw error
     }
@@ -258,7 +258,7 @@ public struct JSONScanner {
         }
     }
 
-    private func refused(_ reason: String) -> Malformed {
+    private func invalid(_ reason: String) -> Malformed {
         var error = malformed(reason)
         error.isGrammatical = true
         return error

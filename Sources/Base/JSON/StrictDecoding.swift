@@ -27,7 +27,7 @@ private struct StrictDecoder: Decoder {
         if type is any LeafType.Type { return try base.singleValueContainer().decode(type) }
         let asked = AskedKeys()
         let value = try Value(from: StrictDecoder(base: base, asked: asked))
-        try asked.refuseOthers(in: base)
+        try asked.rejectUnknownKeys(in: base)
         return value
     }
 
@@ -50,7 +50,7 @@ private final class AskedKeys {
     var isObject = false
     var names: Set<String> = []
 
-    func refuseOthers(in decoder: any Decoder) throws {
+    func rejectUnknownKeys(in decoder: any Decoder) throws {
         guard isObject, decoder.userInfo[.ignoresUnknownMembers] == nil else { return }
         let present = try decoder.container(keyedBy: PathKey.self).allKeys
         let unknown = present.filter { !names.contains($0.stringValue) }.sorted { $0.stringValue < $1.stringValue }

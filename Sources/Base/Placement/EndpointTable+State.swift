@@ -25,7 +25,7 @@ extension EndpointTable {
     }
 
     /// Returns the rejection of the breaker that will admit a call soonest, when only breakers block the call.
-    func refusal(besides tried: [ID], at now: MonotonicTime) -> ResilienceError? {
+    func rejection(besides tried: [ID], at now: MonotonicTime) -> ResilienceError? {
         var first: ResilienceError?
         for entry in entries where entry.endpoint.weight > 0 && entry.endpoint.isReady && !tried.contains(entry.id) {
             guard var breaker = entry.breaker else { continue }

@@ -25,7 +25,7 @@ public struct EndpointTable: Sendable {
     }
 
     /// Identifies an endpoint across updates.
-    private struct Place: Hashable {
+    private struct EndpointKey: Hashable {
         let id: String
         let address: String
 
@@ -52,10 +52,10 @@ public struct EndpointTable: Sendable {
 
     /// Replaces the list of endpoints. Those that remain keep their state.
     public mutating func update(_ endpoints: [Endpoint]) {
-        var known: [Place: Entry] = [:]
-        for entry in entries { known[Place(entry.endpoint)] = entry }
+        var known: [EndpointKey: Entry] = [:]
+        for entry in entries { known[EndpointKey(entry.endpoint)] = entry }
         entries = endpoints.map { endpoint in
-            var entry = known.removeValue(forKey: Place(endpoint)) ?? newEntry(endpoint)
+            var entry = known.removeValue(forKey: EndpointKey(endpoint)) ?? newEntry(endpoint)
             entry.endpoint = endpoint
             entry.isNear = configuration.zone.map { $0.zone == endpoint.zone } ?? false
             return entry
@@ -96,7 +96,7 @@ public struct EndpointTable: Sendable {
     ) throws(ResilienceError) -> Lease? {
         let position = choice.position(in: entries, detector, for: key, besides: tried, preferring: preferred, at: now)
         if let position { return try begin(position, at: now) }
-        if let error = refusal(besides: tried, at: now) { throw error }
+        if let error = rejection(besides: tried, at: now) { throw error }
         return nil
     }
 

@@ -30,7 +30,7 @@ public struct ShortLock: ~Copyable, Sendable {
         taken.store(false, ordering: .releasing)
     }
 
-    private static let looks = 64
+    private static let maxSpins = 64
     private static let yields = 16
     private static let longestSleepMicroseconds: UInt32 = 1_000
 
@@ -38,7 +38,7 @@ public struct ShortLock: ~Copyable, Sendable {
     func wait() {
         var round = 0
         while true {
-            for _ in 0..<Self.looks where !taken.load(ordering: .relaxed) {
+            for _ in 0..<Self.maxSpins where !taken.load(ordering: .relaxed) {
                 if !taken.exchange(true, ordering: .acquiring) { return }
             }
             round += 1

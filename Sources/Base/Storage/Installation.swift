@@ -31,7 +31,7 @@ package struct Installation: Sendable {
     ///   - advice: how to restore a part, as an imperative without a period: "restore it from a backup".
     ///   - wayOut: applies to the parts that this value records.
     package init(directory: String, advice: String, wayOut: WayOut = .withoutPart, disk: Disk = .posix) {
-        folder = DiskFolder(path: directory, disk: disk)
+        self.folder = DiskFolder(path: directory, disk: disk)
         self.advice = advice
         self.wayOut = wayOut
     }

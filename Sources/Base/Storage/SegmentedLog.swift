@@ -25,7 +25,7 @@ package final class SegmentedLog {
     private static let readBytes = 128 * 1024
 
     private let installation: Installation
-    private let folder: DiskFolder
+    private let directory: DiskFolder
     private let prefix: String
     private let disk: Disk
     private var file: DiskFile
@@ -43,19 +43,19 @@ package final class SegmentedLog {
     /// - Throws: `DiskError`, `Damage`.
     package init(in path: String, prefix: String, disk: Disk, checkpoint: [UInt8], replay: Visitor) throws {
         installation = Installation(directory: path, advice: "restore the directory from a backup", disk: disk)
-        (folder, self.prefix, self.disk) = (installation.folder, prefix, disk)
-        let last = try folder.numbers(prefix).last
+        (directory, self.prefix, self.disk) = (installation.folder, prefix, disk)
+        let last = try directory.numbers(prefix).last
         let name = DiskFolder.name(prefix, last ?? 0)
         if last == nil {
-            try Self.draft(DiskFrame.encodeHead(checkpoint), in: folder, disk: disk)
-            try folder.move(Self.draftName, to: name)
+            try Self.draft(DiskFrame.encodeHead(checkpoint), in: directory, disk: disk)
+            try directory.move(Self.draftName, to: name)
         }
         end = Position(segment: Int(clamping: last ?? 0))
-        file = try DiskFile(folder.file(name), .readWrite, disk: disk)
+        file = try DiskFile(directory.file(name), .readWrite, disk: disk)
         try recover(replay)
         // A killed process may have left the file and the directory unsynced.
         try sync()
-        try folder.sync()
+        try directory.sync()
     }
 
     /// Returns the segments of all logs whose names begin with `prefix`.
@@ -63,7 +63,7 @@ package final class SegmentedLog {
         try folder.names().filter { $0.hasPrefix(prefix) && $0.suffix(16).allSatisfy(\.isHexDigit) }.map { .log($0) }
     }
 
-    package func has(segment: Int) -> Bool { folder.has(name(segment)) }
+    package func has(segment: Int) -> Bool { directory.has(name(segment)) }
 
     package var bytesSinceCheckpoint: Int { end.byte - checkpointBytes }
     package var isSynced: Bool { syncedBytes == end.byte }
@@ -94,21 +94,21 @@ package final class SegmentedLog {
     /// Begins the next segment, with `spare` bytes reserved. After an error that `isFull`, the old one stays in use.
     package func roll(checkpoint: [UInt8], spare: Int) throws(DiskError) {
         let frame = DiskFrame.encodeHead(checkpoint)
-        try Self.draft(frame + [UInt8](repeating: 0, count: spare), in: folder, disk: disk)
+        try Self.draft(frame + [UInt8](repeating: 0, count: spare), in: directory, disk: disk)
         try file.truncate(to: end.byte)
         reservedBytes = end.byte
         try file.sync()
-        try folder.move(Self.draftName, to: name(end.segment + 1))
-        try folder.sync()
+        try directory.move(Self.draftName, to: name(end.segment + 1))
+        try directory.sync()
         end = Position(segment: end.segment + 1, byte: frame.count)
-        file = try DiskFile(folder.file(name(end.segment)), .readWrite, disk: disk)
+        file = try DiskFile(directory.file(name(end.segment)), .readWrite, disk: disk)
         (syncedBytes, checkpointBytes, reservedBytes) = (frame.count, frame.count, frame.count + spare)
         try installation.add([.log(name(end.segment))])
     }
 
     /// Removes the segments that are not the last and no longer needed.
     package func removeSegments(where isObsolete: (Int) -> Bool) throws(DiskError) {
-        let older = try folder.numbers(prefix).map(Int.init(clamping:)).filter { $0 < end.segment }
+        let older = try directory.numbers(prefix).map(Int.init(clamping:)).filter { $0 < end.segment }
         try installation.remove(older.filter(isObsolete).map(name))
     }
 
@@ -120,7 +120,7 @@ package final class SegmentedLog {
         guard start != end else { return end }
         let isLast = start.segment == end.segment
         guard isLast || has(segment: start.segment) else { throw damage(at: start, "the file is missing") }
-        let source = isLast ? file : try DiskFile(folder.file(name(start.segment)), .read)
+        let source = isLast ? file : try DiskFile(directory.file(name(start.segment)), .read)
         let left = try (isLast ? end.byte : source.size()) - start.byte
         guard left != 0 else { return Position(segment: start.segment + 1) }
         let wanted = alone ? DiskFrame.headerBytes : Self.readBytes
@@ -134,7 +134,7 @@ package final class SegmentedLog {
     }
 
     package func damage(at position: Position, _ reason: String = "wrong checksum") -> Damage {
-        Damage(description: "\(folder.file(name(position.segment))) is damaged at byte \(position.byte): \(reason)")
+        Damage(description: "\(directory.file(name(position.segment))) is damaged at byte \(position.byte): \(reason)")
     }
 
     private func visitFrames(_ bytes: [UInt8], from start: Position, _ visit: Visitor) throws -> Position {

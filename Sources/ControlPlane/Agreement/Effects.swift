@@ -60,7 +60,7 @@ struct Poll: Sendable {
     var hasTimedOut: Bool { age >= Timing.timeout }
 
     /// Returns false for a duplicate response, or one from a node that was not asked.
-    @discardableResult mutating func answered(by peer: Peer) -> Bool {
+    @discardableResult mutating func recordResponse(by peer: Peer) -> Bool {
         guard let place = silent.firstIndex(of: peer) else { return false }
         silent.remove(at: place)
         answers += 1

@@ -16,7 +16,7 @@ public struct Member: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Member addresses and removed IDs, as stored in the context of a membership change and at the start of a snapshot.
-struct MemberBook: Hashable, Sendable {
+struct MemberTable: Hashable, Sendable {
     /// The number of most recently removed members to remember.
     static let maximumRemoved = 10_000
 
@@ -39,7 +39,7 @@ struct MemberBook: Hashable, Sendable {
 
     /// Merges the addresses of `other`, which take precedence. Returns whether anything changed.
     @discardableResult
-    mutating func learn(_ other: MemberBook) -> Bool {
+    mutating func learn(_ other: MemberTable) -> Bool {
         let before = members
         members.merge(other.members) { _, new in new }
         return members != before

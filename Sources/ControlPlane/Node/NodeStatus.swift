@@ -28,7 +28,7 @@ public struct NodeStatus: Sendable {
         raft = driver.raft.status
         members = driver.raft.configuration.members.map { driver.known[$0] ?? Member($0) }
         isLearner = raft.configuration.learners.contains(driver.id)
-        removed = driver.book.removed
+        removed = driver.memberTable.removed
         leader = driver.leader
         appliedIndex = driver.appliedIndex
         waiting = driver.inbox.waiting

@@ -8,7 +8,7 @@ extension ReplicatedNode {
     /// - Throws: `NodeError`; `CancellationError` when the task is cancelled: the command may still take effect.
     public func propose(_ command: some Collection<UInt8> & Sendable) async throws -> Machine.Answer {
         try check(command.count)
-        let waiter = AnswerWaiter<Machine.Answer>(command)
+        let waiter = ResultWaiter<Machine.Answer>(command)
         return try await withTaskCancellationHandler {
             try await withUnsafeThrowingContinuation { continuation in
                 waiter.then = { continuation.resume(with: $0.mapError(\.thrown)) }
@@ -32,7 +32,7 @@ extension ReplicatedNode {
         } catch {
             return then(.failure(error))
         }
-        submit(AnswerWaiter(command, then: then))
+        submit(ResultWaiter(command, then: then))
     }
 
     private func check(_ commandBytes: Int) throws(NodeError) {
@@ -60,7 +60,7 @@ extension ReplicatedNode {
     public func read<Value: Sendable>(
         _ mode: ReadMode = .quorum, _ body: @escaping @Sendable (Machine) -> Value
     ) async throws -> Value {
-        try await see(mode, body)
+        try await submitRead(mode, body)
     }
 
     /// Reads the state linearizably, without a task. Concurrent reads share one round.
@@ -81,7 +81,7 @@ extension ReplicatedNode {
         submit(MachineReader(mode: .quorum, isConfirmation: true, then: body))
     }
 
-    private func see<Value: Sendable>(
+    private func submitRead<Value: Sendable>(
         _ mode: ReadMode?, _ body: @escaping @Sendable (Machine) -> Value
     ) async throws -> Value {
         let waiter = MachineReader<Machine>(mode: mode)
@@ -107,7 +107,7 @@ extension ReplicatedNode {
     ///
     /// - Throws: `NodeError`: `.overloaded`, `.stopped` or the error that stopped the node; `CancellationError`.
     public func readLocally<Value: Sendable>(_ body: @escaping @Sendable (Machine) -> Value) async throws -> Value {
-        try await see(nil, body)
+        try await submitRead(nil, body)
     }
 
     /// Like `read(_:then:)`, but with the state of this node, which may be stale by any amount.
@@ -126,7 +126,7 @@ extension ReplicatedNode {
     public func askLeader(_ request: [UInt8], then: @escaping @Sendable (Result<[UInt8], NodeError>) -> Void) {
         do throws(NodeError) {
             try check(request.count)
-            try inbox.add(AskWaiter(.application, request, then: then))
+            try inbox.add(LeaderRequestWaiter(.application, request, then: then))
         } catch {
             then(.failure(error))
         }
@@ -141,7 +141,7 @@ extension ReplicatedNode {
 
     private func askLeader(_ kind: PeerCall.Kind, _ request: [UInt8]) async throws -> [UInt8] {
         try check(request.count)
-        let waiter = AskWaiter(kind, request)
+        let waiter = LeaderRequestWaiter(kind, request)
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
                 waiter.then = { continuation.resume(with: $0.mapError(\.thrown)) }
@@ -173,7 +173,7 @@ extension ReplicatedNode {
             var request = ByteWriter()
             request.write(target.rawValue)
             _ = try await askLeader(.transfer, request.bytes)
-        } else if let error = try await ask({ $0.transferLeadership(to: target) }) {
+        } else if let error = try await withDriver({ $0.transferLeadership(to: target) }) {
             throw error
         }
         let end = ContinuousClock.now + tick * ticks
@@ -201,22 +201,22 @@ extension ReplicatedNode {
 
     /// Takes a snapshot now, whatever the size of the log; returns once it is stored.
     public func takeSnapshot() async throws {
-        try await ask { (driver: Driver, answer: @escaping @Sendable (Result<Void, NodeError>) -> Void) in
+        try await withDriver { (driver: Driver, answer: @escaping @Sendable (Result<Void, NodeError>) -> Void) in
             driver.takeSnapshot { error in answer(error.map { .failure($0) } ?? .success(())) }
         }
     }
 
     /// The status of the node.
     public var status: NodeStatus {
-        get async throws { try await ask { NodeStatus($0) } }
+        get async throws { try await withDriver { NodeStatus($0) } }
     }
 
     /// Runs `body` with the driver on the event loop.
-    private func ask<Value: Sendable>(_ body: @escaping @Sendable (Driver) -> Value) async throws -> Value {
-        try await ask { driver, answer in answer(.success(body(driver))) }
+    private func withDriver<Value: Sendable>(_ body: @escaping @Sendable (Driver) -> Value) async throws -> Value {
+        try await withDriver { driver, answer in answer(.success(body(driver))) }
     }
 
-    private func ask<Value: Sendable>(
+    private func withDriver<Value: Sendable>(
         _ body: @escaping @Sendable (Driver, @escaping @Sendable (Result<Value, NodeError>) -> Void) -> Void
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Value, any Error>) in

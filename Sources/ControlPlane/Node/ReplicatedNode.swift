@@ -109,10 +109,10 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
 
     private func start() async throws -> NIOLoopBound<Driver> {
         var state = storage.recovered
-        var known = MemberBook()
+        var known = MemberTable()
         switch beginning {
         case .founding(let members):
-            known = MemberBook(members)
+            known = MemberTable(members)
             if state.snapshot == nil {
                 let founders = Configuration(voters: members.map(\.id))
                 guard founders.voters.contains(id) else {
@@ -120,7 +120,7 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
                 }
                 state.snapshot = PersistentState.bootstrap(founders).snapshot
             }
-        case .joining(let members): known = MemberBook(members)
+        case .joining(let members): known = MemberTable(members)
         }
         let host = TypedMachine(machine, observer: observer)
         var image = NodeImage(book: known)
@@ -129,14 +129,14 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
             let restored: any StateMachine
             (image, restored) = try await NIOThreadPool.singleton.runIfActive { try read() }
             host.install(restored)
-            known.learn(image.book)
-            if image.book.removed.contains(id) {
+            known.learn(image.memberTable)
+            if image.memberTable.removed.contains(id) {
                 throw NodeError(.removed, "node \(id) was removed from its cluster")
             }
         }
         // The entries after the snapshot may have newer addresses.
         for entry in state.entries {
-            if case .configuration(_, let context) = entry.payload, let book = MemberBook(decoding: context) {
+            if case .configuration(_, let context) = entry.payload, let book = MemberTable(decoding: context) {
                 known.learn(book)
             }
         }
@@ -166,7 +166,7 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
     private struct Recovered: Sendable {
         let state: PersistentState
         let image: NodeImage
-        let known: MemberBook
+        let known: MemberTable
     }
 
     private func makeDriver(_ host: TypedMachine<Machine>, _ recovered: Recovered) -> NIOLoopBound<Driver> {
@@ -178,7 +178,7 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
         let parts = Driver.Parts(
             id: id, settings: settings, eventLoop: eventLoop, inbox: inbox, storage: storage, transport: transport,
             machine: host, metrics: NodeMetrics(id), logger: logger, failed: { ended.send($0) },
-            book: recovered.image.book, known: recovered.known,
+            memberTable: recovered.image.memberTable, known: recovered.known,
             appliedMembers: recovered.state.snapshot?.configuration.members ?? [], sessions: recovered.image.sessions)
         let driver = Driver(parts, raft: raft, random: random) { standing in
             shared.withLock { $0.standing = standing }

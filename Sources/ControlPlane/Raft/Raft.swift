@@ -46,7 +46,7 @@ public struct Raft: Sendable {
     /// The log matches the current leader's through this index.
     var matchedIndex = LogIndex.zero
     var acknowledgedIndex = LogIndex.zero
-    var isAnswerOwed = false
+    var isResponseOwed = false
     /// Whether a write completed since the last acknowledgement to the leader.
     var hasPersisted = false
     var incoming: IncomingSnapshot?
@@ -67,7 +67,7 @@ public struct Raft: Sendable {
     // Output for the next `Ready`.
     var messages: [Message] = []
     var readyReads: [Ready.Read] = []
-    var refusedReads: [ReadID] = []
+    var rejectedReads: [ReadID] = []
     var chunkRequests: [Ready.ChunkRequest] = []
     var needsSnapshot = false
     var lastStanding: Standing
@@ -82,7 +82,7 @@ public struct Raft: Sendable {
         random: SeededRandom
     ) {
         self.id = id
-        self.options = options.sane
+        self.options = options.normalized
         self.random = random
         term = state.hardState.term
         votedFor = state.hardState.votedFor

@@ -41,7 +41,7 @@ public struct RaftOptions: Hashable, Sendable {
     public init() {}
 
     /// A copy with the values clamped to their valid ranges.
-    var sane: RaftOptions {
+    var normalized: RaftOptions {
         var clamped = self
         clamped.electionTicks = min(max(2, electionTicks), 1 << 20)
         clamped.heartbeatTicks = min(max(1, heartbeatTicks), clamped.electionTicks - 1)

@@ -66,19 +66,19 @@ extension ConfigAccess {
     /// Promotes the canary release to all readers.
     @discardableResult
     public func promoteGray(_ path: ConfigPath, _ write: ConfigWrite = ConfigWrite()) async throws -> Int {
-        try await edit(path, .promote, needing: [.publish], write) { try $0.publish(grayDocument(of: $0.release)) }
+        try await edit(path, .promote, needing: [.publish], write) { try $0.publish(canaryDocument(of: $0.release)) }
     }
 
     /// Aborts the canary release.
     @discardableResult
     public func abortGray(_ path: ConfigPath, _ write: ConfigWrite = ConfigWrite()) async throws -> Int {
         try await edit(path, .abort, needing: [.publish], write) { edit in
-            _ = try grayDocument(of: edit.release)
+            _ = try canaryDocument(of: edit.release)
             return try edit.publish(edit.release.document)
         }
     }
 
-    private func grayDocument(of release: ConfigRelease) throws -> ConfigDocument {
+    private func canaryDocument(of release: ConfigRelease) throws -> ConfigDocument {
         guard let gray = release.gray else { throw ConfigRefusal(.notFound, "\(release.path) has no canary release") }
         return gray.document
     }

@@ -47,12 +47,13 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
         func rule(_ key: String) -> Rule? { exact[key] ?? patterns.first { Wildcard.matches($0.key, key) }?.rule }
         for located in items where !located.item.isCondition {
             let item = located.item
-            let problem = item.key.hasPrefix(HostKey.prefix) ? hostFlaw(of: item) : schema?.flaw(of: item, rule: rule)
+            let problem =
+                item.key.hasPrefix(HostKey.prefix) ? hostViolation(of: item) : schema?.violation(of: item, rule: rule)
             if let problem { throw .invalid(problem, line: located.lines.lowerBound, key: item.key) }
         }
     }
 
-    private static func hostFlaw(of item: ConfigItem) -> String? {
+    private static func hostViolation(of item: ConfigItem) -> String? {
         guard let key = HostKey(key: item.key) else {
             return "a host has no such setting; it has \(HostKey.allCases.map(\.rawValue).joined(separator: ", "))"
         }
@@ -66,7 +67,7 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
 
     private static func isPattern(_ key: String) -> Bool { key.contains { $0 == "*" || $0 == "?" } }
 
-    private func flaw(of item: ConfigItem, rule: (String) -> Rule?) -> String? {
+    private func violation(of item: ConfigItem, rule: (String) -> Rule?) -> String? {
         if let rule = rule(item.key) { return rule.allows(item.value) ? nil : "must be \(rule.wanted)" }
         guard item.key.hasSuffix("]"), let bracket = item.key.unicodeScalars.lastIndex(of: "["),
             let rule = rule(String(item.key[..<bracket]))

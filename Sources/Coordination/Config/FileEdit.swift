@@ -8,7 +8,7 @@ import Foundation
 struct FileEdit {
     /// Three documents must fit in one request to the store: the file, its canary release and the copy for the history.
     private static let maximumStoredBytes = 480 * 1024
-    private static let maximumGrayNames = 200
+    private static let maxCanaryNames = 200
 
     var transaction: ConfigTransaction
     var release: ConfigRelease
@@ -134,8 +134,8 @@ struct FileEdit {
         guard rule != GrayRule(), (0...100).contains(rule.percent) else {
             throw .invalid("a canary release needs tags, instances, or a share from 1 to 100 percent")
         }
-        guard rule.tags.count + rule.instances.count <= maximumGrayNames else {
-            throw .invalid("a canary release names at most \(maximumGrayNames) tags and instances")
+        guard rule.tags.count + rule.instances.count <= maxCanaryNames else {
+            throw .invalid("a canary release names at most \(maxCanaryNames) tags and instances")
         }
         for name in rule.tags.union(rule.instances) { try ConfigAccess.check(name, as: "tag or instance") }
     }

@@ -51,7 +51,8 @@ public final class EmbeddedStore: CoordinationStore, Service {
         let committer: DurableCommitter
         do {
             committer = try DurableCommitter(
-                folder: LogFolder(path: directory, disk: disk), limits: limits, time: time, logger: logger, disk: disk)
+                folder: LogDirectory(path: directory, disk: disk), limits: limits, time: time, logger: logger,
+                disk: disk)
         } catch let error as DiskError {
             throw CoordinationError(.failed, "cannot use the directory \(directory)", cause: error)
         }

@@ -2,7 +2,7 @@ import ApusKV
 import ApusPrimitives
 
 /// The pure state of a `ServiceRegistry`: the desired registrations, and which of them the store has confirmed.
-struct RegistrationBook: Sendable {
+struct RegistrationTable: Sendable {
     enum Step: Equatable, Sendable {
         /// With `overwrites`, writes even if another process is registered under the key.
         case put(Bytes, Bytes, overwrites: Bool)
@@ -20,7 +20,7 @@ struct RegistrationBook: Sendable {
         /// To be deleted if it is under our lease. Is removed after the deletion, or becomes `wanted`.
         case unwanted
         /// Permanently rejected by the store. Is removed once the error is reported, or becomes `wanted`.
-        case refused(CoordinationError)
+        case rejected(CoordinationError)
     }
 
     var lease: LeaseID?
@@ -31,16 +31,16 @@ struct RegistrationBook: Sendable {
     }
 
     /// Records that the store permanently rejected `value`, unless a newer value has replaced it.
-    mutating func refuse(_ key: Bytes, _ value: Bytes, because error: CoordinationError) {
+    mutating func reject(_ key: Bytes, _ value: Bytes, because error: CoordinationError) {
         switch entries[key] {
-        case .wanted(value, _)?, .taken(value)?: entries[key] = .refused(error)
+        case .wanted(value, _)?, .taken(value)?: entries[key] = .rejected(error)
         default: break
         }
     }
 
     /// Returns the error with which the store rejected the key, only once.
-    mutating func takeRefusal(of key: Bytes) -> CoordinationError? {
-        guard case .refused(let error)? = entries[key] else { return nil }
+    mutating func takeRejection(of key: Bytes) -> CoordinationError? {
+        guard case .rejected(let error)? = entries[key] else { return nil }
         entries[key] = nil
         return error
     }
@@ -67,7 +67,7 @@ struct RegistrationBook: Sendable {
             switch entry {
             case .confirmed(let value, _): entries[key] = .wanted(value, overwrites: false)
             case .unwanted: entries[key] = nil
-            case .wanted, .taken, .refused: break
+            case .wanted, .taken, .rejected: break
             }
         }
     }
@@ -114,7 +114,7 @@ struct RegistrationBook: Sendable {
             case .wanted(let value, let overwrites): .put(key, value, overwrites: overwrites)
             case .taken(let value): .put(key, value, overwrites: false)
             case .unwanted: .delete(key, lease: lease)
-            case .confirmed, .refused: nil
+            case .confirmed, .rejected: nil
             }
         }
     }

@@ -20,7 +20,7 @@ public final class ServiceDirectory: Sendable, Service {
         var partitions: [String: ServicePartitions] = [:]
         var version: UInt64 = 0
         var freshness = StoreFreshness.neverSynced
-        var isAway = false
+        var isUnavailable = false
     }
 
     private let monitor: PartMonitor = PartMonitor("ServiceDirectory", mustRun: true)
@@ -129,12 +129,12 @@ public final class ServiceDirectory: Sendable, Service {
     private func receive(_ update: PrefixFollower.Update) {
         switch update {
         case .away(let error):
-            let isNews = state.withLock { state in
+            let hasChanged = state.withLock { state in
                 if state.freshness == .live { state.freshness = .lastKnown }
-                defer { state.isAway = true }
-                return !state.isAway
+                defer { state.isUnavailable = true }
+                return !state.isUnavailable
             }
-            if isNews {
+            if hasChanged {
                 logger.warning("the registry is unavailable: using the last list", metadata: ["error": "\(error)"])
             }
         case .listed(let kvs, let revision, let lostHistory):
@@ -146,7 +146,7 @@ public final class ServiceDirectory: Sendable, Service {
             change { $0.list(kvs, at: revision, missingUntil: gone) }
             state.withLock { state in
                 state.freshness = .live
-                state.isAway = false
+                state.isUnavailable = false
             }
             ready.send()
         case .changed(let events, _):

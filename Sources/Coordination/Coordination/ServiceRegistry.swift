@@ -22,7 +22,7 @@ public final class ServiceRegistry: Sendable, Service {
     private let retry: RetryPolicy
     /// Serializes the requests to the store, so that a deletion never overtakes the registration before it.
     private let conversation = Semaphore(permits: 1)
-    private let book = Locked(RegistrationBook())
+    private let table = Locked(RegistrationTable())
 
     /// - Parameter leaseTTLSeconds: how long an instance stays registered after its process died; at least 1. The lease
     ///   is renewed every third of it.
@@ -51,7 +51,7 @@ public final class ServiceRegistry: Sendable, Service {
         }
         let key = instance.key
         let value = try instance.encoded()
-        book.withLock { $0.want(key, value) }
+        table.withLock { $0.want(key, value) }
         do {
             try await conversation.withPermit { try await self.settle() }
         } catch {
@@ -59,7 +59,7 @@ public final class ServiceRegistry: Sendable, Service {
             logger.warning(
                 "not registered yet: the store is unavailable", metadata: ["instance": "\(key)", "error": "\(error)"])
         }
-        if let rejection = book.withLock({ $0.takeRefusal(of: key) }) { throw rejection }
+        if let rejection = table.withLock({ $0.takeRejection(of: key) }) { throw rejection }
     }
 
     /// Removes the registration of an instance, unless another process has taken over its ID.
@@ -68,7 +68,7 @@ public final class ServiceRegistry: Sendable, Service {
     /// the end of the process.
     public func deregister(_ instance: ServiceInstance) async throws {
         let key = instance.key
-        guard book.withLock({ $0.withdraw(key) }) else { return }
+        guard table.withLock({ $0.withdraw(key) }) else { return }
         do {
             try await conversation.withPermit { try await self.settle() }
         } catch {
@@ -80,7 +80,7 @@ public final class ServiceRegistry: Sendable, Service {
 
     /// Whether the store has confirmed this registration, under the current lease.
     public func isRegistered(_ instance: ServiceInstance) -> Bool {
-        book.withLock { $0.isConfirmed(instance.key) }
+        table.withLock { $0.isConfirmed(instance.key) }
     }
 
     /// Keeps all instances registered until graceful shutdown, which deregisters them, or cancellation, after which
@@ -117,20 +117,20 @@ public final class ServiceRegistry: Sendable, Service {
 
     /// Keeps the lease alive and checks that its keys are still there.
     private func renew() async throws {
-        guard let lease = book.withLock({ $0.lease }) else { return }
+        guard let lease = table.withLock({ $0.lease }) else { return }
         do {
             _ = try await limited { try await self.store.keepAlive(lease) }
         } catch let error as CoordinationError where error.code == .leaseNotFound {
             logger.warning("the lease was lost: registering again", metadata: ["lease": "\(lease)"])
-            book.withLock { $0.loseLease(lease) }
+            table.withLock { $0.loseLease(lease) }
             return
         }
-        let confirmed = book.withLock { $0.confirmedKeys }
+        let confirmed = table.withLock { $0.confirmedKeys }
         for start in stride(from: 0, to: confirmed.count, by: Self.keysPerCheck) {
             let keys = confirmed[start..<min(start + Self.keysPerCheck, confirmed.count)]
             let check = TxnRequest(compares: keys.map { Compare(key: $0, .lease(lease)) })
             if try await !limited({ try await self.store.txn(check) }).succeeded {
-                book.withLock { $0.doubt(Array(keys)) }
+                table.withLock { $0.doubt(Array(keys)) }
             }
         }
     }
@@ -140,24 +140,24 @@ public final class ServiceRegistry: Sendable, Service {
 
     /// Performs the pending puts and deletions. A put that the store rejects permanently does not block the others.
     private func settle() async throws {
-        for task in book.withLock({ $0.tasks }) {
+        for task in table.withLock({ $0.tasks }) {
             do {
                 switch task {
                 case .put(let key, let value, let overwrites):
                     do {
                         try await put(key, value, overwrites: overwrites)
                     } catch let error as CoordinationError where error.code == .invalidRequest {
-                        book.withLock { $0.refuse(key, value, because: error) }
+                        table.withLock { $0.reject(key, value, because: error) }
                         logger.error(
                             "the store rejected a registration",
                             metadata: ["instance": "\(key)", "error": "\(error)"])
                     }
                 case .delete(let key, let lease):
                     if let lease { try await delete(key, under: lease) }
-                    book.withLock { $0.confirmDeleted(key) }
+                    table.withLock { $0.confirmDeleted(key) }
                 }
             } catch let error as CoordinationError where error.code == .leaseNotFound {
-                book.withLock { if let lease = $0.lease { $0.loseLease(lease) } }
+                table.withLock { if let lease = $0.lease { $0.loseLease(lease) } }
                 throw error
             }
         }
@@ -180,7 +180,7 @@ public final class ServiceRegistry: Sendable, Service {
             found.lease != lease
         {
             guard found.value == value else {
-                if book.withLock({ $0.noteTaken(key) }) {
+                if table.withLock({ $0.noteTaken(key) }) {
                     logger.error(
                         "not registered: another process has this id",
                         metadata: ["instance": "\(key)", "by": "\(found.value)"])
@@ -192,18 +192,18 @@ public final class ServiceRegistry: Sendable, Service {
                 compares: [.unchanged(key, since: found.modRevision)], success: [.put(write)])
             guard try await limited({ try await self.store.txn(renewed) }).succeeded else { return }
         }
-        book.withLock { $0.confirm(key, value: value, lease: lease) }
+        table.withLock { $0.confirm(key, value: value, lease: lease) }
     }
 
     private func currentLease() async throws -> LeaseID {
-        if let lease = book.withLock({ $0.lease }) { return lease }
+        if let lease = table.withLock({ $0.lease }) { return lease }
         let grant = try await limited { try await self.store.grantLease(ttlSeconds: self.ttlSeconds) }
-        book.withLock { $0.lease = grant.id }
+        table.withLock { $0.lease = grant.id }
         return grant.id
     }
 
     private func withdrawAll() async {
-        guard let lease = book.withLock({ $0.withdrawAll() }) else { return }
+        guard let lease = table.withLock({ $0.withdrawAll() }) else { return }
         do {
             try await limited { try await self.store.revokeLease(lease) }
         } catch {

@@ -12,22 +12,22 @@ extension SharedQuota {
     private static let rounds = 4
 
     func settleForEver() async throws {
-        var isAway = false
+        var isUnavailable = false
         while true {
             do {
                 try await settle()
-                if isAway {
+                if isUnavailable {
                     logger.info("the store is available again: sharing the quota", metadata: ["quota": "\(name)"])
                 }
-                isAway = false
+                isUnavailable = false
             } catch {
                 try Task.checkCancellation()
-                if !isAway {
+                if !isUnavailable {
                     logger.warning(
                         "the quota's store is unavailable: using the last share",
                         metadata: ["quota": "\(name)", "error": "\(error)"])
                 }
-                isAway = true
+                isUnavailable = true
                 state.withLock { $0.shares.away(at: time.now()) }
             }
             // Jitter avoids conflicts with the other instances, which change the same keys.

@@ -41,7 +41,7 @@ package struct StoreContents: Sendable {
 
     /// Raises the revision of the closed store in a directory to `revision`.
     package func advanceStore(in directory: String) throws {
-        let folder = LogFolder(path: directory, disk: .posix)
+        let folder = LogDirectory(path: directory, disk: .posix)
         let lock: DiskFile = try folder.open()
         defer { lock.unlock() }
         var log: LogRecovery.Outcome = try LogRecovery(folder: folder, disk: .posix, now: .zero).run()
@@ -78,8 +78,8 @@ package struct StoreContents: Sendable {
 
     /// Returns the store key and the entry that hold the time of a setting's last change.
     private static func stamp(of key: Bytes) -> (key: Bytes, entry: String)? {
-        guard key.hasPrefix(Bytes(ConfigLayout.root)), let place = ConfigLayout.place(of: key) else { return nil }
-        return (Bytes("\(ConfigLayout.root)\(place.folder)/\(ConfigLayout.stamps)"), place.entry)
+        guard key.hasPrefix(Bytes(ConfigLayout.root)), let location = ConfigLayout.location(of: key) else { return nil }
+        return (Bytes("\(ConfigLayout.root)\(location.folder)/\(ConfigLayout.stamps)"), location.entry)
     }
 
     /// Returns the monotonic counter of a published file, a history head, a fence or an ID reservation; otherwise 0.

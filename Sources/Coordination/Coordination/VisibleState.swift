@@ -21,7 +21,6 @@ package final class VisibleState: Sendable {
 
     var watcherCount: Int { state.withLock { $0.watchers.count } }
 
-    /// - Throws: `.closed`.
     func readable() throws(CoordinationError) -> KVStore {
         try state.withLock { state throws(CoordinationError) in
             if state.isClosed { throw .closed }

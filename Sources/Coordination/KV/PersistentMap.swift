@@ -36,7 +36,6 @@ struct PersistentMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
         return (value, change.replaced)
     }
 
-    /// Removes a key, and returns its value.
     @discardableResult
     mutating func remove(_ key: Key) -> Value? {
         let removed = Self.remove(key, from: &root)

@@ -10,7 +10,7 @@ extension WatcherSet {
         /// Whether the watcher must read the store's history from `next` on.
         private(set) var isLagging: Bool
         /// Whether the watcher is in `readyQueue`.
-        var hasTurn = false
+        var isQueued = false
 
         init(request: WatchRequest, next: Revision, isLagging: Bool) {
             self.request = request

@@ -43,9 +43,9 @@ public struct WatcherSet: Sendable {
     private var freeSlots: [Int] = []
     private var index = IntervalIndex()
     /// The round-robin queue. It has each watcher with pending events once, and some that are idle or removed.
-    private var turns: Deque<WatcherID> = []
+    private var readyQueue: Deque<WatcherID> = []
     /// The number of removed watchers in `readyQueue`.
-    private var goneTurns = 0
+    private var removedInQueue = 0
     private var wantingPrevious = 0
     /// Every watcher that is not lagging has taken or buffered all events up to this revision.
     private var published: Revision
@@ -96,7 +96,7 @@ public struct WatcherSet: Sendable {
         }
         index.insert(request.range, id: id.rawValue)
         if request.previous { wantingPrevious += 1 }
-        if start <= published { giveTurn(to: id) }
+        if start <= published { enqueue(to: id) }
         return id
     }
 
@@ -106,7 +106,7 @@ public struct WatcherSet: Sendable {
         freeSlots.append(id.slot)
         index.remove(watcher.request.range, id: id.rawValue)
         if watcher.request.previous { wantingPrevious -= 1 }
-        if watcher.hasTurn { forgetTurn() }
+        if watcher.isQueued { noteRemovedInQueue() }
     }
 
     /// Returns the revision up to which a watcher has taken all its events, as in etcd's progress notifications.
@@ -142,7 +142,7 @@ extension WatcherSet {
         let (limit, limitBytes) = (backlogLimit, backlogBytes)
         for id in concerned where self[id]?.offer(event, limit: limit, limitBytes: limitBytes) == true {
             woken.append(id)
-            giveTurn(to: id)
+            enqueue(to: id)
         }
     }
 
@@ -150,14 +150,14 @@ extension WatcherSet {
     private mutating func fallBehind(at revision: Revision, waking woken: inout [WatcherID]) {
         for slot in slots.indices where slots[slot].watcher?.fallBehind(at: revision, published) == true {
             woken.append(slots[slot].id)
-            giveTurn(to: slots[slot].id)
+            enqueue(to: slots[slot].id)
         }
     }
 
-    private mutating func giveTurn(to id: WatcherID) {
-        guard self[id]?.hasTurn == false else { return }
-        self[id]?.hasTurn = true
-        turns.append(id)
+    private mutating func enqueue(to id: WatcherID) {
+        guard self[id]?.isQueued == false else { return }
+        self[id]?.isQueued = true
+        readyQueue.append(id)
     }
 
     /// The next events for a watcher.
@@ -189,12 +189,12 @@ extension WatcherSet {
     ///
     /// It is not queued again, even for new events, until it has taken all its events or `returnTurn` is called.
     public mutating func nextTurn() -> WatcherID? {
-        while let id = turns.popFirst() {
+        while let id = readyQueue.popFirst() {
             guard isThere(id) else {
-                goneTurns -= 1
+                removedInQueue -= 1
                 continue
             }
-            self[id]?.hasTurn = false
+            self[id]?.isQueued = false
             if self[id]?.hasWork == true { return id }
         }
         return nil
@@ -202,14 +202,14 @@ extension WatcherSet {
 
     /// Puts a watcher at the end of the queue if it has pending events.
     public mutating func returnTurn(_ id: WatcherID) {
-        if self[id]?.hasWork == true { giveTurn(to: id) }
+        if self[id]?.hasWork == true { enqueue(to: id) }
     }
 
     /// Counts a removed watcher in the queue, and purges such entries once they outnumber the live watchers.
-    private mutating func forgetTurn() {
-        goneTurns += 1
-        guard goneTurns > count + 64 else { return }
-        turns = turns.filter { isThere($0) }
-        goneTurns = 0
+    private mutating func noteRemovedInQueue() {
+        removedInQueue += 1
+        guard removedInQueue > count + 64 else { return }
+        readyQueue = readyQueue.filter { isThere($0) }
+        removedInQueue = 0
     }
 }

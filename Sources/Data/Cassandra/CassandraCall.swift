@@ -28,7 +28,7 @@ struct CassandraCall<Node> {
     mutating func sending() { unsure += 1 }
 
     /// Records that the node executed nothing, because a statement must be prepared first.
-    mutating func turnedAway() { unsure -= 1 }
+    mutating func recordNotExecuted() { unsure -= 1 }
 
     /// - Parameter wasSending: whether `sending` was called; false if connecting or preparing failed.
     mutating func failed(_ error: CassandraError, wasSending: Bool) {

@@ -5,7 +5,7 @@ import Synchronization
 
 extension CassandraClient {
     private typealias Call = Locked<CassandraCall<CassandraNode>>
-    private typealias Answer = (result: CQLResult, coordinator: CassandraConnection)
+    private typealias Response = (result: CQLResult, coordinator: CassandraConnection)
 
     func perform(_ statements: [CQLStatement], batch: CQLBatchKind?, options: CQLOptions) async throws -> CQLResult {
         try check(statements, options)
@@ -77,7 +77,7 @@ extension CassandraClient {
 
     private func route(
         _ statements: [CQLStatement], batch: CQLBatchKind?, options: CQLOptions, begin: (Call) -> Void
-    ) async throws -> Answer {
+    ) async throws -> Response {
         var bound: [BoundStatement] = []
         for statement in statements {
             let prepared = statement.values.isEmpty ? nil : try await prepared(statement.text)
@@ -91,7 +91,7 @@ extension CassandraClient {
         begin(call)
         // All attempts share a timestamp, or a late one could overwrite what was written after the call.
         let timestamp = options.timestamp ?? topology.clock.withLock { $0.next(at: TimeSource.continuous.now()) }
-        let run: @Sendable (Int) async throws -> Answer = { [self, bound] _ in
+        let run: @Sendable (Int) async throws -> Response = { [self, bound] _ in
             try await tryNodes(of: call) { connection in
                 let result = try await send(bound, on: connection, for: call) { bound in
                     batch.map { .batch(bound, kind: $0, options: options, timestamp: timestamp) }
@@ -160,7 +160,7 @@ extension CassandraClient {
                 if case .unprepared = response { response } else { CQLResponse.result(try response.result()) }
             }
             guard case .unprepared(let id) = response else { return try response.result() }
-            call.withLock { $0.turnedAway() }
+            call.withLock { $0.recordNotExecuted() }
             rounds += 1
             guard rounds <= statements.count + 1,
                 let text = statements.first(where: { $0.prepared?.id == id })?.statement.text

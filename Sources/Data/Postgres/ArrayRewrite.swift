@@ -43,7 +43,7 @@ struct ArrayRewrite {
 
     private static func insert(_ tokens: Tokens, _ source: String) -> (text: String, keys: [Int]?)? {
         // RETURNING cannot name the item that a row came from.
-        guard place(of: "RETURNING", in: tokens) == nil, let start = place(of: "VALUES", in: tokens),
+        guard topLevelIndex(of: "RETURNING", in: tokens) == nil, let start = topLevelIndex(of: "VALUES", in: tokens),
             let values = list(at: start + 1, in: tokens)
         else { return nil }
         let (head, tail) = (tokens[..<start], tokens[(values.endIndex + 1)...])
@@ -66,15 +66,15 @@ struct ArrayRewrite {
 
     /// `UPDATE … FROM` changes a row once, however many items match it, so the items must name different rows.
     private static func change(_ tokens: Tokens, _ source: String) -> (text: String, keys: [Int]?)? {
-        guard let start = place(of: "WHERE", in: tokens) else { return nil }
-        let end = place(of: "RETURNING", in: tokens) ?? tokens.endIndex
+        guard let start = topLevelIndex(of: "WHERE", in: tokens) else { return nil }
+        let end = topLevelIndex(of: "RETURNING", in: tokens) ?? tokens.endIndex
         guard start < end else { return nil }
         let (head, condition, returning) = (tokens[..<start], tokens[(start + 1)..<end], tokens[end...])
         let isUpdate = tokens.first?.word == "UPDATE"
         let join = isUpdate ? "FROM" : "USING"
         // With these words, an AND may not separate terms that all hold.
-        guard ["OR", "CASE", "BETWEEN"].allSatisfy({ place(of: $0, in: condition) == nil }),
-            place(of: join, in: head) == nil, !returning.contains(where: { $0.text == "*" }),
+        guard ["OR", "CASE", "BETWEEN"].allSatisfy({ topLevelIndex(of: $0, in: condition) == nil }),
+            topLevelIndex(of: join, in: head) == nil, !returning.contains(where: { $0.text == "*" }),
             let assigned = isUpdate ? assignedColumns(in: head) : []
         else { return nil }
         let keys = split(condition, at: "AND").map(Array.init).compactMap { term -> Int? in
@@ -87,7 +87,7 @@ struct ArrayRewrite {
 
     /// Returns nil for `SET (a, b) = …`.
     private static func assignedColumns(in tokens: Tokens) -> Set<String>? {
-        guard let start = place(of: "SET", in: tokens) else { return nil }
+        guard let start = topLevelIndex(of: "SET", in: tokens) else { return nil }
         let names = split(tokens[(start + 1)...], at: ",").compactMap(\.first).map(name)
         return names.contains("(") ? nil : Set(names)
     }
@@ -106,7 +106,7 @@ struct ArrayRewrite {
     }
 
     /// Returns the index of a word outside parentheses.
-    private static func place(of word: String, in tokens: Tokens) -> Int? {
+    private static func topLevelIndex(of word: String, in tokens: Tokens) -> Int? {
         var depth = 0
         return tokens.firstIndex { token in
             depth += token.nesting
@@ -117,7 +117,7 @@ struct ArrayRewrite {
     /// Returns the tokens between the parenthesis at `opening` and its match.
     private static func list(at opening: Int, in tokens: Tokens) -> Tokens? {
         guard tokens.indices.contains(opening), tokens[opening].text == "(" else { return nil }
-        return place(of: ")", in: tokens[opening...]).map { tokens[(opening + 1)..<$0] }
+        return topLevelIndex(of: ")", in: tokens[opening...]).map { tokens[(opening + 1)..<$0] }
     }
 
     private static func split(_ tokens: Tokens, at separator: String) -> [Tokens] {

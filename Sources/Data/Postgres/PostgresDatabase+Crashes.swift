@@ -8,7 +8,7 @@ extension PostgresDatabase: CrashStoring {
         .table(self) { [endings] statement in
             let ended = DispatchSemaphore(value: 0)
             let caller = PostgresJob.Caller(
-                begin: { true }, answer: { _ in ended.signal() }, isCancelled: Locked(false))
+                begin: { true }, resume: { _ in ended.signal() }, isCancelled: Locked(false))
             endings.enqueue(
                 PostgresJob(
                     work: .body { _ = try $0.run(statement) }, route: .init(lane: .open, writes: true, use: .held),

@@ -27,7 +27,7 @@ extension PostgresDatabase {
         while true {
             var events: [Event] = []
             do {
-                events = try await own.run(.init(lane: .open, isPatient: true)) { try self.events(of: channel, on: $0) }
+                events = try await own.run(.init(lane: .open, mayIdle: true)) { try self.events(of: channel, on: $0) }
             } catch let error as SQLError where error.retry == .soon && !pool.isClosed {
                 try await Task.sleep(for: .milliseconds(250))
             }

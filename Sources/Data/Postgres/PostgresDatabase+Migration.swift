@@ -12,7 +12,7 @@ extension PostgresDatabase {
         async throws -> T
     {
         let schema: String? = pool.target.settings.schema
-        return try await pool.run(.init(lane: .turn, writes: true, isPatient: true)) { session in
+        return try await pool.run(.init(lane: .turn, writes: true, mayIdle: true)) { session in
             // IF NOT EXISTS would need the right to create it, even where it exists.
             if let schema, try session.run("SELECT FROM pg_namespace WHERE nspname = \(schema)").rows.isEmpty {
                 try session.run("CREATE SCHEMA \"\(raw: schema)\"")
@@ -40,7 +40,7 @@ extension PostgresDatabase {
                 continue
             }
             // A statement that waited for the lock would hold a snapshot, for which the build waits in turn.
-            while try await !own.run(.init(lane: .open, isPatient: true), body: { try $0.buildIndexes(of: next) }) {
+            while try await !own.run(.init(lane: .open, mayIdle: true), body: { try $0.buildIndexes(of: next) }) {
                 try await Task.sleep(for: Self.lockPollInterval)
             }
             built?.insert(next.label)
@@ -53,7 +53,7 @@ extension PostgresSession {
     ///
     /// The lock differs from that of the writers, which continue meanwhile. It can be repeated after a crash at any point.
     fileprivate func buildIndexes(of migration: SQLMigration) throws -> Bool {
-        guard try run(command: "SELECT pg_try_advisory_lock(\(server.turnKey ^ 1))")[0].decode(at: 0, as: Bool.self)
+        guard try run(command: "SELECT pg_try_advisory_lock(\(server.lockKey ^ 1))")[0].decode(at: 0, as: Bool.self)
         else { return false }
         guard try !PostgresConnection.lend(self, to: { try migration.isApplied(in: $0) }) else { return true }
         // The build waits for all older transactions. On a read-only database, the preceding one would have failed.

@@ -4,7 +4,7 @@ extension PostgresDialect {
     /// A call of `lower` or `upper`.
     private struct CaseCall {
         /// The token indices from its name to its closing parenthesis.
-        let places: ClosedRange<Int>
+        let tokenRange: ClosedRange<Int>
         /// Whether its argument is made only of bound values and literals.
         let isOfValues: Bool
     }
@@ -20,18 +20,18 @@ extension PostgresDialect {
     mutating func alignCaseFunctions() {
         guard !["CREATE", "ALTER"].contains(word(at: 0)) else { return }
         for comparison in caseCallsByComparison() {
-            let column: String? = comparison.first { !$0.isOfValues }.map { Self.text(of: tokens[$0.places]) }
+            let column: String? = comparison.first { !$0.isOfValues }.map { Self.text(of: tokens[$0.tokenRange]) }
             for call in comparison where call.isOfValues {
-                let name: Int = call.places.lowerBound
+                let name: Int = call.tokenRange.lowerBound
                 if let column {
                     // The parser takes the collation from both branches, and the planner then removes the first.
                     tokens[name + 1].text = "(CASE WHEN FALSE THEN \(column) ELSE "
-                    tokens[call.places.upperBound].text = " END)"
+                    tokens[call.tokenRange.upperBound].text = " END)"
                 } else {
                     let cases: [String] = ["'\(Self.alphabet)'", "'\(Self.alphabet.uppercased())'"]
                     let pair: [String] = word(at: name) == "UPPER" ? cases : cases.reversed()
                     tokens[name].text = "translate"
-                    tokens[call.places.upperBound].text = ", \(pair.joined(separator: ", ")))"
+                    tokens[call.tokenRange.upperBound].text = ", \(pair.joined(separator: ", ")))"
                 }
             }
         }
@@ -67,7 +67,7 @@ extension PostgresDialect {
                 let end = closingParenthesis(after: index)
             {
                 let isOfValues: Bool = ((index + 2)..<end).allSatisfy(isPartOfValue)
-                comparisons[comparisons.count - 1].append(CaseCall(places: index...end, isOfValues: isOfValues))
+                comparisons[comparisons.count - 1].append(CaseCall(tokenRange: index...end, isOfValues: isOfValues))
                 index = end
             } else if name == ")" || Self.isName(tokens[index]) && !Self.comparisonWords.contains(name) {
                 if comparisons.last?.isEmpty == false { comparisons.append([]) }

@@ -50,7 +50,7 @@ extension SQLError {
     private static let whenFull = "raise max_connections or the CONNECTION LIMIT, or lower the size of the pools"
 
     /// libpq has no code for a failed connection, only its text.
-    private static let refusals: [(sign: String, code: Code, advice: String)] = [
+    private static let knownFailures: [(sign: String, code: Code, advice: String)] = [
         ("password", .cannotOpen, "check the user and password in the address, PGPASSWORD or ~/.pgpass"),
         ("too many", .unavailable, whenFull),
         ("connection slots", .unavailable, whenFull),
@@ -93,7 +93,7 @@ extension SQLError {
         for line in failure.split(separator: "\n") where !line.hasPrefix("\t") && !lines.contains(line) {
             lines.append(line)
         }
-        let known = failure.contains("translate host") ? nil : Self.refusals.first { failure.contains($0.sign) }
+        let known = failure.contains("translate host") ? nil : Self.knownFailures.first { failure.contains($0.sign) }
         var advice = known?.advice ?? "check the host and port, and that the server is running"
         if advice == Self.whenFull, let limit = target.settings.connections?.limit {
             advice += " (APUS_DATABASE_CONNECTIONS, now \(limit) for each process)"

@@ -14,7 +14,7 @@ public struct SQLRow: Sendable, Hashable {
     ///
     /// If no name matches exactly, case is ignored, because PostgreSQL turns unquoted names into lowercase and SQLite does not.
     public subscript(column: String) -> SQLValue? {
-        place(of: column).map { values[$0] }
+        columnIndex(of: column).map { values[$0] }
     }
 
     /// - Throws: `SQLError`: `noSuchColumn`, or `typeMismatch` if the value is not a `T`. NULL needs an optional.
@@ -34,13 +34,13 @@ public struct SQLRow: Sendable, Hashable {
 
     @usableFromInline
     func index(of column: String) throws(SQLError) -> Int {
-        guard let index = place(of: column) else {
+        guard let index = columnIndex(of: column) else {
             throw SQLError(.noSuchColumn, "no column \(column); there are: \(columns.joined(separator: ", "))")
         }
         return index
     }
 
-    private func place(of column: String) -> Int? {
+    private func columnIndex(of column: String) -> Int? {
         columns.firstIndex(of: column) ?? columns.firstIndex { $0.lowercased() == column.lowercased() }
     }
 

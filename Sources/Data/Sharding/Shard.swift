@@ -30,7 +30,7 @@ final class Shard: SQLDatabase {
     /// The highest pulse that the shard is known to have had.
     var pulse: Int64 { state.withLock { $0.pulse } }
 
-    func hear(_ pulse: Int64) { state.withLock { $0.pulse = max($0.pulse, pulse) } }
+    func recordPulse(_ pulse: Int64) { state.withLock { $0.pulse = max($0.pulse, pulse) } }
 
     func use<T>(_ body: (ShardSession) async throws -> T) async throws -> T {
         do {

@@ -16,7 +16,7 @@ extension ShardedDatabase {
 
     /// Returns the status of each shard.
     public func status() async -> [ShardStatus] {
-        await survey().sorted { $0.key < $1.key }.map { name, report in
+        await pollShards().sorted { $0.key < $1.key }.map { name, report in
             switch report {
             case .failure(let error): return ShardStatus(name: name, failure: error)
             case .success(let report):

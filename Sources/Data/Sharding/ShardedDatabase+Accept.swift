@@ -17,7 +17,7 @@ extension ShardedDatabase {
             try await each(shardNames.filter { $0 != name }) { try await $0.use { try await $0.report().records } }
                 .mapValues { try $0.get() }
         }
-        _ = await survey()
+        _ = await pollShards()
         let others = try await records()
         guard try await records() == others else { throw SQLError(.busy, "a move is running; stop it first") }
         let own = try await restored.use { try await $0.report() }

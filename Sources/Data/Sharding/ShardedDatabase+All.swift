@@ -23,13 +23,13 @@ extension ShardedDatabase {
     ) async throws -> ShardedResult<[T]> {
         var open = try slots.map { try Set($0.map(checked)).sorted() } ?? Array(0..<layout.slotCount)
         var (values, gaps) = ([T](), [ShardedResult<[T]>.Gap]())
-        if state.withLock({ state in open.contains { state.routes[$0] == nil } }) { await surveyIfDue() }
+        if state.withLock({ state in open.contains { state.routes[$0] == nil } }) { await pollShardsIfDue() }
         for _ in 0..<Self.maxRounds where !open.isEmpty {
             let routes = state.withLock { $0.routes }
             let asked = Dictionary(grouping: open) { routes[$0]?.shard }
             open = []
             if let slots = asked[nil] {
-                gaps.append(.init(shard: nil, slots: slots, error: Self.unheard(of: slots[0])))
+                gaps.append(.init(shard: nil, slots: slots, error: Self.unknownOwner(of: slots[0])))
             }
             let parts = await each(asked.keys.compactMap { $0 }) { shard in
                 try await shard.use { try await Self.read(asked[shard.name] ?? [], of: $0, routes, body) }

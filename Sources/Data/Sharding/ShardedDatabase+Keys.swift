@@ -4,10 +4,10 @@ import ApusResilience
 public import ApusSQL
 
 extension ShardedDatabase {
-    private enum Answer<T: Sendable>: Sendable {
+    private enum Response<T: Sendable>: Sendable {
         case served(T)
         /// This is not thrown, because an error would roll back all transactions that share the commit.
-        case refused(SlotRecord?)
+        case rejected(SlotRecord?)
     }
 
     /// Bounds the redirects and swaps of one call. Only damaged records make a chain longer than the number of shards.
@@ -26,9 +26,9 @@ extension ShardedDatabase {
         let key = try layout.key(key)
         let slot: Int = layout.slot(of: key)
         return try await serving(slot) { session, epoch in
-            try await session.database.transaction { connection -> Answer<T> in
+            try await session.database.transaction { connection -> Response<T> in
                 let found = try session.record(of: slot, .sharedIfWritable, connection)
-                guard let record = found, record.takesWrites, record.epoch >= epoch else { return .refused(found) }
+                guard let record = found, record.takesWrites, record.epoch >= epoch else { return .rejected(found) }
                 if record.notesWrites { try session.note(key, in: slot, under: record, connection) }
                 return .served(try body(connection, slot))
             }
@@ -60,15 +60,15 @@ extension ShardedDatabase {
 
     func read<T: Sendable>(slot: Int, _ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
         try await serving(slot) { session, epoch in
-            try await session.database.read { connection -> Answer<T> in
+            try await session.database.read { connection -> Response<T> in
                 try connection.query(session.proof(of: slot, since: epoch)).isEmpty
-                    ? .refused(session.record(of: slot, .none, connection)) : .served(body(connection))
+                    ? .rejected(session.record(of: slot, .none, connection)) : .served(body(connection))
             }
         }
     }
 
     private func serving<T: Sendable>(
-        _ slot: Int, _ attempt: (ShardSession, _ leastEpoch: Int64) async throws -> Answer<T>
+        _ slot: Int, _ attempt: (ShardSession, _ leastEpoch: Int64) async throws -> Response<T>
     ) async throws -> T {
         let route = try await route(of: slot)
         var name: String = route.shard
@@ -76,7 +76,7 @@ extension ShardedDatabase {
         for _ in 0..<Self.maxSteps {
             let shard = shard(name)
             let waited = firstRejection?.duration(to: .now) ?? .zero
-            let response: Answer<T>
+            let response: Response<T>
             if firstRejection == nil {
                 response = try await shard.use { try await attempt($0, route.epoch) }
             } else {
@@ -89,7 +89,7 @@ extension ShardedDatabase {
             case .served(let value):
                 if waited > .zero { state.withLock { $0.longestWait = max($0.longestWait, waited) } }
                 return value
-            case .refused(let found):
+            case .rejected(let found):
                 guard let record = found, !record.serves || record.epoch >= route.epoch else {
                     throw ShardSession.stale(shard.name)
                 }
@@ -123,7 +123,7 @@ extension ShardedDatabase {
             learn(record, of: slot, at: search.shard)
             // A later freeze ends the search too, because readers need not wait for it.
             if record.takesWrites || record.serves && record != first { return search.shard }
-            let step: SlotSearch.Step = search.refused(by: record, after: since.duration(to: .now))
+            let step: SlotSearch.Step = search.rejected(by: record, after: since.duration(to: .now))
             if step == .wait { try await Task.sleep(for: Self.frozenPoll) } else { steps += 1 }
             found = try await shard(search.shard).use { session -> SlotRecord? in
                 guard case .swap(let next) = step else {
@@ -142,12 +142,12 @@ extension ShardedDatabase {
 
     private func route(of slot: Int) async throws -> Route {
         if let route = state.withLock({ $0.routes[slot] }) { return route }
-        await surveyIfDue()
-        guard let route = state.withLock({ $0.routes[slot] }) else { throw Self.unheard(of: slot) }
+        await pollShardsIfDue()
+        guard let route = state.withLock({ $0.routes[slot] }) else { throw Self.unknownOwner(of: slot) }
         return route
     }
 
-    static func unheard(of slot: Int) -> SQLError {
+    static func unknownOwner(of slot: Int) -> SQLError {
         SQLError(.unavailable, "slot \(slot) is on a shard that has not responded yet")
     }
 }

@@ -6,7 +6,7 @@ public import ServiceLifecycle
 /// A shard's pulse is a monotonic counter that the other shards record. A shard whose pulse is below an earlier value
 /// was restored from a backup.
 extension ShardedDatabase: Service {
-    typealias Survey = [String: Result<ShardSession.Report, any Error>]
+    typealias Reports = [String: Result<ShardSession.Report, any Error>]
 
     /// Advances the pulses and follows moves, until a graceful shutdown. It logs each shard that begins to fail.
     public func run() async {
@@ -34,7 +34,7 @@ extension ShardedDatabase: Service {
     }
 
     private func beat() async -> [String: Result<Void, any Error>] {
-        let reports = await survey()
+        let reports = await pollShards()
         let pulses = known.map { ($0.name, $0.pulse) }
         return await each(reports.keys.sorted()) { shard in
             _ = try reports[shard.name]?.get()
@@ -42,23 +42,23 @@ extension ShardedDatabase: Service {
                 for (name, pulse) in pulses { try ShardSession.witness(pulse, of: name, connection) }
                 return try connection.queryValue("UPDATE apus_shard SET pulse = pulse + 1 RETURNING pulse")
             }
-            shard.hear(pulse ?? 0)
+            shard.recordPulse(pulse ?? 0)
         }
     }
 
-    func surveyIfDue() async {
+    func pollShardsIfDue() async {
         let isDue = state.withLock { state in
-            guard state.nextSurvey <= .now else { return false }
-            state.nextSurvey = .now + settings.pulseInterval
+            guard state.nextPoll <= .now else { return false }
+            state.nextPoll = .now + settings.pulseInterval
             return true
         }
-        if isDue { _ = await survey() }
+        if isDue { _ = await pollShards() }
     }
 
     /// Reads all shards, including those discovered on the way. The pulses that they report for each other apply only
     /// from the next call, because a shard may have been read before the one that reports on it.
-    func survey() async -> Survey {
-        var reports: Survey = [:]
+    func pollShards() async -> Reports {
+        var reports: Reports = [:]
         while case let unread = shardNames.filter({ reports[$0] == nil }), !unread.isEmpty {
             let found = await each(unread) { shard in
                 try await shard.use { session in try await self.read(session) }
@@ -78,8 +78,8 @@ extension ShardedDatabase: Service {
             }
             throw ShardSession.stale(session.name)
         }
-        shard(session.name).hear(report.pulse)
-        for (name, pulse) in report.members { shard(name).hear(pulse) }
+        shard(session.name).recordPulse(report.pulse)
+        for (name, pulse) in report.members { shard(name).recordPulse(pulse) }
         for (slot, record) in report.records { learn(record, of: slot, at: session.name) }
         return report
     }

@@ -83,7 +83,7 @@ extension ShardedDatabase {
     ///
     /// - Throws: `SQLError.Code.misuse` unless other shards that respond own all slots, and none is moving.
     public func remove(_ name: String) async throws {
-        let (leaver, reports) = (try member(name), await survey())
+        let (leaver, reports) = (try member(name), await pollShards())
         let others = reports.filter { $0.key != name }.values.compactMap { try? $0.get() }
         let inUse = SQLError(.misuse, "shard \(name) may still have slots; `apus shards spread` over the others first")
         guard Set(others.flatMap { $0.records.filter { $0.value.state == .owned }.keys }).count == layout.slotCount
@@ -99,7 +99,7 @@ extension ShardedDatabase {
                 try connection.execute("UPDATE apus_shard SET pulse = -1")
             }
         }
-        leaver.hear(Shard.removed)
+        leaver.recordPulse(Shard.removed)
         await checkpoint()
     }
 

@@ -42,7 +42,7 @@ public final class ShardedDatabase: Sendable {
     struct State {
         var shards: [String: Shard] = [:]
         var routes: [Route?]
-        var nextSurvey = ContinuousClock.now
+        var nextPoll = ContinuousClock.now
         var longestWait = Duration.zero
     }
 
@@ -80,7 +80,7 @@ public final class ShardedDatabase: Sendable {
         let charter = try await Self.firstCharter(among: names, within: settings.shardTimeout, once)
         self.init(charter, settings: settings, logger: logger.lateBound, open: once)
         for name in names { _ = shard(name) }
-        _ = await survey()
+        _ = await pollShards()
     }
 
     private init(_ charter: ShardCharter, settings: Settings, logger: Logger, open: @escaping Open) {

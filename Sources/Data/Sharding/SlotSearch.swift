@@ -13,7 +13,7 @@ struct SlotSearch {
     init(at shard: String) { self.shard = shard }
 
     /// - Parameter waited: the time since the call was first rejected.
-    mutating func refused(by record: SlotRecord, after waited: Duration) -> Step {
+    mutating func rejected(by record: SlotRecord, after waited: Duration) -> Step {
         switch record.state {
         case .frozen:
             return waited < .milliseconds(record.graceMilliseconds) ? .wait : .swap(to: record.becoming(.leaving))

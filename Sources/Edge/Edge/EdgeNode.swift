@@ -63,7 +63,7 @@ public final class EdgeNode: Service {
         try await cancelWhenGracefulShutdown { [self] in
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { await self.uplink.run { self.listener?.count ?? 0 } }
-                group.addTask { try await self.listener?.run(self.answer) }
+                group.addTask { try await self.listener?.run(self.respond) }
                 if let listener { group.addTask { await EdgeMetrics.follow(self.uplink, serving: listener) } }
             }
         }
@@ -83,7 +83,7 @@ public final class EdgeNode: Service {
     }
 
     @Sendable
-    private func answer(_ session: EdgeSession, _ peer: EdgeCredential, _ call: EdgeCall, _ request: ByteReader)
+    private func respond(_ session: EdgeSession, _ peer: EdgeCredential, _ call: EdgeCall, _ request: ByteReader)
         async throws -> [UInt8]
     {
         var request = request

@@ -20,7 +20,7 @@ enum OperatorRequest: Codable {
 ///
 /// Every method throws `EdgeError`. A change that fails with `.unavailable` may still have been made.
 public struct EdgeOperator: Sendable {
-    static let trainingPatience = Duration.seconds(900)
+    static let trainingTimeout = Duration.seconds(900)
 
     private let centers: [EdgeAddress]
     private let credential: EdgeCredential
@@ -59,7 +59,7 @@ public struct EdgeOperator: Sendable {
     public func train(
         _ trainer: ModelTrainer = ModelTrainer(), samples: Int = 20_000, isFresh: Bool = false
     ) async throws -> TrainedModel {
-        try decode(await ask(.train(trainer, samples: samples, isFresh: isFresh), timeout: Self.trainingPatience))
+        try decode(await ask(.train(trainer, samples: samples, isFresh: isFresh), timeout: Self.trainingTimeout))
     }
 
     /// Signs the model locally, so that no center needs the key, and starts its canary.

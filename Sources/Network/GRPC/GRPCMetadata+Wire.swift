@@ -21,20 +21,20 @@ extension GRPCMetadata {
         for entry in entries {
             let name = entry.name
             size += name.utf8.count + Self.entryOverhead
-            if Self.isReserved(name) { throw Self.refused("the name '\(name)' is reserved") }
+            if Self.isReserved(name) { throw Self.invalid("the name '\(name)' is reserved") }
             guard !name.isEmpty, name.utf8.allSatisfy(Self.isNameByte) else {
-                throw Self.refused("'\(name)' is not a valid metadata name")
+                throw Self.invalid("'\(name)' is not a valid metadata name")
             }
             switch entry.value {
             case .text(let text):
-                if name.hasSuffix("-bin") { throw Self.refused("'\(name)' takes bytes, not text") }
+                if name.hasSuffix("-bin") { throw Self.invalid("'\(name)' takes bytes, not text") }
                 guard Self.isText(text) else {
-                    throw Self.refused("the value of '\(name)' is not printable ASCII; use a name that ends in -bin")
+                    throw Self.invalid("the value of '\(name)' is not printable ASCII; use a name that ends in -bin")
                 }
                 size += text.utf8.count
             case .binary(let bytes):
                 guard name.hasSuffix("-bin") else {
-                    throw Self.refused("the name '\(name)' must end in -bin, because its value is binary")
+                    throw Self.invalid("the name '\(name)' must end in -bin, because its value is binary")
                 }
                 size += (bytes.count * 4 + 2) / 3
             }
@@ -67,7 +67,7 @@ extension GRPCMetadata {
         text.utf8.allSatisfy { (0x20...0x7E).contains($0) }
     }
 
-    private static func refused(_ message: String) -> GRPCError {
+    private static func invalid(_ message: String) -> GRPCError {
         GRPCError(.internalError, message, reach: .notSent)
     }
 

@@ -25,7 +25,7 @@ public struct Alert: Hashable, Codable, Sendable {
     public let activeAt: Int64
     public var firedAt: Int64?
     public var resolvedAt: Int64?
-    /// What was changed shortly before it fired, newest first.
+    /// The changes that were made shortly before the alert fired, newest first.
     public var changes: [RecentChange] = []
     /// The IDs of the silences that mute it.
     public var silencedBy: [String] = []
@@ -70,7 +70,7 @@ public struct RuleStatus: Hashable, Codable, Sendable {
     public let name: String
     public let isAlerting: Bool
     public let expression: String
-    /// Its `for`.
+    /// The duration of the rule's `for` clause.
     public let holdMilliseconds: Int64
     /// Unix milliseconds; nil before the first evaluation.
     public let evaluatedAt: Int64?

@@ -168,7 +168,7 @@ extension AlertService: Service {
 
     private func save() async {
         do {
-            try await folder.inTurn { [self] in
+            try await folder.serially { [self] in
                 let saved = state.withLock {
                     $0.isUnsaved = false
                     return $0.saved(at: Self.now)

@@ -24,7 +24,7 @@ public final class AlertService: Sendable {
 
     let state: Locked<AlertState>
     let source: any SeriesSource
-    let folder: AlertFolder
+    let folder: AlertFiles
     let settings: AlertSettings
     let logger: Logger
     let record: Record
@@ -41,7 +41,7 @@ public final class AlertService: Sendable {
     ) throws(AlertingError) {
         let logger: Logger = logger.lateBound
         routing.logWarnings(to: logger)
-        let folder = try AlertFolder(path: folder)
+        let folder = try AlertFiles(path: folder)
         let silences = try folder.read(Self.silencesFile, logger: logger) ?? SilenceList()
         let saved: AlertState.Saved? = try folder.read(Self.stateFile, logger: logger)
         try folder.record([Self.silencesFile, Self.stateFile])
@@ -109,7 +109,7 @@ public final class AlertService: Sendable {
     private func changeSilences(_ change: @escaping @Sendable (inout SilenceList) throws -> Void)
         async throws(AlertingError)
     {
-        try await folder.inTurn { [self] in
+        try await folder.serially { [self] in
             var silences = state.withLock { $0.silences }
             try change(&silences)
             try folder.write(silences, to: Self.silencesFile)

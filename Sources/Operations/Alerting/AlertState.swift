@@ -1,11 +1,10 @@
 import ApusPromQL
 
-/// The mutable state of an `AlertService`.
 struct AlertState {
     /// The state that survives a restart. Silences have their own file.
     struct Saved: Codable, Sendable {
         let time: Int64
-        /// By `keys`.
+        /// The alerts of each rule, by the rule's entry in `keys`.
         let alerts: [String: [Alert]]
         let history: [Alert]
         let notices: NoticeMachine
@@ -20,7 +19,6 @@ struct AlertState {
     var notices = NoticeMachine()
     var silences: SilenceList
     var deliveries: [String: DeliveryStatus] = [:]
-    /// Whether the state has changed since it was last saved.
     var isUnsaved = false
     /// Counts the replacements of `groups`, each of which invalidates earlier indices.
     private(set) var generation: Int = 0

@@ -8,7 +8,7 @@ package struct RuleGroupStatus: Sendable {
         package let expression: String
         package let holdMilliseconds: Int64
         package let keepFiringMilliseconds: Int64
-        /// As written, with their templates.
+        /// The labels as they are written in the file, with their templates unexpanded.
         package let labels: [String: String]
         package let annotations: [String: String]
         /// Unix milliseconds; nil before the first evaluation.

@@ -5,7 +5,6 @@
 struct UsualBand: Sendable {
     /// The period from the first sample outside the band until `calmSamples` in a row are inside.
     struct Excursion {
-        /// Samples outside the band.
         var outside = 0
         var length = 0
         var calm = 0

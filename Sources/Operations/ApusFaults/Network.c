@@ -227,8 +227,8 @@ static bool is_blocking(int fd, int flags) { return !(flags & MSG_DONTWAIT) && !
 static bool waits_on(int fd, int flags, int option, int64_t start) {
     struct timeval limit = {0, 0};
     getsockopt(fd, SOL_SOCKET, option, &limit, &(socklen_t){sizeof limit});
-    int64_t patience = limit.tv_sec * SECOND + limit.tv_usec * 1000;
-    if (is_blocking(fd, flags) && (patience == 0 || monotonic() - start < patience)) return true;
+    int64_t timeout = limit.tv_sec * SECOND + limit.tv_usec * 1000;
+    if (is_blocking(fd, flags) && (timeout == 0 || monotonic() - start < timeout)) return true;
     errno = EAGAIN;
     return false;
 }

@@ -1,12 +1,12 @@
 public import ApusRPC
 
-/// What a program adds to its console.
+/// The pages, sources of changes and settings that a program adds to its console.
 public struct ConsoleAdditions: Sendable {
-    /// Their tabs follow the console's own. Their paths must differ from those of the console.
+    /// The additional sections. Their tabs follow the console's own, and their paths must differ from the console's.
     public var sections: [any ConsoleSection]
-    /// Shown in the timeline of changes, and wherever the console lists preceding changes.
+    /// The sources whose entries appear in the timeline of changes, and wherever the console lists preceding changes.
     public var auditSources: [any AuditSource]
-    /// Listed with their defaults under Settings, where they can be changed. They need the console's config center.
+    /// The settings that the Settings page lists with their defaults and can change. They need the config center.
     public var settings: OperatorSettings?
     /// The settings of the calls that read and operate sagas and workflows. Join the mesh with them if the services are in it.
     public var clientSettings: ServiceClientSettings = ServiceClientSettings()

@@ -20,7 +20,7 @@ public struct ConsoleServer: Service {
     private let telemetry: TelemetryStore?
     private let grpc: GRPCServer?
 
-    /// The caller runs `store` and `config`.
+    /// Creates a console for a control plane. The caller runs `store` and `config`.
     public init(
         store: any CoordinationStore, config: ConfigManager, settings: ConsoleSettings = ConsoleSettings(),
         logger: Logger
@@ -28,14 +28,14 @@ public struct ConsoleServer: Service {
         self.init(ConsoleSources(store: store, config: config), settings: settings, logger: logger)
     }
 
-    /// A console with the pages that its sources allow.
+    /// Creates a console with the pages that its sources allow.
     public init(_ sources: ConsoleSources, settings: ConsoleSettings = ConsoleSettings(), logger: Logger) {
         let logger: Logger = logger.lateBound
         let pages = ConsolePages(sources, settings: settings, logger: logger)
         var hosting = HostSettings()
         (hosting.host, hosting.port, hosting.maxBodyBytes) = (settings.host, settings.port, Self.maximumFormBytes)
         hosting.deregistrationDelay = .zero
-        // With a token, programs may use any name; the pages check theirs in `BrowserGuard`.
+        // With a token, programs may use any host name. `BrowserGuard` still checks the host name for pages.
         hosting.allowedHosts = settings.token == nil ? settings.hostNames.sorted() : ["*"]
         let access = ProgramAccess(gate: pages.gate, settings: settings)
         let receiver = sources.telemetry.map { OTLPReceiver(store: $0, access: access) }
@@ -61,8 +61,8 @@ public struct ConsoleServer: Service {
         services += handlers as [any Service]
         if let reloading { services.append(reloading) }
         if let grpc { services.append(settings.requiresGRPC ? grpc : OptionalGRPCServer(server: grpc, logger: logger)) }
-        // It gets no store, so that it does not register as an instance. A separate metrics registry keeps it out of
-        // the services that it monitors in the same process.
+        // The host gets no store, so that it does not register as an instance. A separate metrics registry keeps its
+        // metrics apart from those of the services that the console monitors in the same process.
         host = ServiceHost(
             Self.name, settings: hosting, metrics: sources.telemetry.map { _ in PrometheusRegistry() }, logger: logger,
             services: services + pages.services

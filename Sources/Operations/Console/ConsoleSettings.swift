@@ -11,7 +11,7 @@ public struct ConsoleSettings: Sendable {
 
     /// The address to listen on.
     public var host: String
-    /// 0 takes any free port.
+    /// The port to listen on; 0 takes any free port.
     public var port: Int
     /// The names under which browsers may reach the console, besides IP addresses and `localhost`. Others are rejected,
     /// because another site could point its own name at the console and then read it (DNS rebinding).
@@ -19,7 +19,7 @@ public struct ConsoleSettings: Sendable {
     /// The secret of a console with telemetry that is open beyond the loopback: programs send it as a bearer token, and
     /// people sign in with it.
     public var token: String?
-    /// A token that may only send telemetry. With one, senders need a token on the loopback too.
+    /// A token that may only send telemetry. If it is set, senders need a token on the loopback too.
     public var ingestToken: String?
     /// The port for OTLP over gRPC; 0 takes any free port. This and scraping need a console with telemetry.
     public var grpcPort: Int?

@@ -9,9 +9,9 @@ public struct ConsoleSources: Sendable {
     public var store: (any CoordinationStore)?
     /// The config center, on `store`. The caller runs it.
     public var config: ConfigManager?
-    /// With it, the console receives OTLP and answers queries. The console runs it.
+    /// The telemetry store, with which the console receives OTLP and serves queries. The console runs it.
     public var telemetry: TelemetryStore?
-    /// On `telemetry`; see `addAlerts`. The console runs it.
+    /// The alert service, which evaluates its rules on `telemetry`; see `addAlerts`. The console runs it.
     public var alerts: AlertService?
     /// The program's own pages, changes and settings.
     public var additions: ConsoleAdditions

@@ -43,7 +43,7 @@ extension Deployment {
         throw DeploymentError.unknown("revision", revision, among: [])
     }
 
-    /// - Throws: `.notFound`, and what `services()` throws.
+    /// - Throws: `.notFound`, or the errors of `services()`.
     public func service(_ name: String) async throws -> DeployedService {
         let all = try await services()
         guard let service = all.first(where: { $0.name == name }) else {
@@ -54,7 +54,7 @@ extension Deployment {
 
     /// Waits until the service `isSettled`.
     ///
-    /// - Throws: `.timedOut`, and what `service(_:)` throws.
+    /// - Throws: `.timedOut`, or the errors of `service(_:)`.
     @discardableResult
     public func settled(_ name: String, within limit: Duration) async throws -> DeployedService {
         let end = ContinuousClock.now + limit

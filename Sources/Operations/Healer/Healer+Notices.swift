@@ -18,7 +18,9 @@ extension Healer {
     func publishNotices() {
         let now = now
         let series = incidents.flatMap { incident in
-            incident.events.filter { Self.isNews($0, of: incident, at: now) }.suffix(Self.noticesOfAnIncident).map {
+            incident.events.filter { Self.needsNotification($0, of: incident, at: now) }.suffix(
+                Self.noticesOfAnIncident
+            ).map {
                 event in
                 let labels = [
                     "incident": String(incident.number), "event": event.kind.rawValue,
@@ -43,7 +45,7 @@ extension Healer {
         }
     }
 
-    private static func isNews(_ event: Incident.Event, of incident: Incident, at now: Int64) -> Bool {
+    private static func needsNotification(_ event: Incident.Event, of incident: Incident, at now: Int64) -> Bool {
         switch event.kind {
         case .cause, .would, .held: incident.ended == nil || now - event.time < causeLasts
         case .asked: incident.question?.isApproved == false && event == incident.events.last { $0.kind == .asked }

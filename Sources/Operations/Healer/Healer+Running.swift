@@ -11,7 +11,7 @@ public import ServiceLifecycle
 extension Healer: Service {
     private static let interval = Duration.seconds(1)
     /// How long the healer waits for its sources at startup, so that a system that starts with it is not an incident.
-    private static let startTakes = Duration.seconds(30)
+    private static let startTimeout = Duration.seconds(30)
 
     /// Runs until cancellation or shutdown. Active remediations stay, for the next healer to revert when due.
     public func run() async {
@@ -21,7 +21,7 @@ extension Healer: Service {
                 tasks.addTask {
                     while (try? await Task.sleep(for: Self.interval / 2)) != nil { self.publishNotices() }
                 }
-                let timeline = ChangeFollower(runner.desk)
+                let timeline = ChangeFollower(runner.changeManager)
                 tasks.addTask { await timeline.run() }
                 await watch(timeline, tasks: &tasks)
             }
@@ -36,14 +36,14 @@ extension Healer: Service {
         var detectors = DetectorStore(folder: log.installation.folder, logger: logger)
         observer.judge = await detectors.load(at: now)
         var shift = HealerShift(self)
-        var (next, patience) = (ContinuousClock.now, Optional(ContinuousClock.now + Self.startTakes))
+        var (next, startDeadline) = (ContinuousClock.now, Optional(ContinuousClock.now + Self.startTimeout))
         while (try? await Task.sleep(until: next)) != nil {
-            var (view, symptoms) = await observer.look()
+            var (view, symptoms) = await observer.observe()
             report(isTelemetryLate: observer.isTelemetryLate)
             if let failure = await shift.refresh() { view.blindness = view.blindness ?? failure }
             guard !Task.isCancelled else { break }
-            if view.blindness == nil || patience.map({ $0 < .now }) == true { patience = nil }
-            if patience == nil { await shift.step(symptoms, in: view) }
+            if view.blindness == nil || startDeadline.map({ $0 < .now }) == true { startDeadline = nil }
+            if startDeadline == nil { await shift.step(symptoms, in: view) }
             detectors.saveIfDue(observer.judge, at: .now, in: &tasks)
             next = max(next + Self.interval, .now + Self.interval / 4)
         }
@@ -53,7 +53,7 @@ extension Healer: Service {
 
 /// Drives one healer's state machine, and keeps it in sync with the stored ledger.
 private struct HealerShift {
-    private static let stepTakes = Duration.seconds(10)
+    private static let stepTimeout = Duration.seconds(10)
 
     private let healer: Healer
     private let name: String = UUID().uuidString
@@ -104,7 +104,7 @@ private struct HealerShift {
         do {
             for step in order.steps {
                 guard healer.now <= order.notAfter else { throw HealerError("the healer was stalled") }
-                try await withTimeLimit(Self.stepTakes) { [runner = healer.runner] in
+                try await withTimeLimit(Self.stepTimeout) { [runner = healer.runner] in
                     try await runner.run(step, reason: "incident \(order.incident)")
                 }
             }
@@ -128,7 +128,7 @@ private struct HealerShift {
             hasWriteFailed = false
             return true
         }
-        let news = machine.ledger.incidents
+        let updated = machine.ledger.incidents
         var (ledger, isOvertaken) = (machine.ledger, false)
         let finished = ledger.takeFinished()
         do {
@@ -154,7 +154,7 @@ private struct HealerShift {
             return false
         }
         healer.stories.withLock { [current = machine.ledger.incidents] in $0.current = current }
-        await healer.log.record(news, after: before.incidents)
+        await healer.log.record(updated, after: before.incidents)
         return !hasWriteFailed
     }
 }

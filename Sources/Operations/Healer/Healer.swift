@@ -67,8 +67,8 @@ public final class Healer: Sendable {
             }
             (ledgers, ownStore, directory) = (LedgerStore(store: store), store, nil)
         }
-        let desk = ChangeDesk(sources, author: Self.author, logger: logger)
-        runner = StepRunner(deployment: deployment, registry: ledgers.store, desk: desk)
+        let changeManager = ChangeDesk(sources, author: Self.author, logger: logger)
+        runner = StepRunner(deployment: deployment, registry: ledgers.store, changeManager: changeManager)
         let section = IncidentsSection(healer: self)
         sources.additions.sections.append(section)
         sources.additions.auditSources.append(section)

@@ -26,13 +26,13 @@ struct LedgerStore: Sendable {
 
     /// - Returns: nil if the ledger is still at revision `known`. A missing ledger reads as empty, at revision zero.
     func read(unlessAt known: Revision?) async throws -> (ledger: HealingLedger, revision: Revision)? {
-        let entry = try await withTimeLimit(SystemObserver.patience) { try await store.get(Self.ledgerKey) }
+        let entry = try await withTimeLimit(SystemObserver.requestTimeout) { try await store.get(Self.ledgerKey) }
         guard entry?.modRevision ?? .zero != known else { return nil }
         return try entry.map { (try Self.decode($0), $0.modRevision) } ?? (HealingLedger(), .zero)
     }
 
     func finishedIncidents() async throws -> [Incident] {
-        let all = try await withTimeLimit(SystemObserver.patience) {
+        let all = try await withTimeLimit(SystemObserver.requestTimeout) {
             try await store.list(prefix: Self.incidentsPrefix)
         }
         return all.kvs.compactMap { try? Self.decode($0) }
@@ -46,7 +46,7 @@ struct LedgerStore: Sendable {
         let request = TxnRequest(
             compares: [revision == .zero ? .absent(Self.ledgerKey) : .unchanged(Self.ledgerKey, since: revision)],
             success: pairs.map { .put(PutRequest(key: $0, value: $1)) })
-        let response = try await withTimeLimit(SystemObserver.patience) { try await store.txn(request) }
+        let response = try await withTimeLimit(SystemObserver.requestTimeout) { try await store.txn(request) }
         return response.succeeded ? response.revision : nil
     }
 

@@ -8,7 +8,7 @@ struct MetricReader {
         /// The time of the latest export, by the process's clock.
         var export: Int64
         /// When that export was seen, by the healer's clock.
-        var heard: Int64
+        var seenAt: Int64
         /// The interval between exports; nil until there have been two.
         var pace: Int64?
         /// The lowest recent age of an export on arrival, which is mostly the offset between the clocks.
@@ -46,7 +46,7 @@ struct MetricReader {
             next[total.labels] = total
             exports[total.process] = max(exports[total.process] ?? .min, total.time)
             guard let before = totals[total.labels] else {
-                return processes[total.process].map { now - $0.heard < 3 * ($0.pace ?? 5_000) } == true
+                return processes[total.process].map { now - $0.seenAt < 3 * ($0.pace ?? 5_000) } == true
                     ? (total.count, total.sum, nil) : nil
             }
             guard total.time > before.time else { return nil }
@@ -81,14 +81,14 @@ struct MetricReader {
         }
         view.gauges += waits.filter { $1.count > 0 }.map { .init(.connections, at: $0, $1.sum / $1.count) }
         totals = next
-        hear(exports, into: &view)
+        recordExports(exports, into: &view)
     }
 
-    private mutating func hear(_ exports: [Place: Int64], into view: inout SystemView) {
+    private mutating func recordExports(_ exports: [Place: Int64], into view: inout SystemView) {
         let now = view.time
         for (place, export) in exports {
             guard let known = processes[place] else {
-                processes[place] = Process(export: export, heard: now, offset: (now - export, now))
+                processes[place] = Process(export: export, seenAt: now, offset: (now - export, now))
                 continue
             }
             // Some exporters give each series a time of its own.
@@ -97,7 +97,7 @@ struct MetricReader {
             let keepsOffset: Bool =
                 known.offset.value < now - export && now - known.offset.measured < Self.offsetLifetime
             processes[place] = Process(
-                export: export, heard: now, pace: min(gap, 2 * (known.pace ?? gap)),
+                export: export, seenAt: now, pace: min(gap, 2 * (known.pace ?? gap)),
                 offset: keepsOffset ? known.offset : (now - export, now))
             view.gauges.append(.init(.clock, at: place, Double(export - now) / 1_000))
         }
@@ -105,9 +105,9 @@ struct MetricReader {
         isLate = lastLate.map { (0..<Self.recoveryTime).contains(now - $0) } ?? false
         for (index, instance) in view.instances.enumerated() {
             // An exporter backs off after a slow collector, so its silence counts from the recovery.
-            if instance.state == .starting || isLate { processes[instance.place]?.heard = now }
+            if instance.state == .starting || isLate { processes[instance.place]?.seenAt = now }
             guard let process = processes[instance.place], let pace = process.pace else { continue }
-            view.instances[index].isSilent = now - process.heard > 3 * pace + 1_000
+            view.instances[index].isSilent = now - process.seenAt > 3 * pace + 1_000
         }
         let present = Set(view.instances.map(\.place))
         processes = processes.filter { present.contains($0.key) || exports[$0.key] != nil }

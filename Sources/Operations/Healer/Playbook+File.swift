@@ -36,7 +36,7 @@ extension Playbook {
         }
         self.init(name, try Action(fields.require("do")))
         try fields["when"]?.fields { when in
-            if let node = when["cause"] { causes = try node.cases(among: action.answerable) }
+            if let node = when["cause"] { causes = try node.cases(among: action.applicableCauses) }
             if let node = when["signals"] { signals = try node.cases(among: Signal.allCases) }
             if let node = when["services"] { services = try node.filledList().map { try $0.string() } }
             after = try when["for"]?.time(fromSeconds: 0) ?? after
@@ -88,7 +88,7 @@ extension Playbook.Action {
     }
 
     /// The kinds of cause for which the action has a target.
-    fileprivate var answerable: [Cause.Kind] {
+    fileprivate var applicableCauses: [Cause.Kind] {
         switch self {
         case .restart, .drain, .eject: [.instance]
         case .rollBack: [.setting, .route, .canary, .deploy]

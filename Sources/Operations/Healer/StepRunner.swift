@@ -10,7 +10,7 @@ import Foundation
 struct StepRunner: Sendable {
     let deployment: (any Deployment)?
     let registry: any CoordinationStore
-    let desk: ChangeDesk
+    let changeManager: ChangeDesk
 
     func run(_ step: HealingStep, reason: String) async throws {
         switch step {
@@ -20,10 +20,14 @@ struct StepRunner: Sendable {
             guard try await requiredDeployment.service(service).replicas == from else { return }
             try await requiredDeployment.scale(service, to: to)
         case .rollBack(let handle):
-            guard let deploy = deploy(handle) else { return try await desk.takeBack(origin(handle), reason: reason) }
+            guard let deploy = deploy(handle) else {
+                return try await changeManager.takeBack(origin(handle), reason: reason)
+            }
             try await requiredDeployment.rollBack(deploy.service, from: deploy.revision, to: deploy.previousRevision)
         case .reapply(let handle):
-            guard let deploy = deploy(handle) else { return try await desk.reapply(origin(handle), reason: reason) }
+            guard let deploy = deploy(handle) else {
+                return try await changeManager.reapply(origin(handle), reason: reason)
+            }
             guard try await requiredDeployment.service(deploy.service).revision == deploy.previousRevision else {
                 return
             }
@@ -54,7 +58,7 @@ struct StepRunner: Sendable {
     private func replace(_ old: String?, by new: String?, of setting: String, reason: String) async throws -> Bool {
         let parts = setting.split(separator: "/", maxSplits: 1).map(String.init)
         guard parts.count == 2 else { throw HealerError("\(setting) is not application/key") }
-        return try await desk.replace(
+        return try await changeManager.replace(
             old, by: new, of: parts[1], in: ConfigScope(application: parts[0]), reason: reason)
     }
 

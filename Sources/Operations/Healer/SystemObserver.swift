@@ -9,9 +9,9 @@ import Foundation
 
 /// Builds a `SystemView` from the telemetry, the deployment, the registry and the change timeline.
 struct SystemObserver {
-    static let patience = Duration.seconds(2)
+    static let requestTimeout = Duration.seconds(2)
     private static let clueWindowNanoseconds: Int64 = 8_000_000_000
-    /// Longer, because a slow disk allows only about one commit a second.
+    /// Transactions get a longer window than other spans, because a slow disk allows only about one commit a second.
     private static let transactionWindowNanoseconds: Int64 = 15_000_000_000
     private static let cluesOfAKind = 500
     static let slowSpan = Duration.milliseconds(200)
@@ -26,7 +26,7 @@ struct SystemObserver {
     private var reader = MetricReader()
     var judge = SymptomJudge()
     private var deploys: DeployTracker = DeployTracker()
-    private var lastLook: Int64?
+    private var lastObservation: Int64?
 
     var isTelemetryLate: Bool { reader.isLate }
 
@@ -39,19 +39,23 @@ struct SystemObserver {
         (self.telemetry, self.deployment, self.directory, self.timeline) = (telemetry, deployment, directory, timeline)
     }
 
-    mutating func look() async -> (view: SystemView, symptoms: [Symptom]) {
+    mutating func observe() async -> (view: SystemView, symptoms: [Symptom]) {
         var (services, blindness) = ([DeployedService](), String?.none)
         let migrations: [BreakingMigrations]? = await breakingMigrations()
         do {
-            services = try await withTimeLimit(Self.patience) { [deployment] in try await deployment?.services() ?? [] }
+            services = try await withTimeLimit(Self.requestTimeout) { [deployment] in
+                try await deployment?.services() ?? []
+            }
             deploys.update(services, migrations: migrations, at: telemetry.nowUnixNanoseconds / 1_000_000)
         } catch {
             blindness = "the deployment is unavailable"
         }
         var view = SystemView(time: telemetry.nowUnixNanoseconds / 1_000_000)
         if let directory, directory.freshness != .live { blindness = "the registry is unavailable" }
-        if let lastLook, !(0...Self.longestGap).contains(view.time - lastLook) { blindness = "the healer was stalled" }
-        (lastLook, view.blindness) = (view.time, blindness)
+        if let last = lastObservation, !(0...Self.longestGap).contains(view.time - last) {
+            blindness = "the healer was stalled"
+        }
+        (lastObservation, view.blindness) = (view.time, blindness)
         add(services, to: &view)
         reader.read(telemetry, into: &view)
         if reader.isLate { view.blindness = blindness ?? "telemetry is late" }
@@ -67,7 +71,7 @@ struct SystemObserver {
 
     private func breakingMigrations() async -> [BreakingMigrations]? {
         guard let store, deployment != nil, directory?.freshness == .live else { return nil }
-        return try? await withTimeLimit(Self.patience) { try await BreakingMigrations.all(in: store) }
+        return try? await withTimeLimit(Self.requestTimeout) { try await BreakingMigrations.all(in: store) }
     }
 
     private func add(_ services: [DeployedService], to view: inout SystemView) {

@@ -9,7 +9,6 @@ import NIOHTTP1
 /// later kinds are called `statefulset/NAME` and so on. The annotations `apus/least-replicas` and `apus/most-replicas` bound what
 /// `scale` accepts: 1 and 100 by default. docs/guides/operations/deployment.md has the role that it needs.
 public struct KubernetesDeployment: Deployment {
-    /// The maximum number of attempts to update an object after conflicts.
     static let maxAttempts = 10
     private static let (apps, core) = ("/apis/apps/v1", "/api/v1")
 
@@ -108,7 +107,6 @@ public struct KubernetesDeployment: Deployment {
         return workloads.map { ($0.kind, $0.service(pods: podsByOwner, sets: setsByOwner)) }
     }
 
-    /// Returns the workloads, and all ReplicaSets.
     private func workloads() async throws -> (workloads: [KubernetesWorkload], sets: [WorkloadObject]) {
         let sets: [WorkloadObject] = try await list(.replicaset)
         var workloads: [KubernetesWorkload] = []

@@ -5,7 +5,7 @@ import NIOHTTP1
 
 /// Identifies a token's owner with the `TokenReview` API. The caller needs the cluster role `system:auth-delegator`.
 public struct KubernetesTokenReview: Sendable {
-    private struct Answer: Decodable {
+    private struct ReviewResponse: Decodable {
         struct User: Decodable {
             let username: String?
         }
@@ -35,7 +35,7 @@ public struct KubernetesTokenReview: Sendable {
         let spec = JSONValue.object(["token": .string(token), "audiences": .array([.string(audience)])])
         let review = JSONValue.object(["apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": spec])
         let body = try await api.send(.POST, Self.path, review)
-        guard let status = try? JSONDecoder().decode(Answer.self, from: body).status else {
+        guard let status = try? JSONDecoder().decode(ReviewResponse.self, from: body).status else {
             throw DeploymentError(.failed, "the response of \(api.access.server) is not a TokenReview")
         }
         // An authenticator without audience support accepts the token and returns no audiences.

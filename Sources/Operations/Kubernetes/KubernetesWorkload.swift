@@ -11,7 +11,7 @@ struct KubernetesWorkload {
 
     static let replicasBeforeStop: String = "apus/replicas-before-stop"
 
-    /// The name of the object, or `kind/name` if an earlier kind has taken that.
+    /// The name of the object, or `kind/name` if a workload of an earlier kind has the same name.
     let name: String
     let kind: Kind
     var object: WorkloadObject

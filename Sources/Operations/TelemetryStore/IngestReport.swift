@@ -1,4 +1,4 @@
-/// What a store did not keep of a batch, for the partial success of an OTLP response.
+/// The parts of a batch that a store did not keep, for the partial success of an OTLP response.
 package struct IngestReport: Sendable {
     /// The number of spans, log records or data points that were not kept.
     package private(set) var rejected: Int = 0

@@ -13,9 +13,9 @@ public struct TelemetryStatistics: Hashable, Sendable, Codable {
     public var bytesOnDisk = 0
     /// The bytes of torn or damaged writes that were found when the store was opened.
     public var damagedBytes = 0
-    /// A histogram counts as one.
+    /// The number of series. A histogram counts as one.
     public var series = 0
-    /// By signal, then by reason.
+    /// The dropped records, sorted by signal and then by reason.
     public var dropped: [Drop] = []
 
     mutating func drop(_ count: Int, of signal: String, _ reason: DropReason) {

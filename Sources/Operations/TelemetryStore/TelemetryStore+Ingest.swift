@@ -72,14 +72,14 @@ extension TelemetryStore {
     public func append(_ series: [Series]) {
         let now = nowUnixNanoseconds
         var drops: [DropReason] = []
-        metrics.withLock { keeper in
+        metrics.withLock { recorder in
             for one in series {
                 for sample in one.samples {
                     do throws(DropReason) {
                         let (time, overflow) = sample.time.multipliedReportingOverflow(by: 1_000_000)
                         try check(overflow ? .max : time, now: now)
                         let row = SampleRow(time: sample.time, values: sample.isStale ? nil : [sample.value])
-                        try keeper.table.append(row, to: StreamKey(labels: one.labels))
+                        try recorder.table.append(row, to: StreamKey(labels: one.labels))
                     } catch {
                         drops.append(error)
                     }
@@ -160,11 +160,11 @@ extension TelemetryStore {
 
     private func add(_ records: [MetricRecord], now: Int64, report: inout IngestReport) {
         for start in stride(from: 0, to: records.count, by: Self.recordsUnderLock) {
-            metrics.withLock { keeper in
+            metrics.withLock { recorder in
                 for record in records[start...].prefix(Self.recordsUnderLock) {
                     do throws(DropReason) {
                         try check(record.unixNanoseconds, now: now)
-                        try keeper.add(record, now: now / 1_000_000)
+                        try recorder.add(record, now: now / 1_000_000)
                     } catch {
                         // An invalid time is already reported for the data point that an auxiliary series came with.
                         guard !record.isAuxiliary || error == .tooManySeries else { continue }
@@ -208,13 +208,15 @@ extension TelemetryStore {
     private func lost(_ failure: (count: Int, cause: DiskError)?) -> Int {
         guard let failure else { return 0 }
         let now = nowUnixNanoseconds
-        let isNews = contents.withLock { contents in
+        let shouldLog = contents.withLock { contents in
             contents.lastDiskFailure = now
-            guard now - contents.lastComplaint > 60_000_000_000 else { return false }
-            contents.lastComplaint = now
+            guard now - contents.lastErrorLog > 60_000_000_000 else { return false }
+            contents.lastErrorLog = now
             return true
         }
-        if isNews { logger.error("dropping telemetry that the disk rejects", metadata: ["error": "\(failure.cause)"]) }
+        if shouldLog {
+            logger.error("dropping telemetry that the disk rejects", metadata: ["error": "\(failure.cause)"])
+        }
         return failure.count
     }
 }

@@ -5,13 +5,13 @@ extension TelemetryStore {
     public struct Settings: Hashable, Sendable {
         public static let retentions = Duration.seconds(60) ... .seconds(30 * 86_400)
 
-        /// From a minute to 30 days. Files are deleted as a whole, so records stay for up to a sixteenth longer.
+        /// The retention, from a minute to 30 days. Files are deleted whole, so records stay up to a sixteenth longer.
         public var retention = Duration.seconds(6 * 3600)
         /// The total size of the files, at least 1 MiB: three eighths each for spans and logs, a quarter for samples.
         public var maximumBytes = 512 << 20
         /// The memory for samples, which queries read only from there. Beyond it, the oldest are dropped.
         public var maximumSampleMemoryBytes = 128 << 20
-        /// A histogram counts as one series. One job may have half of them.
+        /// The maximum number of series. A histogram counts as one, and one job may have half of them.
         public var maximumSeries = 50_000
         /// The series limit for one metric of one job. It guards against a label with too many values.
         public var maximumSeriesOfMetric = 5000

@@ -19,14 +19,14 @@ public final class TelemetryStore: Service {
         var statistics = TelemetryStatistics()
         var services: Set<String> = []
         var waitingRecords = 0
-        var lastComplaint: Int64 = 0
+        var lastErrorLog: Int64 = 0
         /// When the disk last rejected a write, in nanoseconds since 1970.
         var lastDiskFailure: Int64?
     }
 
     /// The most spans or lines that one query returns.
     public static let maximumResults = 10_000
-    private static let upkeepInterval = Duration.seconds(5)
+    private static let maintenanceInterval = Duration.seconds(5)
     private static let diskFailureNanoseconds: Int64 = 30_000_000_000
 
     let settings: Settings
@@ -34,7 +34,7 @@ public final class TelemetryStore: Service {
     let logger: Logger
     /// Nil once the store has stopped. Only `writing` and `reading` take this lock.
     let files: Locked<TelemetryFiles?>
-    let metrics: Locked<MetricKeeper>
+    let metrics: Locked<MetricRecorder>
     let catalog: Locked<SeriesCatalog> = Locked(SeriesCatalog())
     let contents = Locked(Contents())
     let writing = BlockingQueue("apus.telemetry.write")
@@ -67,13 +67,13 @@ public final class TelemetryStore: Service {
         }
         let damaged = opened.damagedBytes
         if damaged > 0 { logger.warning("skipped torn or damaged telemetry", metadata: ["bytes": "\(damaged)"]) }
-        metrics = Locked(MetricKeeper(table: table, now: clock() / 1_000_000))
+        metrics = Locked(MetricRecorder(table: table, now: clock() / 1_000_000))
         files = Locked(opened)
         contents.withLock { $0.statistics.damagedBytes = damaged }
         expire(now: clock())
     }
 
-    /// By the store's clock.
+    /// The current time by the store's clock.
     public var nowUnixNanoseconds: Int64 { clock() }
 
     public var statistics: TelemetryStatistics {
@@ -99,7 +99,7 @@ public final class TelemetryStore: Service {
         try? await cancelWhenGracefulShutdown {
             while true {
                 await self.upkeep()
-                try await Task.sleep(for: Self.upkeepInterval)
+                try await Task.sleep(for: Self.maintenanceInterval)
             }
         }
         await close()

@@ -22,7 +22,7 @@ final class CallResponder: MethodMiddleware {
     private let metrics: RequestMetrics
     private let logger: Logger
     /// The timer of successful calls. It is created lazily, so that an unused protocol has no series.
-    private let answered = Locked<Timer?>(nil)
+    private let successTimer = Locked<Timer?>(nil)
 
     init(
         _ method: RPCSignature, wire: String, settings: LiveSettings, policy: ResiliencePolicy, admission: Admission?,
@@ -98,9 +98,9 @@ final class CallResponder: MethodMiddleware {
     }
 
     private func timer(status: Int) -> Timer {
-        if status == 200, let timer = answered.withLock({ $0 }) { return timer }
+        if status == 200, let timer = successTimer.withLock({ $0 }) { return timer }
         let timer = metrics.timer(call: method.name, wire: wire, status: status)
-        if status == 200 { answered.withLock { $0 = timer } }
+        if status == 200 { successTimer.withLock { $0 = timer } }
         return timer
     }
 
@@ -122,7 +122,7 @@ final class CallResponder: MethodMiddleware {
     {
         let timeout = ownTimeout ?? settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
-        let isHurried = left.map { $0 < min(ServiceResponder.fairTime, timeout) } ?? false
+        let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
         // The policy enforces the caller's deadline, so the host's timeout is redundant if it expires later.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in

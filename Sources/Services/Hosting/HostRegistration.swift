@@ -8,7 +8,7 @@ import NIOCore
 import ServiceLifecycle
 
 /// Registers a host once it listens, and deregisters it first at a graceful shutdown.
-struct Presence: Service {
+struct HostRegistration: Service {
     private static let maxPartitionDelay: Duration = .milliseconds(50)
 
     let host: ServiceHost

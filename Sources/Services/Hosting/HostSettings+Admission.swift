@@ -7,7 +7,7 @@ extension HostSettings {
     /// Services handle fast and slow requests side by side, so latency may double before the limit falls, and it never
     /// falls below `minConcurrentRequests`. With `maxWaitingRequests`, the host applies those limits after its policy.
     public var admission: ResiliencePolicy.Configuration {
-        let settings = withinBounds
+        let settings = clamped
         guard settings.maxWaitingRequests == 0 else { return ResiliencePolicy.Configuration(rateLimit: rateLimit) }
         return ResiliencePolicy.Configuration(
             rateLimit: rateLimit,
@@ -17,16 +17,16 @@ extension HostSettings {
     }
 
     /// The settings with each limit clamped to its valid range, and an entry in `complaints` for each that changed.
-    var withinBounds: HostSettings {
+    var clamped: HostSettings {
         var settings = self
-        settings.move("maxConcurrentRequests", \.maxConcurrentRequests, into: HostKey.concurrency)
-        settings.move("minConcurrentRequests", \.minConcurrentRequests, into: HostKey.concurrency)
+        settings.clamp("maxConcurrentRequests", \.maxConcurrentRequests, into: HostKey.concurrency)
+        settings.clamp("minConcurrentRequests", \.minConcurrentRequests, into: HostKey.concurrency)
         // Lowering only the maximum also lowers the minimum, without a warning.
         settings.minConcurrentRequests = min(settings.minConcurrentRequests, settings.maxConcurrentRequests)
-        settings.move("maxWaitingRequests", \.maxWaitingRequests, into: Self.waitingRequests)
-        settings.move("maxConnections", \.maxConnections, into: Self.connections)
-        settings.move("maxBodyBytes", \.maxBodyBytes, into: HostKey.bodyBytes)
-        settings.move("leaseTTLSeconds", \.leaseTTLSeconds, into: Self.leaseSeconds)
+        settings.clamp("maxWaitingRequests", \.maxWaitingRequests, into: Self.waitingRequests)
+        settings.clamp("maxConnections", \.maxConnections, into: Self.connections)
+        settings.clamp("maxBodyBytes", \.maxBodyBytes, into: HostKey.bodyBytes)
+        settings.clamp("leaseTTLSeconds", \.leaseTTLSeconds, into: Self.leaseSeconds)
         return settings
     }
 
@@ -37,7 +37,7 @@ extension HostSettings {
     static let connections = 1...1_000_000
     static let leaseSeconds: ClosedRange<Int64> = 1...86_400
 
-    private mutating func move<Number: FixedWidthInteger>(
+    private mutating func clamp<Number: FixedWidthInteger>(
         _ name: String, _ path: WritableKeyPath<HostSettings, Number>, into range: ClosedRange<Number>
     ) {
         let given = self[keyPath: path]

@@ -24,7 +24,7 @@ extension HostSettings {
             port = number
             processVariables.providesPort = true
         }
-        complaints += plain.complaints
+        complaints += plain.warnings
         processVariables.instance = scoped.text("instance")
         processVariables.namesControlPlane = scoped.text("endpoints") != nil
     }
@@ -80,7 +80,7 @@ extension HostSettings {
                 logLevel = level
             } else {
                 let levels = Logger.Level.allCases.map(\.rawValue).joined(separator: ", ")
-                reader.complain("logLevel", text, "one of \(levels)")
+                reader.warn("logLevel", text, "one of \(levels)")
             }
         }
         configNamespace = reader.text("configNamespace") ?? configNamespace
@@ -88,7 +88,7 @@ extension HostSettings {
         configOptions.snapshotFolder = reader.text("configSnapshotFolder")
         let tags = reader.text("configTags")?.split { $0 == "," || $0.isWhitespace } ?? []
         configOptions.audience.tags = Set(tags.map(String.init))
-        complaints = reader.complaints
+        complaints = reader.warnings
     }
 
     /// `maxBodyBytes` is `APUS_MAX_BODY_BYTES` in the environment.
@@ -100,7 +100,7 @@ extension HostSettings {
     private struct Reader {
         let config: ConfigReader
         let name: (String) -> String
-        var complaints: [String] = []
+        var warnings: [String] = []
 
         /// Returns the trimmed value, or nil if it is empty. Also returns nil for a port that Kubernetes sets for a
         /// service of the same name, whatever the prefix of the variables.
@@ -122,7 +122,7 @@ extension HostSettings {
         mutating func number<Number: FixedWidthInteger>(_ key: String, in range: ClosedRange<Number>) -> Number? {
             guard let text = text(key) else { return nil }
             if let number = Number(text), range.contains(number) { return number }
-            complain(key, text, "a whole number from \(range.lowerBound) to \(range.upperBound)")
+            warn(key, text, "a whole number from \(range.lowerBound) to \(range.upperBound)")
             return nil
         }
 
@@ -137,12 +137,12 @@ extension HostSettings {
             if let seconds = Double(text), (0...86_400).contains(seconds) {
                 setting = .seconds(seconds)
             } else {
-                complain(key, text, "a number of seconds from 0 to 86400")
+                warn(key, text, "a number of seconds from 0 to 86400")
             }
         }
 
-        mutating func complain(_ key: String, _ text: String, _ right: String) {
-            complaints.append("\(name(key)): \"\(text)\" is not \(right), using the default")
+        mutating func warn(_ key: String, _ text: String, _ right: String) {
+            warnings.append("\(name(key)): \"\(text)\" is not \(right), using the default")
         }
     }
 }

@@ -26,7 +26,7 @@ public struct JSONRPCServer: Service {
         logger: Logger = Logger(label: "apus.jsonrpc")
     ) {
         responder = JSONRPCResponder(services.map { $0.authenticating(by: settings.authenticate) })
-        self.settings = settings.withinBounds
+        self.settings = settings.clamped
         self.logger = logger.lateBound
     }
 

@@ -7,7 +7,7 @@ import Logging
 /// The current settings of a host. Requests read them without a lock.
 final class LiveSettings: Sendable {
     /// How long a host waits for the config center before it registers with its current settings.
-    private static let patience = Duration.seconds(1)
+    private static let fetchTimeout = Duration.seconds(1)
 
     /// The metadata key from which Hummingbird reads `RequestContext.id`.
     static let requestIDKey = "hb.request.id"
@@ -46,7 +46,7 @@ final class LiveSettings: Sendable {
     }
 
     func waitUntilFetched() async {
-        try? await Deadline.within(Self.patience) { try await self.fetched.value }
+        try? await Deadline.within(Self.fetchTimeout) { try await self.fetched.value }
     }
 
     /// Reads the current log level on every use, because a `Logger` is a value that would keep its initial level.

@@ -34,7 +34,7 @@ struct RequestArrival: Sendable {
         let own = Deadline(after: timeout, from: start)
         self.start = start
         deadline = milliseconds.flatMap { Deadline(headerValue: $0, at: start) }.map { min($0, own) } ?? own
-        isHurried = deadline.remaining(at: start) < min(ServiceResponder.fairTime, timeout)
+        isHurried = deadline.remaining(at: start) < min(ServiceResponder.minFairTimeout, timeout)
         self.isDirect = isDirect
         self.priority = priority.flatMap { RequestPriority(headerValue: $0.lowercased()) } ?? .normal
         // Equivalent to `TraceContext.received`, but allocates no array.

@@ -60,7 +60,7 @@ struct RequestMetrics: Sendable {
     }
 
     /// Counts a request that was rejected outside a handler because it was malformed, too large or too slow.
-    func refused(status: Int) {
+    func rejected(status: Int) {
         Counter(
             label: "http_server_refused_total", dimensions: [("service", service), ("status", String(status))],
             factory: registry

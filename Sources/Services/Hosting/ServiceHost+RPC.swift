@@ -27,7 +27,7 @@ extension ServiceHost {
         let document = ByteBuffer(bytes: bytes)
         router.get("/openapi.json") { request, _ in
             try GatewayRules.requireNamedRoute(request)
-            return answer(document)
+            return jsonResponse(document)
         }
     }
 
@@ -41,7 +41,7 @@ extension ServiceHost {
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {
-                        answer(try await method.answer(path: path, query: request.uri.query ?? "", body: body))
+                        jsonResponse(try await method.answer(path: path, query: request.uri.query ?? "", body: body))
                     }
                 }
             }
@@ -52,7 +52,7 @@ extension ServiceHost {
             let logger = context.logger
             return try await GatewayRules.applying(GatewayRules(request)) {
                 try await context.runningCalls {
-                    answer(
+                    jsonResponse(
                         await responder.answer(to: Array(body.readableBytesView)) { error, method in
                             problem(of: error, thrownBy: method, logger)
                         })
@@ -73,7 +73,7 @@ extension ServiceHost {
         return try await request.body.collect(upTo: context.maxUploadSize)
     }
 
-    private static func answer(_ json: ByteBuffer?) -> Response {
+    private static func jsonResponse(_ json: ByteBuffer?) -> Response {
         guard let json else { return Response(status: .noContent) }
         return Response(
             status: .ok, headers: [.contentType: "application/json"], body: ResponseBody(byteBuffer: json))

@@ -23,7 +23,7 @@ extension ServiceHost {
     /// after a second. By then a gateway has timed out and regards the instance as down.
     private static let listenBacklog = 4_096
     /// With NIO's default of 4, a health check waits in the backlog while the event loop serves the burst before it.
-    private static let maxAcceptsPerTurn: Int = 64
+    private static let maxAcceptsPerTick: Int = 64
 
     /// Serves until graceful shutdown.
     ///
@@ -52,7 +52,7 @@ extension ServiceHost {
             if let simulated { simulated } else { try await server(metrics: metrics, logger: logger) }
         let rpcPort = hasRPCPort && simulated == nil ? try rpcServer(metrics: metrics, logger: logger) : nil
         defer { rpcPort?.local.close() }
-        let registration = Presence(host: self, local: rpcPort?.local, registry: registry, logger: logger)
+        let registration = HostRegistration(host: self, local: rpcPort?.local, registry: registry, logger: logger)
 
         // They stop in reverse order: first the registration, then the server, then its dependencies.
         var all: [any Service] = []
@@ -79,9 +79,9 @@ extension ServiceHost {
             } else {
                 try await PartitionRoute.$current.withValue(nil) { try await group.run() }
             }
-            neverReady(CancellationError())
+            failReadiness(CancellationError())
         } catch {
-            neverReady(error)
+            failReadiness(error)
             throw error
         }
     }
@@ -89,7 +89,7 @@ extension ServiceHost {
     var origin: SharedOrigin { SharedOrigin(service: name, instance: id) }
 
     /// Fails all tasks that are still waiting for the host to become ready.
-    private func neverReady(_ error: any Error) {
+    private func failReadiness(_ error: any Error) {
         address.fail(error)
         rpcAddress.fail(error)
         registered.fail(error)
@@ -139,7 +139,7 @@ extension ServiceHost {
             directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
         // The connection limit is checked only between batches of accepts, so a low limit needs small batches.
-        let accepts: Int = min(max(settings.maxConnections / 64, 4), Self.maxAcceptsPerTurn)
+        let accepts: Int = min(max(settings.maxConnections / 64, 4), Self.maxAcceptsPerTick)
         let server = Server(
             childChannelSetup: channel,
             configuration: ServerConfiguration(
@@ -166,7 +166,7 @@ extension ServiceHost {
             return try settings.tls.map { try TLSFront($0, logger: logger) }
         } catch {
             let error = HostError(message: "cannot set up TLS: \(error)", cause: error)
-            neverReady(error)
+            failReadiness(error)
             throw error
         }
     }

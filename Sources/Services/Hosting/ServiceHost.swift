@@ -90,7 +90,7 @@ public struct ServiceHost: Service {
         self.name = name
         claim = HostClaim(service: name, id: id, settings: settings)
         self.id = claim.id
-        let settings = settings.withinBounds
+        let settings = settings.clamped
         self.settings = settings
         self.health = health
         policy = ResiliencePolicy("\(name) host", settings.admission, onEvent: recorder.record)

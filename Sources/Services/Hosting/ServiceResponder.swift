@@ -41,7 +41,7 @@ final class ServiceResponder: Sendable {
     /// These bypass admission, because an overloaded service is still alive.
     static let unlimitedPaths = ["/livez", "/readyz", "/metrics"]
     /// A missed deadline shorter than this does not lower the concurrency limit, or any client could force it down.
-    static let fairTime = Duration.milliseconds(500)
+    static let minFairTimeout = Duration.milliseconds(500)
 
     init(_ host: ServiceHost, metrics: RequestMetrics, time: TimeSource = .continuous) {
         self.time = time
@@ -90,8 +90,8 @@ final class ServiceResponder: Sendable {
             admissionError: arrival.admissionError)
         var result = await TraceContext.$current.withValue(arrival.trace) {
             // Bound only if it differs, because each task-local binding is copied into the handler's task.
-            guard priority != RequestPriority.current else { return await self.answer(request, context, terms) }
-            return await RequestPriority.$current.withValue(priority) { await self.answer(request, context, terms) }
+            guard priority != RequestPriority.current else { return await self.dispatch(request, context, terms) }
+            return await RequestPriority.$current.withValue(priority) { await self.dispatch(request, context, terms) }
         }
         if result.status.code >= 400, terms.rejection == nil { addCORSHeaders(cors, to: &result, of: request) }
         ended(request, context, status: result.status, after: time.now() - start)
@@ -132,7 +132,7 @@ final class ServiceResponder: Sendable {
         }
     }
 
-    private func answer(_ request: Request, _ context: ServiceContext, _ terms: Terms) async -> Response {
+    private func dispatch(_ request: Request, _ context: ServiceContext, _ terms: Terms) async -> Response {
         // `OPTIONS *` asks about the server itself (RFC 9110, section 9.3.7), which has nothing to report.
         if request.head.path == "*" { return Response(status: .noContent) }
         var request = request
@@ -167,7 +167,7 @@ final class ServiceResponder: Sendable {
             return response(problem, to: request, context: context)
         } catch {
             if let denial = reply.response { return request.method == .head ? denial.createHeadResponse() : denial }
-            let error = terms.control.isGone ? ClientWentAway() : (error as? Thrown)?.error ?? error
+            let error = terms.control.isGone ? ClientDisconnected() : (error as? Thrown)?.error ?? error
             let problem = await problem(of: error, request, context)
             return response(problem, to: request, context: context)
         }
@@ -210,7 +210,7 @@ final class ServiceResponder: Sendable {
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             if admissions.isEmpty { return try await routed(request, context) }
-            return try await inTurn(request, context, on: control, isHurried: terms.isHurried)
+            return try await whenAdmitted(request, context, on: control, isHurried: terms.isHurried)
         }
     }
 
@@ -246,7 +246,7 @@ final class ServiceResponder: Sendable {
             for field in fields { edited.headers[field.name.canonicalName] = field.value }
             return edited
         }
-        if error is ClientWentAway { return Problem(status: 499, title: "Client Closed Request") }
+        if error is ClientDisconnected { return Problem(status: 499, title: "Client Closed Request") }
         if let error = error as? HTTPError, error.status == .notFound, error.body == nil,
             context.endpointPath == Self.unmatched
         {

@@ -44,7 +44,7 @@ struct SettingsFollower: Service {
         for admission in host.admissions.withLock({ Array($0.values) }) {
             admission.update(settings, at: TimeSource.continuous.now())
         }
-        host.connections.tell(RequestGate.Limits(settings))
+        host.connections.broadcast(RequestGate.Limits(settings))
         let changed = HostKey.allCases.filter { valid[$0] != before[$0] }.map(\.key)
         host.logger.info("settings changed", metadata: ["keys": "\(changed.joined(separator: ", "))"])
     }
@@ -72,6 +72,6 @@ struct SettingsFollower: Service {
         } else if let burst = number(.maxRequestBurst), let limit = new.rateLimit {
             new.rateLimit = .init(permits: limit.permits, per: limit.per, burst: burst)
         }
-        return new.withinBounds
+        return new.clamped
     }
 }

@@ -27,11 +27,11 @@ struct OTLPAddress {
 
 /// Sends one signal to one collector.
 struct OTLPClient: Sendable {
-    enum Answer {
+    enum Outcome {
         /// - Parameter rejected: records of the batch that the collector did not keep.
-        case taken(rejected: Int, why: String)
+        case accepted(rejected: Int, why: String)
         case tryAgain(after: Duration?, why: String)
-        case refused(why: String)
+        case rejected(why: String)
     }
 
     private enum Transport {
@@ -39,7 +39,7 @@ struct OTLPClient: Sendable {
         case grpc(GRPCClient)
     }
 
-    private static let maxAnswerBytes = 64 << 10
+    private static let maxResponseBytes = 64 << 10
     private static let passingCodes: Set<GRPCCode> = [
         .cancelled, .deadlineExceeded, .aborted, .outOfRange, .unavailable, .dataLoss,
     ]
@@ -91,7 +91,7 @@ struct OTLPClient: Sendable {
         }
     }
 
-    func send(_ body: [UInt8]) async -> Answer {
+    func send(_ body: [UInt8]) async -> Outcome {
         do {
             return try await Deadline.within(destination.timeout) {
                 switch transport {
@@ -102,7 +102,7 @@ struct OTLPClient: Sendable {
         } catch let error as GRPCError {
             let delay = Self.delay(in: error)
             let passes = Self.passingCodes.contains(error.code) || error.code == .resourceExhausted && delay != nil
-            return passes ? .tryAgain(after: delay, why: "\(error)") : .refused(why: "\(error)")
+            return passes ? .tryAgain(after: delay, why: "\(error)") : .rejected(why: "\(error)")
         } catch let error as HTTPClientError {
             // The full description quotes an invalid header, which may be a secret.
             return .tryAgain(after: nil, why: error.shortDescription)
@@ -111,7 +111,7 @@ struct OTLPClient: Sendable {
         }
     }
 
-    private func post(_ body: ByteBuffer, by client: HTTPClient) async throws -> Answer {
+    private func post(_ body: ByteBuffer, by client: HTTPClient) async throws -> Outcome {
         var request = HTTPClientRequest(url: destination.url)
         request.method = .POST
         request.headers = ["content-type": "application/x-protobuf", "user-agent": "apus/\(ApusVersion.number)"]
@@ -119,27 +119,27 @@ struct OTLPClient: Sendable {
         if destination.compresses { request.headers.add(name: "content-encoding", value: "gzip") }
         request.body = .bytes(destination.compresses ? try Gzip.compress(body) : body)
         let response = try await client.execute(request, deadline: .distantFuture)
-        let responseBody = try? await response.body.collect(upTo: Self.maxAnswerBytes)
+        let responseBody = try? await response.body.collect(upTo: Self.maxResponseBytes)
         switch response.status.code {
-        case 200..<300: return Self.taken(responseBody)
+        case 200..<300: return Self.accepted(responseBody)
         case 429, 502, 503, 504:
             return .tryAgain(
                 after: response.headers.first(name: "retry-after").flatMap(Self.delay),
                 why: "status \(response.status.code)")
-        default: return .refused(why: "status \(response.status.code)")
+        default: return .rejected(why: "status \(response.status.code)")
         }
     }
 
-    private func call(_ body: ByteBuffer, by client: GRPCClient) async throws -> Answer {
+    private func call(_ body: ByteBuffer, by client: GRPCClient) async throws -> Outcome {
         var options = GRPCCallOptions(compression: destination.compresses ? .gzip : .identity)
         for (name, value) in destination.headers { options.metadata.add(value, for: name) }
-        return Self.taken(try await client.unary(raw: "\(signal.grpcService)/Export", body, options: options))
+        return Self.accepted(try await client.unary(raw: "\(signal.grpcService)/Export", body, options: options))
     }
 
-    private static func taken(_ responseBody: ByteBuffer?) -> Answer {
+    private static func accepted(_ responseBody: ByteBuffer?) -> Outcome {
         let partial = try? OTLPMessage.protobuf(Array(buffer: responseBody ?? ByteBuffer())[...]).message(
             (1, "partialSuccess"))
-        return .taken(
+        return .accepted(
             rejected: Int(clamping: (try? partial?.integer((1, "rejected"))) ?? 0),
             why: (try? partial?.string((2, "errorMessage"))) ?? "")
     }

@@ -8,7 +8,7 @@ import Logging
 /// Sends the batches of one signal to their collector, one at a time, and counts the dropped records.
 struct SignalSender: Sendable {
     /// The cap on a retry delay that the collector requests.
-    private static let longestPause = Duration.seconds(300)
+    private static let maxRetryDelay = Duration.seconds(300)
     private static let backoff = ConnectionBackoff(initial: .milliseconds(250), multiplier: 2, maximum: .seconds(5))
 
     let signal: OTLPSignal
@@ -17,12 +17,12 @@ struct SignalSender: Sendable {
     let time: TimeSource
     let source: SignalSource
     /// Makes one attempt to send a batch.
-    let send: @Sendable (TelemetryBatch) async -> OTLPClient.Answer
+    let send: @Sendable (TelemetryBatch) async -> OTLPClient.Outcome
 
     /// The batches that were taken from the source, and are neither sent nor dropped yet.
     let held = Locked<[TelemetryBatch]>([])
     /// The last warning that was logged, so that an outage is logged only once.
-    let trouble = Locked<String?>(nil)
+    let lastWarning = Locked<String?>(nil)
 
     /// Sends the source's next batches, with retries.
     ///
@@ -62,7 +62,7 @@ struct SignalSender: Sendable {
             report("the collector is unavailable", why)
             count(dropped: source.takeDropped(), because: "queue_full")
             let delay = max(
-                Self.backoff.delay(afterFailures: failures, using: &random), min(asked ?? .zero, Self.longestPause))
+                Self.backoff.delay(afterFailures: failures, using: &random), min(asked ?? .zero, Self.maxRetryDelay))
             let givesUp = time.now() + delay > end
             if givesUp { settle(batch, result) }
             try await time.sleep(for: delay)
@@ -76,27 +76,27 @@ struct SignalSender: Sendable {
             .increment(by: dropped)
     }
 
-    private func settle(_ batch: TelemetryBatch, _ result: OTLPClient.Answer) {
+    private func settle(_ batch: TelemetryBatch, _ result: OTLPClient.Outcome) {
         held.withLock { $0 = Array($0.dropFirst()) }
         switch result {
-        case .taken(let rejected, let why):
+        case .accepted(let rejected, let why):
             let rejected = min(rejected, batch.count)
             Counter(label: "apus_telemetry_sent_total", dimensions: [("signal", signal.rawValue)])
                 .increment(by: batch.count - rejected)
             count(dropped: rejected, because: "rejected")
             if rejected > 0 { return report("the collector rejects some records", why) }
-            if trouble.withLock({ exchange(&$0, with: nil) }) != nil {
+            if lastWarning.withLock({ exchange(&$0, with: nil) }) != nil {
                 logger.notice("the collector has recovered", metadata: ["signal": "\(signal)"])
             }
         case .tryAgain: count(dropped: batch.count, because: "unavailable")
-        case .refused(let why):
+        case .rejected(let why):
             count(dropped: batch.count, because: "rejected")
             report("the collector rejects telemetry", why)
         }
     }
 
     private func report(_ message: String, _ why: String) {
-        guard trouble.withLock({ exchange(&$0, with: message) }) != message else { return }
+        guard lastWarning.withLock({ exchange(&$0, with: message) }) != message else { return }
         var metadata: Logger.Metadata = ["signal": "\(signal)", "reason": "\(why)"]
         // The rest of the URL may hold a secret.
         if let address = settings.destinations[signal].flatMap({ OTLPAddress($0.url) }) {

@@ -83,7 +83,7 @@ public struct TelemetryExporter: Service {
             batch in
             if let client { return await client.send(batch.otlp(signal, resource: settings.resource)) }
             await sink?(batch)
-            return .taken(rejected: 0, why: "")
+            return .accepted(rejected: 0, why: "")
         }
         try? await cancelWhenGracefulShutdown {
             let interval = max(signal == .metrics ? settings.metricInterval : settings.batchInterval, .milliseconds(10))

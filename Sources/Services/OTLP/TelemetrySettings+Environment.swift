@@ -25,13 +25,13 @@ extension TelemetrySettings {
         )
         service = variables.text("OTEL_SERVICE_NAME") ?? service
         resource = facts.sorted { $0.key < $1.key }.map { TelemetryAttribute($0.key, $0.value) }
-        complaints = variables.complaints
+        complaints = variables.warnings
     }
 }
 
 private struct Variables {
     let all: [String: String]
-    var complaints: [String] = []
+    var warnings: [String] = []
 
     /// An empty variable counts as not set.
     func text(_ name: String) -> String? {
@@ -43,7 +43,7 @@ private struct Variables {
         guard let text = text(name) else { return nil }
         if let value = parse(text) { return value }
         let warning = "\(name) is ignored: expected \(expected)"
-        if !complaints.contains(warning) { complaints.append(warning) }
+        if !warnings.contains(warning) { warnings.append(warning) }
         return nil
     }
 

@@ -19,7 +19,7 @@ final class Callee: Sendable {
     private let service: String
     /// The client applies the deadline instead of the policy, because a request may override it.
     private let deadline: Locked<Duration?>
-    private let answered: Timer
+    private let successTimer: Timer
     /// Up to two edges (success and failure) for each calling service in this process.
     private let edges = Locked<[Edge]>([])
     private let partitions: Locked<[Int: Callee]> = Locked([:])
@@ -32,7 +32,7 @@ final class Callee: Sendable {
         let metrics = PolicyMetrics(name, logger: logger)
         policy = ResiliencePolicy(name, configuration.withoutDeadline, on: time, onEvent: metrics.record)
         deadline = Locked(configuration.deadline)
-        answered = Self.timer(service, "200")
+        successTimer = Self.timer(service, "200")
     }
 
     var timeout: Duration? { deadline.withLock { $0 } }
@@ -57,7 +57,7 @@ final class Callee: Sendable {
     /// Records a call that got a response with this HTTP status.
     @inline(never)
     func record(status: Int, took: Duration) {
-        record(in: status == 200 ? answered : Self.timer(service, String(status)), hasFailed: status >= 500, took)
+        record(in: status == 200 ? successTimer : Self.timer(service, String(status)), hasFailed: status >= 500, took)
     }
 
     /// Records a call that got no response.
@@ -88,7 +88,7 @@ final class Callee: Sendable {
     }
 
     /// Returns the problem for a call that the policy rejected before it was sent.
-    func refusal(_ error: ResilienceError, of service: String) -> Problem {
+    func rejection(_ error: ResilienceError, of service: String) -> Problem {
         guard isDedicated else {
             return .notSent(
                 "The call to \(service) was rejected by the \(error.policy): \(error.message).",

@@ -41,7 +41,7 @@ enum Attempt {
         }
     }
 
-    case answer(ClientCall.Reply)
+    case reply(ClientCall.Reply)
     /// The instance failed or did not respond.
     case failure(Failure)
 }
@@ -64,18 +64,18 @@ extension ServiceClient {
         let start = lease.endpoint.started
         guard case .response(let response) = reply else {
             finish(lease, .success)
-            return .answer(reply)
+            return .reply(reply)
         }
         let gaveUp = response.status == 504 && Deadline.current != nil
         let isHurried = gaveUp && time.now() - start < settings.blameAfter
         let passesOn = response.header(ServiceResponse.failedServiceHeader).map { $0 != service } ?? false
-        let isFault = response.status >= 500 && !passesOn && !response.isVague
+        let isFault = response.status >= 500 && !passesOn && !response.isInconclusive
         finish(
             lease, isHurried ? .ignored : !isFault ? .success : response.isUnprocessed ? .refused : .failure)
         // Do not retry a 502, a 504 or a propagated failure. They mean that a downstream service failed, which the next
         // instance depends on too, and retrying at every level multiplies the load.
         let mayRetry = response.status == 503 && !passesOn
-        guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .answer(reply) }
+        guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .reply(reply) }
         return .failure(
             Attempt.Failure(
                 response: response, problem: problem, reason: "status \(response.status)",
@@ -121,7 +121,7 @@ extension ServiceClient {
     }
 
     /// The HTTP timeout for a call without a deadline.
-    private static let longestExchange = Duration.seconds(86_400)
+    private static let defaultTimeout = Duration.seconds(86_400)
 
     func exchange(_ request: ServiceRequest, on lease: ClientEndpoints.Lease) async throws -> ServiceResponse {
         let instance = lease.instance
@@ -138,7 +138,7 @@ extension ServiceClient {
         }
         let now = time.now()
         http.passTraceOn(in: &message)
-        var left = Self.longestExchange
+        var left = Self.defaultTimeout
         if let deadline = Deadline.current {
             left = deadline.remaining(at: now)
             message.headers.replaceOrAdd(name: Deadline.headerName, value: deadline.headerValue(at: now))
@@ -208,6 +208,6 @@ extension ServiceResponse {
         self.init(
             status: problem.status,
             headers: [("content-type", Problem.contentType)] + problem.headers.map { ($0.key, $0.value) },
-            body: problem.encoded(), instance: instance, isVague: wire == .netRPC || problem.status == 501)
+            body: problem.encoded(), instance: instance, isInconclusive: wire == .netRPC || problem.status == 501)
     }
 }

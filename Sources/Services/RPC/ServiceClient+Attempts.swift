@@ -32,7 +32,7 @@ extension ServiceClient {
     @inline(never)
     private func reply(of attempt: Attempt, to call: ClientCall) throws -> ClientCall.Reply {
         switch attempt {
-        case .answer(let reply): return reply
+        case .reply(let reply): return reply
         case .failure(var failure):
             if failure.isSafe, failure.response == nil {
                 failure = Attempt.Failure(
@@ -56,7 +56,7 @@ extension ServiceClient {
             if Self.isTimeout(error) || error.cause.map(Self.isTimeout) ?? false {
                 throw Problem.timeout("\(call.service) did not respond in time: \(error.message).")
             }
-            guard let failure = error.cause as? Attempt.Failure else { throw callee.refusal(error, of: call.service) }
+            guard let failure = error.cause as? Attempt.Failure else { throw callee.rejection(error, of: call.service) }
             return .response(try failure.result(error.code == .retryBudgetExhausted ? error : nil))
         default: throw error
         }

@@ -102,7 +102,7 @@ extension ClientCall.Reply {
         switch self {
         case .output(let payload):
             if Output.self == NoContent.self { return unsafeBitCast(NoContent(), to: Output.self) }
-            return try payload.decodeAnswer(Output.self)
+            return try payload.decodeReply(Output.self)
         case .response(let response): return try response.value(from: service)
         }
     }

@@ -10,8 +10,8 @@ extension ServiceClient {
             try await attempt(call, on: lease, exchange)
         } failure: { attempt in
             switch attempt {
-            case .answer(.output): nil
-            case .answer(.response(let response)): response.status >= 500 ? Self.reason(of: response) : nil
+            case .reply(.output): nil
+            case .reply(.response(let response)): response.status >= 500 ? Self.reason(of: response) : nil
             case .failure(let failure): failure.response.map(Self.reason) ?? failure.reason
             }
         } facts: {

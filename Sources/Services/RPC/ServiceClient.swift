@@ -50,7 +50,7 @@ public final class ServiceClient: Sendable {
         partitionCalls = settings.partition.map { _ in PartitionCallCounters() }
         policies = Locked(ClientPolicies(settings.policy))
         connections = WireConnections(
-            maxAnswerBytes: settings.maxResponseBytes, time: time, mutualTLS: settings.mutualTLS)
+            maxReplyBytes: settings.maxResponseBytes, time: time, mutualTLS: settings.mutualTLS)
     }
 
     /// The default HTTP client. It lives as long as the process, and is never shut down.
@@ -63,7 +63,7 @@ public final class ServiceClient: Sendable {
     ///   policy that rejected the call, `retryAfter` says when to retry. `CancellationError` when the task was
     ///   cancelled.
     public func send(_ request: ServiceRequest, to service: String) async throws -> ServiceResponse {
-        if let reason = request.flaw { throw Problem.badRequest("Invalid call to \(service): \(reason).") }
+        if let reason = request.validationError { throw Problem.badRequest("Invalid call to \(service): \(reason).") }
         let call = ClientCall(
             request.name ?? "\(request.method) \(service)", of: service, path: request.path,
             isRepeatable: request.isRepeatable, routing: ClientCall.Routing(key: request.routingKey))

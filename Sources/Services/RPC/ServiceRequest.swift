@@ -41,7 +41,7 @@ public struct ServiceRequest: Sendable {
     }
 
     /// The reason why the request is invalid, or nil if it is valid.
-    var flaw: String? {
+    var validationError: String? {
         guard path.hasPrefix("/"), path.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
             return "invalid path \"\(path)\""
         }

@@ -8,7 +8,7 @@ public struct ServiceResponse: Sendable {
     /// The ID of the instance that responded.
     public let instance: String
     /// The status does not show whether the instance is at fault, so it does not count against the instance.
-    var isVague = false
+    var isInconclusive = false
 
     /// Marks a 503 for a request that the instance has not started, so it can be retried whatever its method. It is a
     /// header instead of a member of the problem, so that it is dropped when a service relays another's problem.

@@ -15,17 +15,17 @@ public struct ProbeSchedule: Sendable {
         let number: Int
         /// The time of its last response, or of its opening.
         var time: MonotonicTime
-        var hasAnswered = false
-        var unanswered = 1
+        var hasResponded = false
+        var pending = 1
     }
 
     private static let steadyConnections = 2
-    private static let maxUnanswered = 4
+    private static let maxPending = 4
 
     private let timing: SiteTiming
     private var connections: [Connection] = []
     private var opened = 0
-    private var turn = 0
+    private var rotation = 0
 
     public init(timing: SiteTiming = SiteTiming()) {
         self.timing = timing
@@ -35,7 +35,7 @@ public struct ProbeSchedule: Sendable {
     /// any that has had no response for twice `SiteTiming.silence`.
     public mutating func tick(at now: MonotonicTime, latency: Duration?) -> [Action] {
         let timeout = timing.patience(latency: latency)
-        let prompt = connections.filter { $0.hasAnswered && now - $0.time <= timeout }.prefix(Self.steadyConnections)
+        let prompt = connections.filter { $0.hasResponded && now - $0.time <= timeout }.prefix(Self.steadyConnections)
         let closing = connections.filter { connection in
             let isSpare = prompt.count == Self.steadyConnections && !prompt.contains { $0.number == connection.number }
             return isSpare || now - connection.time > timing.silence * 2
@@ -44,15 +44,15 @@ public struct ProbeSchedule: Sendable {
         var actions = closing.map { Action.close(connection: $0) }
 
         let usable = connections.indices.filter {
-            connections[$0].hasAnswered && connections[$0].unanswered < Self.maxUnanswered
+            connections[$0].hasResponded && connections[$0].pending < Self.maxPending
         }
         if !usable.isEmpty {
-            turn += 1
-            let next = usable[turn % usable.count]
-            connections[next].unanswered += 1
+            rotation += 1
+            let next = usable[rotation % usable.count]
+            connections[next].pending += 1
             actions.append(.probe(connection: connections[next].number))
         }
-        let viable = connections.count { now - $0.time <= ($0.hasAnswered ? timeout : timing.patience(latency: nil)) }
+        let viable = connections.count { now - $0.time <= ($0.hasResponded ? timeout : timing.patience(latency: nil)) }
         if viable < Self.steadyConnections {
             opened += 1
             connections.append(Connection(number: opened, time: now))
@@ -63,8 +63,8 @@ public struct ProbeSchedule: Sendable {
 
     public mutating func answered(connection number: Int, at now: MonotonicTime) {
         guard let index = connections.firstIndex(where: { $0.number == number }) else { return }
-        (connections[index].time, connections[index].hasAnswered) = (now, true)
-        connections[index].unanswered -= 1
+        (connections[index].time, connections[index].hasResponded) = (now, true)
+        connections[index].pending -= 1
     }
 
     /// Forgets a failed connection, which the caller must close.

@@ -6,14 +6,14 @@ struct RoundTrips: Sendable {
 
     private var samples: [(time: Duration, clockOffset: Duration)] = []
     /// The send time of the latest successful probe.
-    private(set) var heard = MonotonicTime(nanoseconds: .min)
+    private(set) var lastSuccess = MonotonicTime(nanoseconds: .min)
     /// The 33rd percentile. Retransmissions would pull a mean far above the link's delay.
     private(set) var latency = Duration.zero
     /// The offset measured by the fastest sample, whose error is the smallest (as in RFC 5905, section 10).
     private(set) var clockOffset = Duration.zero
 
     mutating func add(asked: MonotonicTime, answered: MonotonicTime, clockOffset: Duration) {
-        heard = max(heard, asked)
+        lastSuccess = max(lastSuccess, asked)
         samples = samples.suffix(Self.maxSamples - 1) + [(answered - asked, clockOffset)]
         let sorted = samples.sorted { $0.time < $1.time }
         (latency, self.clockOffset) = (sorted[sorted.count / 3].time, sorted[0].clockOffset)

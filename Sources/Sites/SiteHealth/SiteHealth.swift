@@ -5,7 +5,7 @@ public import ApusPrimitives
 /// Each probe response gossips the last heartbeat of every endpoint, so heartbeats travel around a broken link. A site
 /// is down when a majority has reported since it fell silent, and none of them has heard from it.
 public struct SiteHealth: Sendable {
-    struct Sign: Sendable {
+    struct Heartbeat: Sendable {
         var state: DoorState
         var hasMajority: Bool
         /// A lower bound on the true time, so that gossip cannot make a heartbeat younger.
@@ -14,12 +14,12 @@ public struct SiteHealth: Sendable {
 
     /// The state of all sites as of the last `tick`.
     public internal(set) var view: SiteView
-    let doors: [[DoorID]]
+    let endpoints: [[DoorID]]
     /// The index of this process's site in `endpoints`.
     let local: Int?
     let timing: SiteTiming
     var started: MonotonicTime
-    var signs: [DoorID: Sign] = [:]
+    var heartbeats: [DoorID: Heartbeat] = [:]
     var trips: [DoorID: RoundTrips] = [:]
     /// The endpoints of this process.
     var own: [DoorID: DoorState] = [:]
@@ -34,7 +34,7 @@ public struct SiteHealth: Sendable {
     public init(
         sites: [(name: String, doors: Int)], local: String?, timing: SiteTiming = SiteTiming(), at now: MonotonicTime
     ) {
-        doors = sites.map { site in (0..<site.doors).map { DoorID(site: site.name, index: $0) } }
+        endpoints = sites.map { site in (0..<site.doors).map { DoorID(site: site.name, index: $0) } }
         self.local = sites.firstIndex { $0.name == local }
         (self.timing, started, echo) = (timing, now, now)
         dampers = sites.map { _ in FlapDamper() }
@@ -60,18 +60,18 @@ public struct SiteHealth: Sendable {
     ) {
         trips[endpoint, default: RoundTrips()].add(asked: asked, answered: now, clockOffset: clockOffset)
         for record in records {
-            guard let site = doors.firstIndex(where: { $0.contains(record.door) }) else { continue }
+            guard let site = endpoints.firstIndex(where: { $0.contains(record.door) }) else { continue }
             let time = asked - .milliseconds(record.ageMilliseconds)
             if site == local, endpoint.site != record.door.site { echo = max(echo, time) }
-            guard signs[record.door].map({ time > $0.time }) ?? true else { continue }
-            signs[record.door] = Sign(state: record.state, hasMajority: record.hasMajority, time: time)
+            guard heartbeats[record.door].map({ time > $0.time }) ?? true else { continue }
+            heartbeats[record.door] = Heartbeat(state: record.state, hasMajority: record.hasMajority, time: time)
         }
     }
 
     /// Returns the heartbeats that a local endpoint includes in a probe response.
     public func records(at now: MonotonicTime) -> [DoorRecord] {
-        doors.joined().compactMap { endpoint in
-            guard let heartbeat = signs[endpoint] else { return nil }
+        endpoints.joined().compactMap { endpoint in
+            guard let heartbeat = heartbeats[endpoint] else { return nil }
             let age = own[endpoint] == nil ? ((now - heartbeat.time).nanoseconds + 999_999) / 1_000_000 : 0
             guard let age = UInt32(exactly: age) else { return nil }
             return DoorRecord(
@@ -84,12 +84,12 @@ public struct SiteHealth: Sendable {
 
     /// Returns whether an endpoint has responded recently enough to count as reachable.
     public func reaches(_ endpoint: DoorID, at now: MonotonicTime) -> Bool {
-        trips[endpoint].map { now - $0.heard <= timing.silence + slack(for: $0.latency) } ?? false
+        trips[endpoint].map { now - $0.lastSuccess <= timing.silence + slack(for: $0.latency) } ?? false
     }
 
     /// Returns whether an endpoint's responses arrive with their usual delay.
     public func isPrompt(_ endpoint: DoorID, at now: MonotonicTime) -> Bool {
-        trips[endpoint].map { now - $0.heard <= timing.patience(latency: $0.latency) + $0.latency } ?? false
+        trips[endpoint].map { now - $0.lastSuccess <= timing.patience(latency: $0.latency) + $0.latency } ?? false
     }
 
     func slack(for latency: Duration) -> Duration { min(latency * 2, timing.silence / 4) }

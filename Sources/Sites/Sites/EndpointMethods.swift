@@ -2,7 +2,7 @@ import ApusRPC
 import ApusSiteHealth
 
 /// The methods that every site endpoint serves.
-enum DoorMethods {
+enum EndpointMethods {
     struct Nothing: Codable {}
 
     struct Probe: Codable {

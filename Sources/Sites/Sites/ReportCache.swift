@@ -5,7 +5,7 @@ import ApusResilience
 
 /// Keeps each other site's latest report, so that a dead site's unreplicated keys can still be listed. A report is
 /// persisted when its site stops responding.
-struct ReportKeeper: Sendable {
+struct ReportCache: Sendable {
     private struct Stored: Codable {
         var report: SiteReport
         /// This site's wall clock when it requested the report.
@@ -35,14 +35,14 @@ struct ReportKeeper: Sendable {
         var (unsaved, needsLoading) = (Stored?.none, true)
         await network.repeatingWhileActive("fetching the report of \(other)") {
             let (asked, microseconds) = (network.time.now(), network.microseconds)
-            if let report = try? await network.call(DoorMethods.report, DoorMethods.Nothing(), at: other) {
+            if let report = try? await network.call(EndpointMethods.report, EndpointMethods.Nothing(), at: other) {
                 reports.withLock { $0[other] = (report, asked) }
                 (unsaved, needsLoading) = (Stored(report: report, microseconds: microseconds), false)
             } else if let value = try unsaved.map(ConfigLayout.encode) {
-                _ = try await Deadline.within(StoreFolder.timeout) { try await store.put(key, value) }
+                _ = try await Deadline.within(StorePrefixCache.timeout) { try await store.put(key, value) }
                 unsaved = nil
             } else if needsLoading {
-                let found = try await Deadline.within(StoreFolder.timeout) { try await store.get(key) }
+                let found = try await Deadline.within(StorePrefixCache.timeout) { try await store.get(key) }
                 needsLoading = false
                 guard let stored: Stored = found.flatMap({ ConfigLayout.decode($0.value) }) else { return }
                 let age = Duration.microseconds(max(0, microseconds &- stored.microseconds))

@@ -8,36 +8,36 @@ import ApusSiteHealth
 extension SiteDoor {
     /// The methods that are still served during a failure drill. Only the site's own processes may probe then.
     private static let drillMethods = [
-        DoorMethods.probe.signature, DoorMethods.status.signature, DoorMethods.drill.signature,
+        EndpointMethods.probe.signature, EndpointMethods.status.signature, EndpointMethods.drill.signature,
     ].map(\.name)
 
-    private var playsDead: Bool { state.withLock { $0.drill?.drill == .fail } }
+    private var simulatesFailure: Bool { state.withLock { $0.drill?.drill == .fail } }
 
     var ownMethods: [SiteMethod] {
         [
-            SiteMethod(DoorMethods.probe) { [self] in try pulse(for: $0) },
-            SiteMethod(DoorMethods.report) { [self] _ in currentReport },
-            SiteMethod(DoorMethods.status) { [self] _ in status },
-            SiteMethod(DoorMethods.services) { [self] _ in try await usingStore(instances) },
-            SiteMethod(DoorMethods.drill) { [self] order in
+            SiteMethod(EndpointMethods.probe) { [self] in try pulse(for: $0) },
+            SiteMethod(EndpointMethods.report) { [self] _ in currentReport },
+            SiteMethod(EndpointMethods.status) { [self] _ in status },
+            SiteMethod(EndpointMethods.services) { [self] _ in try await usingStore(instances) },
+            SiteMethod(EndpointMethods.drill) { [self] order in
                 try await usingStore { try await begin(order.drill) }
-                return DoorMethods.Nothing()
+                return EndpointMethods.Nothing()
             },
         ] + [settings?.exchange.exposed, registry?.exchange.exposed].compactMap(\.self)
     }
 
-    func answer(_ name: String, _ input: [UInt8], among methods: [String: SiteMethod]) async throws -> [UInt8] {
-        guard !playsDead || Self.drillMethods.contains(name) else { throw Problem.playingDead(door.site) }
+    func handle(_ name: String, _ input: [UInt8], among methods: [String: SiteMethod]) async throws -> [UInt8] {
+        guard !simulatesFailure || Self.drillMethods.contains(name) else { throw Problem.downForDrill(endpoint.site) }
         guard let method = methods[name] else {
-            throw Problem(status: 501, detail: "The site \(door.site) does not expose \(name.prefix(200)).")
+            throw Problem(status: 501, detail: "The site \(endpoint.site) does not expose \(name.prefix(200)).")
         }
-        return try await method.answer(input)
+        return try await method.handle(input)
     }
 
-    private func pulse(for probe: DoorMethods.Probe) throws -> DoorMethods.Pulse {
-        guard !playsDead || probe.from == door.site else { throw Problem.playingDead(door.site) }
+    private func pulse(for probe: EndpointMethods.Probe) throws -> EndpointMethods.Pulse {
+        guard !simulatesFailure || probe.from == endpoint.site else { throw Problem.downForDrill(endpoint.site) }
         if probe.from != nil, probe.hasChange != false { network.activity.relay() }
-        return DoorMethods.Pulse(
+        return EndpointMethods.Pulse(
             records: network.state.withLock { $0.health.records(at: network.time.now()) },
             drill: state.withLock { $0.drill?.drill }, microseconds: network.microseconds,
             hasChange: network.activity.hasKnownChange)
@@ -55,7 +55,7 @@ extension SiteDoor {
 
     private func instances() async throws -> [SiteInstances] {
         let own = try await SiteMirror.instances(under: ServiceInstance.keyPrefix, in: store)
-        var sites = [SiteInstances(site: door.site, ageMilliseconds: 0, instances: own)]
+        var sites = [SiteInstances(site: endpoint.site, ageMilliseconds: 0, instances: own)]
         for peer in registry?.progress.peers ?? [] {
             let copied = try await SiteMirror.instances(of: peer.name, in: store)
             sites.append(SiteInstances(site: peer.name, ageMilliseconds: peer.age?.milliseconds, instances: copied))
@@ -68,7 +68,7 @@ extension SiteDoor {
         do {
             return try await body()
         } catch let error as CoordinationError {
-            throw Problem.unavailable("The coordination store of the site \(door.site) failed: \(error)")
+            throw Problem.unavailable("The coordination store of the site \(endpoint.site) failed: \(error)")
         }
     }
 }

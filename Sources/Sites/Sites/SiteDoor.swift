@@ -32,11 +32,11 @@ public final class SiteDoor: Service {
     private static let reportTimeout = Duration.seconds(5)
 
     let network: SiteNetwork
-    let door: DoorID
+    let endpoint: DoorID
     let store: any CoordinationStore
     let settings: SettingsMirror?
     let registry: RegistryMirror?
-    let reports: ReportKeeper
+    let reports: ReportCache
     let state = Locked(State())
     private let exposed: [SiteMethod]
     private let logger: Logger
@@ -54,32 +54,32 @@ public final class SiteDoor: Service {
         (self.network, self.store, exposed, self.logger, self.report) = (
             network, store, exposing, logger.lateBound, report
         )
-        door = DoorID(site: site, index: index)
+        endpoint = DoorID(site: site, index: index)
         settings =
             mirroring.namespaces.isEmpty
             ? nil : SettingsMirror(mirroring.namespaces, site: site, network: network, store: store)
         registry = mirroring.registry ? RegistryMirror(network: network, store: store) : nil
-        reports = ReportKeeper(site: site, network: network, store: store)
+        reports = ReportCache(site: site, network: network, store: store)
     }
 
     /// Serves until graceful shutdown or cancellation.
     ///
     /// - Throws: `SiteError`: `.invalidRequest` if the map lacks the site or the link, `.cannotListen`.
     public func run() async throws {
-        let links = try network.map.site(named: door.site).links
-        guard links.indices.contains(door.index) else {
+        let links = try network.map.site(named: endpoint.site).links
+        guard links.indices.contains(endpoint.index) else {
             throw SiteError(
                 .invalidRequest,
-                "the site \(door.site) has no link with the index \(door.index); it has \(links.count) links")
+                "the site \(endpoint.site) has no link with the index \(endpoint.index); it has \(links.count) links")
         }
         let address = SiteAddress(
-            host: network.settings.listenHost ?? links[door.index].host, port: links[door.index].port)
+            host: network.settings.listenHost ?? links[endpoint.index].host, port: links[endpoint.index].port)
         let methods = Dictionary((ownMethods + exposed).map { ($0.name, $0) }) { first, _ in first }
-        let listener = LinkListener(door: door, key: network.map.key, legacy: network.legacy, logger: logger) {
+        let listener = LinkListener(endpoint: endpoint, key: network.map.key, legacy: network.legacy, logger: logger) {
             [self] name, input in
-            try await answer(name, input, among: methods)
+            try await handle(name, input, among: methods)
         }
-        defer { network.announce(nil, drill: state.withLock { $0.drill?.drill }, door: door) }
+        defer { network.announce(nil, drill: state.withLock { $0.drill?.drill }, of: endpoint) }
         try await runUntilShutdown { [self] in
             // Read the drill first, or a site that restarts during one would send a heartbeat.
             try? await readDrill()
@@ -91,7 +91,7 @@ public final class SiteDoor: Service {
                 group.addTask { [self] in await reports.run() }
                 group.addTask { [self] in await recordMetrics() }
                 for prefix in watchedPrefixes { group.addTask { [self] in await watch(prefix) } }
-                group.addTask { [self] in await network.repeating("checking the site's health", askForReport) }
+                group.addTask { [self] in await network.repeating("checking the site's health", refreshReport) }
                 let interval: Duration = network.settings.interval / 2
                 // This loop runs separately, so that a health check that hangs makes the site unready.
                 group.addTask { [self] in await network.repeating("updating the heartbeat", every: interval, announce) }
@@ -136,7 +136,7 @@ public final class SiteDoor: Service {
     }
 
     /// Includes the site's name, so that a site created from another's backup does not inherit its drill.
-    private var drillKey: Bytes { Bytes("apus/sites/drills/\(door.site)") }
+    private var drillKey: Bytes { Bytes("apus/sites/drills/\(endpoint.site)") }
 
     private var watchedPrefixes: [Bytes] {
         var prefixes: [Bytes] = ["apus/sites/"]
@@ -155,12 +155,12 @@ public final class SiteDoor: Service {
 
     private func readDrill() async throws {
         let orders = state.withLock { $0.orders }
-        let found = try await Deadline.within(StoreFolder.timeout) { try await store.get(drillKey) }
+        let found = try await Deadline.within(StorePrefixCache.timeout) { try await store.get(drillKey) }
         let drill: StoredDrill? = found.flatMap { ConfigLayout.decode($0.value) }
         state.withLock { if $0.orders == orders { ($0.drill, $0.knowsDrill) = (drill, true) } }
     }
 
-    private func askForReport() async throws {
+    private func refreshReport() async throws {
         let asked = network.time.now()
         var value = try await Deadline.within(Self.reportTimeout, report)
         value.load = value.load.isNaN ? 0 : min(max(value.load, 0), 1)
@@ -177,7 +177,6 @@ public final class SiteDoor: Service {
             return (state.lastReady.map { now - $0 <= network.settings.timing.hold } ?? false, state.drill?.drill)
         }
         network.announce(
-            DoorState(isReady: isReady, isDraining: drill == .drain, load: report.load), drill: drill, door: door
-        )
+            DoorState(isReady: isReady, isDraining: drill == .drain, load: report.load), drill: drill, of: endpoint)
     }
 }

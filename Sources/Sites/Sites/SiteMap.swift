@@ -120,11 +120,12 @@ public struct SiteMap: Sendable, Equatable {
 }
 
 extension SiteMap {
-    func links(_ legacy: LegacyHandshake) -> [DoorLink] {
+    func links(_ legacy: LegacyHandshake) -> [EndpointLink] {
         let keys: [SiteKey] = [key, secondaryKey].compactMap(\.self)
         return sites.flatMap { site in
             site.links.enumerated().map {
-                DoorLink(LinkDialer(door: DoorID(site: site.name, index: $0), address: $1, keys: keys, legacy: legacy))
+                EndpointLink(
+                    LinkDialer(endpoint: DoorID(site: site.name, index: $0), address: $1, keys: keys, legacy: legacy))
             }
         }
     }

@@ -4,12 +4,12 @@ public import ApusRPC
 /// error is logged, and becomes a 500.
 public struct SiteMethod: Sendable {
     let name: String
-    let answer: @Sendable ([UInt8]) async throws -> [UInt8]
+    let handle: @Sendable ([UInt8]) async throws -> [UInt8]
 
     public init<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ handler: @escaping @Sendable (Input) async throws -> Output
     ) {
         name = method.signature.name
-        answer = { try LinkMessage.encode(await handler(LinkMessage.decode($0, blaming: 422))) }
+        handle = { try LinkMessage.encode(await handler(LinkMessage.decode($0, blaming: 422))) }
     }
 }

@@ -36,11 +36,11 @@ extension SiteDoor {
         repeat {
             let current: SiteDrill? = state.withLock { $0.drill?.drill }
             for drill in [SiteDrill.drain, .fail] {
-                Gauge.set(
-                    "apus_site_drill", [("site", door.site), ("drill", drill.rawValue)], to: current == drill ? 1 : 0)
+                let labels: [(String, String)] = [("site", endpoint.site), ("drill", drill.rawValue)]
+                Gauge.set("apus_site_drill", labels, to: current == drill ? 1 : 0)
             }
             for copy in currentReport.copies {
-                let labels: [(String, String)] = [("site", door.site), ("store", copy.store)]
+                let labels: [(String, String)] = [("site", endpoint.site), ("store", copy.store)]
                 Gauge.set("apus_site_unreplicated_keys", labels, to: Double(copy.uncopiedCount))
                 for peer in copy.peers {
                     // A peer that was never reached must not appear current, so use the time since the start.

@@ -17,10 +17,10 @@ extension SiteNetwork {
         _ method: RPCMethod<Input, Output>, _ input: Input, at site: String
     ) async throws -> Output {
         guard map[site] != nil else { throw Problem.notFound("There is no site '\(site)'.") }
-        guard drill != .fail else { throw Problem.playingDead(local ?? "").received }
+        guard drill != .fail else { throw Problem.downForDrill(local ?? "").received }
         let deadline = Deadline.current ?? Deadline(after: settings.callTimeout, from: time.now())
         do {
-            return try await deadline.run { try await callDoors(method, input, of: site) }
+            return try await deadline.run { try await callEndpoints(method, input, of: site) }
         } catch let error as ResilienceError where error.code == .deadlineExceeded {
             throw Problem.timeout("The site \(site) did not respond before the deadline.")
         } catch let problem as Problem {
@@ -46,7 +46,7 @@ extension SiteNetwork {
         }
     }
 
-    private func callDoors<Input, Output>(
+    private func callEndpoints<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, of site: String
     ) async throws -> Output {
         var (tried, wasSent) = ([DoorID](), false)
@@ -55,7 +55,7 @@ extension SiteNetwork {
             do {
                 return try await link.call(method, input)
             } catch let failure as LinkFailure {
-                tried.append(link.door)
+                tried.append(link.endpoint)
                 (reason, wasSent) = (failure.description, wasSent || failure.wasSent)
                 if failure.wasSent, method.signature.effect == .other { break }
             } catch var problem as Problem where wasSent {
@@ -76,23 +76,24 @@ extension SiteNetwork {
 
     /// Returns the endpoint to try next. It keeps to the last one while that responds promptly, because replication
     /// cursors refer to an endpoint's in-memory state.
-    private func nextLink(of site: String, except tried: [DoorID]) -> DoorLink? {
-        let untried = links.filter { $0.door.site == site && !tried.contains($0.door) }
+    private func nextLink(of site: String, except tried: [DoorID]) -> EndpointLink? {
+        let untried = links.filter { $0.endpoint.site == site && !tried.contains($0.endpoint) }
         return state.withLock { state in
             let now = time.now()
-            let prompt = untried.filter { state.health.isPrompt($0.door, at: now) && state.failures[$0.door] == nil }
+            let prompt = untried.filter { state.health.isPrompt($0.endpoint, at: now) }
+                .filter { state.failures[$0.endpoint] == nil }
             let hasVerdict = state.probingSince.map { now - $0 > settings.timing.silence } ?? false
             let link =
-                prompt.first { $0.door == state.chosen[site] } ?? prompt.first
-                ?? untried.first { state.health.reaches($0.door, at: now) } ?? (hasVerdict ? nil : untried.first)
-            if let link { state.chosen[site] = link.door }
+                prompt.first { $0.endpoint == state.chosen[site] } ?? prompt.first
+                ?? untried.first { state.health.reaches($0.endpoint, at: now) } ?? (hasVerdict ? nil : untried.first)
+            if let link { state.chosen[site] = link.endpoint }
             return link
         }
     }
 }
 
 extension Problem {
-    static func playingDead(_ site: String) -> Problem {
+    static func downForDrill(_ site: String) -> Problem {
         var problem = Problem.unavailable("The site \(site) is down for a drill.", policy: "site-drill")
         problem.headers[ServiceResponse.unprocessedHeader] = "1"
         return problem

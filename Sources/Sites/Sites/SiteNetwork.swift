@@ -34,7 +34,7 @@ public final class SiteNetwork: Service {
     let settings: SiteSettings
     let logger: Logger
     let legacy: LegacyHandshake
-    let links: [DoorLink]
+    let links: [EndpointLink]
     let activity: SiteActivity
     let state: Locked<State>
     let time = TimeSource.continuous
@@ -78,9 +78,9 @@ public final class SiteNetwork: Service {
         defer { state.withLock { $0.probingSince = nil } }
         try await runUntilShutdown { [self] in
             try await withThrowingDiscardingTaskGroup { group in
-                for link in links { group.addTask { [self] in await DoorProbe(link, of: self).run() } }
+                for link in links { group.addTask { [self] in await LinkProber(link, of: self).run() } }
                 group.addTask { [self] in await recordMetrics() }
-                try await judge()
+                try await evaluate()
             }
         }
     }
@@ -91,22 +91,22 @@ public final class SiteNetwork: Service {
     var otherSites: [String] { map.sites.map(\.name).filter { $0 != local } }
 
     /// Updates the state and the drill of a local endpoint. `endpointState` is nil once the endpoint has closed.
-    func announce(_ endpointState: DoorState?, drill: SiteDrill?, door: DoorID) {
+    func announce(_ endpointState: DoorState?, drill: SiteDrill?, of endpoint: DoorID) {
         state.withLock { state in
             (state.drill, state.drillAsked) = (drill, endpointState == nil ? time.now() : .distantFuture)
-            state.health.announce(drill == .fail ? nil : endpointState, door: door, at: time.now())
+            state.health.announce(drill == .fail ? nil : endpointState, door: endpoint, at: time.now())
             state.health.tick(at: time.now())
         }
     }
 
     private var areOthersPrompt: Bool {
         let prompt: [DoorID] = state.withLock { state in
-            links.map(\.door).filter { state.health.isPrompt($0, at: time.now()) }
+            links.map(\.endpoint).filter { state.health.isPrompt($0, at: time.now()) }
         }
         return otherSites.allSatisfy { site in prompt.contains { $0.site == site } }
     }
 
-    private func judge() async throws {
+    private func evaluate() async throws {
         var logged = view
         while true {
             state.withLock { $0.health.tick(at: time.now()) }

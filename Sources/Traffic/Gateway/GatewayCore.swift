@@ -82,20 +82,20 @@ final class GatewayCore: Sendable {
         }
     }
 
-    func readiness() async -> OwnResponse {
+    func readiness() async -> LocalReply {
         let report = await health.report(.readiness)
-        return OwnResponse(
+        return LocalReply(
             status: report.httpStatus, reason: report.isUp ? "OK" : "Service Unavailable",
-            headers: OwnResponse.healthHeaders + (report.isUp ? [] : [("retry-after", "1")]),
+            headers: LocalReply.healthHeaders + (report.isUp ? [] : [("retry-after", "1")]),
             body: Array(report.json.utf8))
     }
 
     /// The lines of `/traffic` about DNS names and health checks.
     var upstreamReport: String { (names.report + endpointHealth.report).map { $0 + "\n" }.joined() }
 
-    func exposition() -> OwnResponse {
+    func exposition() -> LocalReply {
         guard let registry else { return .notFound }
-        return OwnResponse(
+        return LocalReply(
             status: 200, reason: "OK", headers: [("content-type", PrometheusRegistry.contentType)],
             body: Array(registry.exposition().utf8))
     }

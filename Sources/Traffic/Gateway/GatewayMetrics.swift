@@ -6,7 +6,7 @@ final class GatewayMetrics {
     private let core: GatewayCore
     private let unrouted: RouteMetrics
     private var ejections: [String: Counter] = [:]
-    private var refusedRetries: [String: Counter] = [:]
+    private var deniedRetries: [String: Counter] = [:]
 
     init(_ core: GatewayCore) {
         self.core = core
@@ -14,7 +14,7 @@ final class GatewayMetrics {
     }
 
     /// Counts a request that got a local reply without being routed.
-    func refused(status: Int, method: RequestHead.Method) {
+    func rejected(status: Int, method: RequestHead.Method) {
         unrouted.count(status: status, method: method)
     }
 
@@ -26,12 +26,12 @@ final class GatewayMetrics {
         ejections[service]?.increment()
     }
 
-    func retryRefused(service: String) {
-        if refusedRetries[service] == nil {
-            refusedRetries[service] = Counter(
+    func retryDenied(service: String) {
+        if deniedRetries[service] == nil {
+            deniedRetries[service] = Counter(
                 label: "apus_gateway_retries_refused_total", dimensions: [("service", service)], factory: core.factory)
         }
-        refusedRetries[service]?.increment()
+        deniedRetries[service]?.increment()
     }
 }
 

@@ -26,7 +26,7 @@ final class Worker {
     /// The bytes that a request line may have besides its target.
     static let lineAllowance = 64
     /// The number of connections above the limit that may wait for their 503. Further ones are closed immediately.
-    static let maxRefusals = 64
+    static let maxPendingRejections = 64
     /// Bounds the unsent bytes that the kernel buffers for a slow peer. These could otherwise be megabytes, and hide
     /// for a long time whether the peer is reading.
     static let unsentLimit = NIOBSDSocket.Option(rawValue: TCP_NOTSENT_LOWAT)
@@ -53,7 +53,7 @@ final class Worker {
     }
 
     enum Admission {
-        case serve, refuse, drop
+        case serve, reject, drop
     }
 
     let core: GatewayCore
@@ -76,7 +76,7 @@ final class Worker {
     var detached: [ObjectIdentifier: DetachedRequest] = [:]
     private var date = HTTPDate(unixSeconds: 0)
     private var dateLine: [UInt8] = []
-    private var faults: [RequestFault: OwnResponse] = [:]
+    private var faults: [RequestFault: LocalReply] = [:]
     private var spareOutputs: [Output] = []
     private var scratchLines = ByteBuffer()
     private var scratchHeaders = HTTP2Headers()
@@ -162,7 +162,7 @@ final class Worker {
         let count = core.connectionOpened()
         if isDraining { return .drop }
         if count <= maxConnections { return .serve }
-        return count <= maxConnections + Self.maxRefusals ? .refuse : .drop
+        return count <= maxConnections + Self.maxPendingRejections ? .reject : .drop
     }
 
     func closed(_ client: ClientHandler) {
@@ -216,9 +216,9 @@ final class Worker {
         return dateLine
     }
 
-    func response(to fault: RequestFault) -> OwnResponse {
+    func response(to fault: RequestFault) -> LocalReply {
         if let known = faults[fault] { return known }
-        let response = OwnResponse(fault, settings: settings)
+        let response = LocalReply(fault, settings: settings)
         faults[fault] = response
         return response
     }
@@ -256,7 +256,7 @@ final class Worker {
     // MARK: Instances
 
     func record(
-        _ selection: EndpointSet.Placed, _ outcome: EndpointTable.Outcome, in set: EndpointSet, at now: NIODeadline
+        _ selection: EndpointSet.Selection, _ outcome: EndpointTable.Outcome, in set: EndpointSet, at now: NIODeadline
     ) {
         for id in set.record(selection, outcome, at: now) {
             metrics.ejected(service: set.service)

@@ -27,7 +27,7 @@ package final class ConfiguredGateway: Service {
     private let applying: ApusChannels.Semaphore = .init(permits: 1)
     private let threads: Int
     private let read: @Sendable ([PolicyText]) throws -> GatewayConfiguration
-    private let isRefused: Gauge
+    private let isRejected: Gauge
     private let time: TimeSource
     private let logger: Logger
 
@@ -57,8 +57,8 @@ package final class ConfiguredGateway: Service {
         for warning in configuration.warnings { logger.warning("\(warning)") }
         (listeners, threads) = (configuration.settings.listeners, configuration.settings.threads)
         gateway = make(configuration)
-        isRefused = Gauge(label: "apus_gateway_policy_refused", factory: metrics ?? ApusObservability.lateBoundMetrics)
-        isRefused.record(0)
+        isRejected = Gauge(label: "apus_gateway_policy_refused", factory: metrics ?? ApusObservability.lateBoundMetrics)
+        isRejected.record(0)
     }
 
     package func run() async throws {
@@ -99,7 +99,7 @@ package final class ConfiguredGateway: Service {
                 }
                 lastError = "\(error)"
             }
-            isRefused.record(lastError == nil ? 0 : 1)
+            isRejected.record(lastError == nil ? 0 : 1)
         }
     }
 

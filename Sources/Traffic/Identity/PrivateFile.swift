@@ -34,19 +34,19 @@ public struct PrivateFile {
     /// Returns the text of the file, which is created with `new` if it is missing. Concurrent callers get the same text.
     public func text(creating new: String) throws(IdentityError) -> String {
         if let data = try read() { return Self.trimmed(data) }
-        try place(Data("\(new)\n".utf8), by: DiskFolder.create(fileAt:with:))
+        try store(Data("\(new)\n".utf8), by: DiskFolder.create(fileAt:with:))
         return try text()
     }
 
     func write(_ data: Data) throws(IdentityError) {
-        try place(data, by: DiskFolder.replace(fileAt:with:))
+        try store(data, by: DiskFolder.replace(fileAt:with:))
     }
 
     func remove() throws(IdentityError) {
         guard unlink(path) == 0 || errno == ENOENT else { throw failure("remove") }
     }
 
-    private func place(_ data: Data, by write: (String, [UInt8]) throws(DiskError) -> Void) throws(IdentityError) {
+    private func store(_ data: Data, by write: (String, [UInt8]) throws(DiskError) -> Void) throws(IdentityError) {
         let directory = URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false)
         // If this fails, the write below fails too and reports the system's reason.
         try? FileManager.default.createDirectory(

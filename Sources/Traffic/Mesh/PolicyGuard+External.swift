@@ -11,11 +11,11 @@ extension PolicyGuard {
         let matches: [Authorizer.CustomMatch] =
             lacksTLS ? [] : gate.matches(grant.applied(to: request), trustedProxies: trustedProxies)
         for match in matches {
-            ledger.noteMatch(enforcement.places[match.position])
+            ledger.noteMatch(enforcement.ledgerEntries[match.position])
             func deny(_ status: Int, _ message: String, response: ExternalResponse? = nil) -> MeshVerdict {
                 var denial = MeshVerdict.Denial(status: status, rule: match.rule, message: message)
                 denial.response = response
-                return log.refuse(request, denial)
+                return log.reject(request, denial)
             }
             guard let provider = gate.providers[match.provider] else {
                 return deny(403, "RBAC: access denied: the provider \(match.provider) is not defined")

@@ -43,7 +43,7 @@ public final class PolicyGuard: Service {
     let ledger: WorkloadLedger
     let log: DecisionLog
     let providers: ProviderClient
-    private let isRefused: Gauge
+    private let isRejected: Gauge
     private let time: TimeSource
     private let clock: WallClock
     private let logger: Logger
@@ -67,7 +67,7 @@ public final class PolicyGuard: Service {
         ledger = WorkloadLedger(workload, followsStore: source.paths == nil, time: time, clock: clock)
         log = DecisionLog(workload, metrics: metrics, time: time, logger: logger)
         providers = ProviderClient(store: source.store, namespace: workload.namespace, logger: logger)
-        isRefused = Gauge(
+        isRejected = Gauge(
             label: "apus_mesh_policy_refused", dimensions: [("workload", workload.name)], factory: metrics)
     }
 
@@ -114,12 +114,12 @@ public final class PolicyGuard: Service {
     /// Decides without waiting. Call it once for each request, and once for each connection that does not speak HTTP.
     public func check(_ request: MeshRequest) -> MeshVerdict {
         let enforcement = state.withLock { $0.enforcement }
-        guard let gate = enforcement?.external else { return judge(request, by: enforcement) }
+        guard let gate = enforcement?.external else { return evaluate(request, by: enforcement) }
         guard !gate.lacksHeaderNames(request) else { return .pending }
         let grant = gate.removingForged(from: request)
         let cleaned = grant.applied(to: request)
         guard gate.matches(cleaned, trustedProxies: trustedProxies).isEmpty else { return .pending }
-        return judge(cleaned, by: enforcement).after(grant)
+        return evaluate(cleaned, by: enforcement).after(grant)
     }
 
     /// Decides like `check`, but asks external authorization services, verifies tokens, and waits for their issuer's
@@ -132,9 +132,9 @@ public final class PolicyGuard: Service {
     }
 
     func decide(_ request: MeshRequest, by enforcement: Enforcement?) async -> MeshVerdict {
-        let verdict = judge(request, by: enforcement)
+        let verdict = evaluate(request, by: enforcement)
         guard verdict == .pending, let enforcement, let http = request.http else { return verdict }
-        return judge(request, by: enforcement, tokens: await enforcement.tokens.verify(http))
+        return evaluate(request, by: enforcement, tokens: await enforcement.tokens.verify(http))
     }
 
     /// Checks an allowed RPC request against all the paths of its method. Returns the denial, if there is one.
@@ -159,7 +159,7 @@ public final class PolicyGuard: Service {
         }
         let denial = enforcement.denial(
             of: all, sent: RequestFacts(request, path: sent, admission: admission, trustedProxies: trustedProxies))
-        if let denial { _ = log.refuse(all[0].facts.request, denial) }
+        if let denial { _ = log.reject(all[0].facts.request, denial) }
         return denial
     }
 
@@ -178,12 +178,13 @@ public final class PolicyGuard: Service {
         return rules.isEmpty ? nil : ([GatewayRulesHeader.named] + rules.map(\.text)).joined(separator: " ")
     }
 
-    private func judge(_ request: MeshRequest, by enforcement: Enforcement?, tokens: MeshVerdict? = nil) -> MeshVerdict
+    private func evaluate(_ request: MeshRequest, by enforcement: Enforcement?, tokens: MeshVerdict? = nil)
+        -> MeshVerdict
     {
-        guard let enforcement else { return log.refuse(request, Self.notLoaded) }
+        guard let enforcement else { return log.reject(request, Self.notLoaded) }
         if request.principal == nil, let policy = enforcement.peers.strictPolicy(port: request.port) {
             ledger.noteClearCall(request, wasRefused: true)
-            return log.refuse(request, .init(status: 403, rule: policy, message: "\(policy) requires mutual TLS"))
+            return log.reject(request, .init(status: 403, rule: policy, message: "\(policy) requires mutual TLS"))
         }
         let path = request.http.flatMap(\.normalizedPath)
         var verdict = MeshVerdict.allow(.init())
@@ -193,7 +194,7 @@ public final class PolicyGuard: Service {
         if request.principal == nil, verdict != .pending { ledger.noteClearCall(request, wasRefused: false) }
         switch verdict {
         case .pending: return .pending
-        case .deny(let denial): return log.refuse(request, denial)
+        case .deny(let denial): return log.reject(request, denial)
         case .allow(let admission):
             let facts = RequestFacts(request, path: path, admission: admission, trustedProxies: trustedProxies)
             return enforcement.authorize(facts, log: log, ledger: ledger)
@@ -201,7 +202,7 @@ public final class PolicyGuard: Service {
     }
 
     private func follow() async throws {
-        let receive: @Sendable (PolicyNews) -> Void = { self.receive($0) }
+        let receive: @Sendable (PolicyUpdate) -> Void = { self.receive($0) }
         if let paths = source.paths {
             // A reload only validates the files. `PolicyFileFollower` applies a valid change within a second.
             let handler = ReloadHandler("mesh policies", isWatched: true) {
@@ -214,14 +215,14 @@ public final class PolicyGuard: Service {
         }
     }
 
-    private func receive(_ update: PolicyNews) {
+    private func receive(_ update: PolicyUpdate) {
         let meanwhile =
             state.withLock { $0.documents == nil }
             ? "every request is rejected until the policies are loaded" : "the last good policies stay in force"
         switch update {
         case .policies(let all):
             let documents = all.filter { $0.policy.selects(workload) }
-            isRefused.record(0)
+            isRejected.record(0)
             ledger.note(problem: nil)
             guard state.withLock({ $0.documents?.map(\.policy) }) != documents.map(\.policy) else { return }
             change { $0.documents = documents }
@@ -232,11 +233,11 @@ public final class PolicyGuard: Service {
             }
             logger.info("mesh policies loaded", metadata: ["policies": "\(documents.map(\.policy.title).abridged)"])
             loaded.send()
-        case .refused(let problem):
-            isRefused.record(1)
+        case .rejected(let problem):
+            isRejected.record(1)
             ledger.note(problem: problem)
             logger.error("a mesh policy is invalid, and \(meanwhile): \(problem)")
-        case .trouble(let reason):
+        case .unavailable(let reason):
             logger.warning("\(reason); \(meanwhile)")
         }
     }

@@ -23,7 +23,7 @@ final class ServiceNames: Sendable {
     }
 
     /// Rejects calls to these local ports, which would loop back to the sidecar.
-    func refuse(ports: [Int]) { ownPorts.withLock { $0.formUnion(ports) } }
+    func reject(ports: [Int]) { ownPorts.withLock { $0.formUnion(ports) } }
 
     /// `payment.shop` is the service of that name, or else the instances of `payment` whose identity is in `shop`. An
     /// unqualified name, and an instance without an identity, belong to the sidecar's own namespace.
@@ -79,6 +79,6 @@ final class ServiceNames: Sendable {
     }
 
     private static func kind(of instance: ServiceInstance?) -> OutboundDestination.Kind {
-        instance?.metadata[SidecarSettings.wireKey] == SidecarSettings.Wire.tcp.rawValue ? .tcp : .http
+        instance?.metadata[SidecarSettings.protocolKey] == SidecarSettings.Wire.tcp.rawValue ? .tcp : .http
     }
 }

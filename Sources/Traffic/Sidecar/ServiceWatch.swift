@@ -6,7 +6,7 @@ import Logging
 struct ServiceWatch {
     private static let intervalWhileDown = Duration.milliseconds(100)
     private static let interval = Duration.seconds(1)
-    private static let patience = Duration.seconds(2)
+    private static let probeTimeout = Duration.seconds(2)
     /// The number of consecutive failures after which the service is deregistered.
     private static let maxFailures = 3
 
@@ -21,7 +21,7 @@ struct ServiceWatch {
     func run(changed: (String?) async -> Void) async throws {
         var (isRegistered, failures) = (false, 0)
         while true {
-            let failure = await probe.failure(within: Self.patience)
+            let failure = await probe.failure(within: Self.probeTimeout)
             try Task.checkCancellation()
             failures = failure == nil ? 0 : min(failures + 1, Self.maxFailures)
             if failure == nil, !isRegistered {

@@ -114,7 +114,7 @@ package final class Sidecar: Service {
         for name in outbound.listeners.map(\.name) {
             addresses[name] = try await outbound.gateway.boundAddress(of: name)
         }
-        names.refuse(ports: addresses.values.compactMap(\.port))
+        names.reject(ports: addresses.values.compactMap(\.port))
         addresses["inbound"] = try await inbound?.boundAddress
         try await api.waitUntilListening()
         let diverted = settings.port.flatMap { port in addresses["inbound"]?.port.map { (port, $0) } }
@@ -177,7 +177,7 @@ package final class Sidecar: Service {
 
     private func instance(at port: Int) throws -> ServiceInstance {
         var metadata = settings.labels.merging(try identityMetadata()) { $1 }
-        metadata[SidecarSettings.wireKey] = settings.wire == .tcp ? settings.wire.rawValue : nil
+        metadata[SidecarSettings.protocolKey] = settings.wire == .tcp ? settings.wire.rawValue : nil
         metadata[SidecarHalf.multiplexingKey] = settings.wire == .tcp ? nil : "true"
         return ServiceInstance(
             service: settings.service, id: settings.instance, host: settings.advertisedHost, port: port,

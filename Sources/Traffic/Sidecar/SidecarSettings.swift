@@ -23,7 +23,7 @@ package struct SidecarSettings: Sendable {
     }
 
     /// The metadata key that marks an instance that does not speak HTTP.
-    static let wireKey = "mesh.protocol"
+    static let protocolKey = "mesh.protocol"
     /// The ports of transparent mode are fixed, so that a restarted sidecar listens where the rules point.
     package static let transparentInboundPort = 15_006
     /// The port to which the kernel redirects the service's outbound connections.

@@ -12,14 +12,14 @@ public import ServiceLifecycle
 ///     host.add(broker, ConfigBusListener(host.config, broker: broker, logger: host.logger))
 public final class ConfigBusListener: Service {
     /// The timeout for a relay's response.
-    private static let patience = Duration.seconds(3)
+    private static let responseTimeout = Duration.seconds(3)
     /// The interval of the requests that check whether a relay is still there.
     private static let checkInterval = Duration.seconds(30)
 
     private let center: ConfigCenter
     private let broker: RabbitMQBroker
     private let logger: Logger
-    private let answers = Locked(0)
+    private let responseCount = Locked(0)
 
     /// Creates a listener. The caller has to run the center and the broker.
     public init(_ center: ConfigCenter, broker: RabbitMQBroker, logger: Logger) {
@@ -49,7 +49,7 @@ public final class ConfigBusListener: Service {
             guard let notice = message.busPayload(SettingsNotice.self), let folder = notice.folder,
                 ConfigLayout.folder(of: notice.scope) == ConfigLayout.folder(of: center.scope)
             else { return }
-            answers.withLock { $0 += 1 }
+            responseCount.withLock { $0 += 1 }
             center.accept(folder)
         }
     }
@@ -57,9 +57,9 @@ public final class ConfigBusListener: Service {
     private func keepAsking() async throws {
         var counted = 0
         while true {
-            try await Task.sleep(for: Self.patience)
-            if answers.withLock({ $0 }) > counted {
-                counted = answers.withLock { $0 }
+            try await Task.sleep(for: Self.responseTimeout)
+            if responseCount.withLock({ $0 }) > counted {
+                counted = responseCount.withLock { $0 }
                 try await Task.sleep(for: Self.checkInterval)
             } else {
                 center.noteAway(
@@ -67,7 +67,7 @@ public final class ConfigBusListener: Service {
                         .unavailable, "no response on the config bus: no broker, no relay, or no grant for config-bus"))
             }
             // A response to another instance's request makes this request unnecessary.
-            if answers.withLock({ $0 }) == counted { try? await refresh() }
+            if responseCount.withLock({ $0 }) == counted { try? await refresh() }
         }
     }
 

@@ -17,7 +17,7 @@ public struct SmallTopic: Sendable {
     private let prefix: String
     private let capacity: Int
     private let store: any CoordinationStore
-    private let turn = Semaphore(permits: 1)
+    private let lock = Semaphore(permits: 1)
 
     /// - Parameter capacity: how many messages are kept; 1...10,000.
     /// - Throws: `MessagingError`: `invalid`.
@@ -39,7 +39,7 @@ public struct SmallTopic: Sendable {
                 "the message has \(message.byteCount) bytes; SmallTopic.maxMessageBytes is \(Self.maxMessageBytes)")
         }
         guard message.notBefore == nil else { throw MessagingError(.unsupported, "a small topic has no delays") }
-        return try await turn.withPermit {
+        return try await lock.withPermit {
             for _ in 0..<Self.maxRaces {
                 let last = try await store.get(counter)
                 let offset = Int(last?.version ?? 0)

@@ -138,11 +138,11 @@ struct HTTPCall {
             ?? String(decoding: body.prefix(maxReasonBytes), as: UTF8.self).trimmingCharacters(
                 in: .whitespacesAndNewlines)
         let reason = "\(subject) responded with \(status)" + (detail.isEmpty ? "" : ": \(detail)")
-        let pause = retryAfter.flatMap { Problem(status: status, headers: ["Retry-After": $0]).retryAfter }
+        let delay = retryAfter.flatMap { Problem(status: status, headers: ["Retry-After": $0]).retryAfter }
         switch status {
-        case 202, 425: throw SagaWait(stillRunning: reason, pause: pause)
+        case 202, 425: throw SagaWait(stillRunning: reason, pause: delay)
         case 409: throw ParticipantError(.refused, reason)
-        default: throw ParticipantError(.failed, reason, retryAfter: pause)
+        default: throw ParticipantError(.failed, reason, retryAfter: delay)
         }
     }
 }

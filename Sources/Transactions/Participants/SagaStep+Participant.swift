@@ -46,8 +46,8 @@ extension SagaStep {
     ) -> Body {
         { state, context in
             do {
-                let answer = try await participant.call(request(state), context)
-                try reply?(&state, answer)
+                let response = try await participant.call(request(state), context)
+                try reply?(&state, response)
             } catch let abort as SagaAbort {
                 // `reply` threw this after the action took effect, so the step must be compensated.
                 throw ParticipantError(.refused, abort.reason)

@@ -81,7 +81,7 @@ extension BrokerTables {
     }
 
     /// Returns the partitions of one topic or of all, by the name of the topic, in the order of groups and partitions.
-    func survey(of topic: String? = nil) async throws -> [String: [PartitionStatus]] {
+    func partitionStatuses(of topic: String? = nil) async throws -> [String: [PartitionStatus]] {
         let filter: SQLQuery = topic.map { "t.name = \($0.normalizedName)" } ?? "true"
         let query: SQLQuery = """
             SELECT w.*, head, COALESCE(next_position, head) AS next_position, state, COALESCE(bytes - base, 0) AS bytes,

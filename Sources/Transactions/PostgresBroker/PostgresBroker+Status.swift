@@ -36,7 +36,7 @@ extension PostgresBroker {
         }.count
     }
 
-    public func topics() async throws -> [TopicStatus] { Self.status(of: try await tables.survey()) }
+    public func topics() async throws -> [TopicStatus] { Self.status(of: try await tables.partitionStatuses()) }
 
     static func status(of survey: [String: [PartitionStatus]]) -> [TopicStatus] {
         survey.filter { !Topic.holdsDeadLetters($0.key) }.sorted { $0.key < $1.key }.map { name, statuses in
@@ -53,14 +53,14 @@ extension PostgresBroker {
     }
 
     /// Returns the partitions of a topic, or an empty array if it was not declared.
-    func survey(of topic: String) async throws -> [PartitionStatus] {
-        let statuses: [PartitionStatus]? = try await tables.survey(of: topic)[topic]
+    func partitionStatuses(of topic: String) async throws -> [PartitionStatus] {
+        let statuses: [PartitionStatus]? = try await tables.partitionStatuses(of: topic)[topic]
         known.withLock { $0[topic] = statuses }
         return statuses ?? []
     }
 
     func partitions(of topic: String) async throws -> [PartitionStatus] {
-        let statuses: [PartitionStatus] = try await survey(of: topic)
+        let statuses: [PartitionStatus] = try await partitionStatuses(of: topic)
         guard !statuses.isEmpty else { throw MessagingError.unknown(topic: topic) }
         return statuses
     }

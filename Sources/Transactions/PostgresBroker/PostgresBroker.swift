@@ -35,7 +35,7 @@ public final class PostgresBroker: MessageBroker, Service {
 
     public func declare(_ topic: Topic) async throws {
         try topic.validate()
-        guard try await survey(of: topic.name).first?.topic != topic else { return }
+        guard try await partitionStatuses(of: topic.name).first?.topic != topic else { return }
         try await tables.run(tables.declare(topic), writes: true)
         try await topic.checkPartitions(against: partitions(of: topic.name)[0].topic)
     }

@@ -18,7 +18,7 @@ actor Retention {
 
     /// Runs one round, and returns the topics' status as it was before the round.
     func apply() async throws -> [TopicStatus] {
-        let survey: [String: [PartitionStatus]] = try await broker.tables.survey()
+        let survey: [String: [PartitionStatus]] = try await broker.tables.partitionStatuses()
         broker.known.withLock { $0 = survey }
         BrokerMetrics.registerRejections()
         do {

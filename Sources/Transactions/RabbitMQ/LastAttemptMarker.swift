@@ -5,7 +5,7 @@ import ApusPrimitives
 ///
 /// RabbitMQ's delivery count cannot show that, because it also grows for messages that were only prefetched. The marker
 /// is an empty queue, because declaring one works during an alarm.
-struct LastTrial: Sendable {
+struct LastAttemptMarker: Sendable {
     private static let keptMilliseconds = 86_400_000
 
     private let queue: String

@@ -44,7 +44,7 @@ struct PartitionShare: Sendable {
         (self.consumer, partitions) = (consumer, topic.partitions)
         do {
             membership = try await connection.openChannel { if case .failure(let error) = $0 { consumer.fail(error) } }
-            _ = try await membership.presence(at: consumer.group.membersQueue)
+            _ = try await membership.consumerCount(at: consumer.group.membersQueue)
             try await membership.consume(consumer.group.membersQueue)
             try await balance()
         } catch {
@@ -53,7 +53,7 @@ struct PartitionShare: Sendable {
     }
 
     func balance() async throws {
-        let members: Int = try await membership.presence(at: consumer.group.membersQueue)
+        let members: Int = try await membership.consumerCount(at: consumer.group.membersQueue)
         var now: State = state.withLock { $0 }
         // A queue whose leader does not respond reports no consumers.
         if members > 0, members != now.members { now = State(members: members) }

@@ -21,7 +21,7 @@ struct RabbitConsumer: MessageConsumer {
     private struct State {
         let dispatcher: Dispatcher
         var claims: [Int: Claim] = [:]
-        var unacknowledged: [Int: (claim: Int, tag: Int, trial: LastTrial?)] = [:]
+        var unacknowledged: [Int: (claim: Int, tag: Int, trial: LastAttemptMarker?)] = [:]
         var count = 0
         var failure: MessagingError?
         /// The partitions in which the handler has met an unreadable message since the last `takeUnreadable`.
@@ -174,7 +174,7 @@ struct RabbitConsumer: MessageConsumer {
                 guard let claim = state.claims[number] else { return }
                 let (tag, content) = try event.get()
                 guard !claim.isGivenUp else { return }
-                if group.deadLetters != nil, refuses(content.message) { return claim.channel.reject(tag) }
+                if group.deadLetters != nil, exceedsLimits(content.message) { return claim.channel.reject(tag) }
                 // Since RabbitMQ 4.3, only the first of these headers counts every return.
                 let returned: AMQPField? = content.headers["x-acquired-count"] ?? content.headers["x-delivery-count"]
                 let returns = min(max(0, returned?.integer ?? 0), Int(Int32.max))
@@ -186,7 +186,8 @@ struct RabbitConsumer: MessageConsumer {
                 let isSuspect = blamed >= beforeLast && group.deadLetters != nil
                 state.count += 1
                 state.unacknowledged[state.count] = (
-                    number, tag, isSuspect ? LastTrial(of: content, in: group, on: claim.channel.connection) : nil
+                    number, tag,
+                    isSuspect ? LastAttemptMarker(of: content, in: group, on: claim.channel.connection) : nil
                 )
                 let delivery = content.delivery(partition: claim.partition, attempts: attempts, number: state.count)
                 state.dispatcher.admit(delivery, due: nacks > 0 && returns == 0 ? 1 : 0)
@@ -197,7 +198,7 @@ struct RabbitConsumer: MessageConsumer {
     }
 
     /// Returns whether another producer's message exceeds the limits, and so could be neither retried nor replayed.
-    private func refuses(_ message: Message) -> Bool {
+    private func exceedsLimits(_ message: Message) -> Bool {
         do {
             try MessageLimits.check([message])
             return false

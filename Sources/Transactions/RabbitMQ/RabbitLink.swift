@@ -14,13 +14,13 @@ struct RabbitLink: Sendable {
 
     let dialer: AMQPDialer
     private let state = Locked(State())
-    private let turn = Semaphore(permits: 1)
+    private let lock = Semaphore(permits: 1)
 
     init(_ dialer: AMQPDialer) { self.dialer = dialer }
 
     func connection() async throws -> AMQPConnection {
         let failures = state.withLock { $0.failures }
-        return try await turn.withPermit {
+        return try await lock.withPermit {
             let now = state.withLock { $0 }
             if now.isClosed { throw MessagingError.closed }
             if let connection = now.connection, connection.isOpen { return connection }
@@ -45,7 +45,7 @@ struct RabbitLink: Sendable {
     func channel(for exchange: String) async throws -> AMQPChannel {
         if let channel = state.withLock({ $0.channels[exchange] }), channel.isOpen { return channel }
         let connection = try await connection()
-        return try await turn.withPermit {
+        return try await lock.withPermit {
             if let channel = state.withLock({ $0.channels[exchange] }), channel.isOpen { return channel }
             let channel = try await connection.openChannel()
             channel.selectConfirms()

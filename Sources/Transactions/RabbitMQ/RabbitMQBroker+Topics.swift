@@ -59,7 +59,7 @@ extension RabbitMQBroker {
             if let dead = group.deadLetters {
                 status.deadLetters = try await channel.declare(queue: dead.queue(0), .existing).messages
             }
-            status.consumers = try await channel.presence(at: group.membersQueue)
+            status.consumers = try await channel.consumerCount(at: group.membersQueue)
             return status
         }
     }

@@ -31,7 +31,7 @@ extension AMQPChannel {
     /// Declares a queue that holds no messages, and returns the number of its consumers.
     ///
     /// It is a quorum queue because RabbitMQ 4.3 forbids shared transient queues, and a durable classic one is lost with its node.
-    func presence(at queue: String) async throws -> Int {
+    func consumerCount(at queue: String) async throws -> Int {
         try await declare(queue: queue, .durable, .quorumQueue(deadLettersTo: nil)).consumers
     }
 }

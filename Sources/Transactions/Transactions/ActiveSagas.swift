@@ -11,7 +11,7 @@ struct ActiveSagas: Sendable {
     /// When the next stored saga is due, according to the last query.
     var nextDue: MonotonicTime?
     /// Whether the database should be queried for due sagas.
-    var wantsLook = false
+    var needsPoll = false
     /// Whether more sagas may be due than there were free slots. New sagas must not overtake them.
     var hasBacklog = true
     /// The number of slots reserved for a claim in progress.
@@ -34,10 +34,10 @@ struct ActiveSagas: Sendable {
     var hasRun: Bool { session > 0 }
 
     /// Returns whether no saga runs, and none becomes due before `end`.
-    func isIdle(until end: MonotonicTime) -> Bool { sagas.isEmpty && !wantsLook && nextDue ?? end >= end }
+    func isIdle(until end: MonotonicTime) -> Bool { sagas.isEmpty && !needsPoll && nextDue ?? end >= end }
 
     mutating func beginSession() {
-        (session, hasBacklog, wantsLook) = (session | 1, true, true)
+        (session, hasBacklog, needsPoll) = (session | 1, true, true)
     }
 
     mutating func endSession() {
@@ -81,8 +81,8 @@ struct ActiveSagas: Sendable {
     /// - Returns: whether the coordinator has to be notified.
     mutating func leave(_ id: String, hasEnded: Bool) -> Bool {
         sagas[id] = nil
-        wantsLook = wantsLook || !hasEnded || hasBacklog || isStopping
-        return wantsLook
+        needsPoll = needsPoll || !hasEnded || hasBacklog || isStopping
+        return needsPoll
     }
 }
 

@@ -82,7 +82,7 @@ extension SagaCoordinator {
         let name = try await store.database.transaction { [self] connection in
             var record = try SagaStore.record(id, in: connection)
             try record.apply(intervention, to: step)
-            try SagaStore.overrule(record, at: intervention.at, in: connection)
+            try SagaStore.forceSave(record, at: intervention.at, in: connection)
             if kind == .resolved { try resolved(step, of: id, in: connection) }
             try body(connection)
             return record.name

@@ -65,7 +65,7 @@ extension SagaCoordinator {
         defer { changeCapacity { $0.endSession() } }
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask { try await self.renewClaims(hasExpired) }
-            group.addTask { await self.keepHouse() }
+            group.addTask { await self.runMaintenance() }
             if let gate = store.gate { group.addTask { await gate.watch(for: self) } }
             if let poll = store.database.sharedPoll {
                 group.addTask { await poll.whenDue(in: "apus_sagas", by: self.clock, self.wake) }
@@ -75,7 +75,7 @@ extension SagaCoordinator {
             // A child that throws cancels the group but not this task, so the loop needs `hasExpired`.
             while !mustLeave, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 execute(active.withLock { $0.takeReady() }, in: &group)
-                if active.withLock({ exchange(&$0.wantsLook, with: false) }) || time.now() >= nextPoll {
+                if active.withLock({ exchange(&$0.needsPoll, with: false) }) || time.now() >= nextPoll {
                     nextPoll = await startDue(in: &group)
                 }
                 if time.now() >= nextSave {
@@ -84,7 +84,7 @@ extension SagaCoordinator {
                 }
                 let end: MonotonicTime? = finishingEnd
                 if let end, active.withLock({ $0.isIdle(until: end) }) { break }
-                await waitForNews(until: min(nextPoll, nextSave, end ?? nextSave))
+                await waitForWakeUp(until: min(nextPoll, nextSave, end ?? nextSave))
             }
             await waitForActive(in: &group)
             group.cancelAll()
@@ -152,17 +152,17 @@ extension SagaCoordinator {
         saga.pass?.end()
         let (mustNotify, count) = changeCapacity { ($0.leave(saga.record.id, hasEnded: hasEnded), $0.ids.count) }
         metrics.counted(active: count)
-        if mustNotify { announceNews() }
+        if mustNotify { wakeLoop() }
     }
 
-    func announceNews() {
-        _ = news.trySend(())
+    func wakeLoop() {
+        _ = wakeUps.trySend(())
     }
 
     /// Returns when the loop is notified, at `moment`, or when the task is cancelled.
-    private func waitForNews(until moment: MonotonicTime) async {
+    private func waitForWakeUp(until moment: MonotonicTime) async {
         try? await select {
-            receive(from: news) { _ in }
+            receive(from: wakeUps) { _ in }
             timeout(moment - time.now(), time: time) {}
         }
     }
@@ -171,7 +171,7 @@ extension SagaCoordinator {
         let end = (active.withLock { $0.stoppingSince } ?? time.now()) + settings.shutdownTimeout
         while !Task.isCancelled, active.withLock({ !$0.ids.isEmpty }), time.now() < end {
             execute(active.withLock { $0.takeReady() }, in: &group)
-            await waitForNews(until: end)
+            await waitForWakeUp(until: end)
         }
     }
 
@@ -201,14 +201,14 @@ extension SagaCoordinator {
             }
             if time.now() >= valid, !Task.isCancelled {
                 hasExpired.withLock { $0 = true }
-                announceNews()
+                wakeLoop()
                 throw ClaimsExpired()
             }
         }
     }
 
     /// Periodically purges the sagas that are past their retention, and counts the stuck and overdue ones.
-    private func keepHouse() async {
+    private func runMaintenance() async {
         while !Task.isCancelled {
             var isClear: Bool = false
             do {

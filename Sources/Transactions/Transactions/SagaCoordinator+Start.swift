@@ -17,8 +17,8 @@ extension SagaCoordinator {
 
     /// Checks for new sagas now instead of at the next poll.
     public func wake() {
-        active.withLock { $0.wantsLook = true }
-        announceNews()
+        active.withLock { $0.needsPoll = true }
+        wakeLoop()
     }
 
     @available(*, deprecated, renamed: "wake()")
@@ -104,7 +104,7 @@ extension SagaCoordinator {
         switch start {
         case .admitted(let saga, let session):
             if isCreated { saga.progress.saved(saga.record) } else { saga.pass?.end() }
-            if changeCapacity({ $0.hand(over: saga, isCreated: isCreated, of: session) }) { announceNews() }
+            if changeCapacity({ $0.hand(over: saga, isCreated: isCreated, of: session) }) { wakeLoop() }
         case .queued(let id, let hasTrace):
             if isCreated { wake() } else if hasTrace { traces.forget(id) }
         }

@@ -65,7 +65,7 @@ public final class SagaCoordinator: Service {
     let metrics = SagaMetrics()
     let traces = SagaTraces()
     /// Wakes the main loop. Notifications that arrive before it wakes are coalesced.
-    let news = Channel<Void>(capacity: 1)
+    let wakeUps = Channel<Void>(capacity: 1)
     let definitions = Locked<[String: SagaDefinition]>([:])
     let observers = Locked<[Observer]>([])
     let active: Locked<ActiveSagas>

@@ -51,7 +51,7 @@ final class SagaExecution {
     private var wakes = Set<Int64>()
     private var writing: Writing?
     /// The result of an attempt whose task was cancelled by its timeout. The next task handles it.
-    private var unheard: Report?
+    private var pendingReport: Report?
     /// Nil until the execution has finished.
     private var hasEnded: Bool?
 
@@ -129,13 +129,13 @@ final class SagaExecution {
             case .run(let attempt):
                 let outcome = try await attempt.run(in: task)
                 if task.isSpent {
-                    unheard = .finished(attempt, outcome)
+                    pendingReport = .finished(attempt, outcome)
                     return nil
                 }
-                next = try hear(.finished(attempt, outcome), in: &group)
+                next = try handle(.finished(attempt, outcome), in: &group)
             case .report:
                 guard let report = try await group.next() else { return false }
-                next = try hear(report, in: &group)
+                next = try handle(report, in: &group)
             case .leave(let hasEnded):
                 return hasEnded
             }
@@ -144,7 +144,7 @@ final class SagaExecution {
 
     @inline(never)
     private func begin(in group: inout Group) throws -> Next {
-        if let report = unheard.take() { return try hear(report, in: &group) }
+        if let report = pendingReport.take() { return try handle(report, in: &group) }
         let now = coordinator.clock.now()
         if let reason = crashes.parkingReason { return try step(.parked(reason: reason), at: now, in: &group) }
         guard let revision = saga.begun?.revision else {
@@ -171,7 +171,7 @@ final class SagaExecution {
     }
 
     @inline(never)
-    private func hear(_ report: Report, in group: inout Group) throws -> Next {
+    private func handle(_ report: Report, in group: inout Group) throws -> Next {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
@@ -181,7 +181,7 @@ final class SagaExecution {
             }
             let writes = attempt.context.writes.take()
             if !writes.isEmpty, machine.isSuccess(outcome, of: attempt.work) {
-                tell(.saveRequested, at: now)
+                feed(.saveRequested, at: now)
                 writing = Writing(attempt: attempt, writes: writes, before: machine)
             }
             return try step(.finished(ticket: attempt.work.ticket, outcome), at: now, in: &group)
@@ -194,19 +194,19 @@ final class SagaExecution {
     /// Returns the current time, and asks the machine to stop if a shutdown leaves no time to finish.
     private func checkTime() -> Int64 {
         let now = coordinator.clock.now()
-        if coordinator.mustLeave { tell(.stopRequested, at: now) }
+        if coordinator.mustLeave { feed(.stopRequested, at: now) }
         return now
     }
 
     @discardableResult
-    private func tell(_ event: SagaMachine.Event, at now: Int64) -> [SagaMachine.Action] {
+    private func feed(_ event: SagaMachine.Event, at now: Int64) -> [SagaMachine.Action] {
         var random = SystemRandomNumberGenerator()
         return machine.step(event, at: now, using: &random)
     }
 
     /// Passes an event to the machine and carries out its actions, of which a save is always the last.
     private func step(_ event: SagaMachine.Event, at now: Int64, in group: inout Group) throws -> Next {
-        let actions = tell(event, at: now)
+        let actions = feed(event, at: now)
         if machine.hasUnsavedProgress { saga.progress.skippedSave(of: machine, at: now) }
         for action in actions {
             switch action {

@@ -48,7 +48,7 @@ public struct SagaInspector: Sendable {
             let now = clock.now()
             var record = try SagaStore.record(id, in: connection)
             try record.retryWaitingSteps(.init(kind: .retried, by: person, reason: reason, at: now))
-            try SagaStore.overrule(record, at: now, in: connection)
+            try SagaStore.forceSave(record, at: now, in: connection)
         }
     }
 }

@@ -27,7 +27,7 @@ struct SagaMachine: Sendable {
     private var stage = Stage.idle
     private var running: [Work] = []
     /// Outcomes that arrived during a save. They are applied afterwards, so that the record does not change meanwhile.
-    private var unheard: [(work: Work, outcome: Outcome)] = []
+    private var pendingOutcomes: [(work: Work, outcome: Outcome)] = []
     private var isStopping = false
     private var isSaveRequested = false
     private var counter = 0
@@ -70,11 +70,11 @@ struct SagaMachine: Sendable {
                 return next
             }
             let begun = proceed(with: next)
-            return unheard.isEmpty ? begun : begun + hear(at: now, using: &random)
+            return pendingOutcomes.isEmpty ? begun : begun + applyOutcomes(at: now, using: &random)
         case (.finished(let ticket, let outcome), .working), (.finished(let ticket, let outcome), .saving):
             guard let position = running.firstIndex(where: { $0.ticket == ticket }) else { return [] }
-            unheard.append((running.remove(at: position), outcome))
-            return stage == .working ? hear(at: now, using: &random) : []
+            pendingOutcomes.append((running.remove(at: position), outcome))
+            return stage == .working ? applyOutcomes(at: now, using: &random) : []
         default:
             return []
         }
@@ -97,7 +97,7 @@ struct SagaMachine: Sendable {
             stage = .left
             return [.leave(record.phase == .stuck ? .stuck : .ended)]
         }
-        if let mismatch = record.mismatch(with: plans) { return stick(mismatch) }
+        if let mismatch = record.mismatch(with: plans) { return markStuck(mismatch) }
         for index in record.steps.indices where record.steps[index].phase == .running {
             // The attempt was interrupted, and may have taken effect.
             if record.steps[index].retryAt == nil { record.steps[index].isUncertain = true }
@@ -122,12 +122,12 @@ struct SagaMachine: Sendable {
         return advance(retrying: due.filter { postponed[$0] == nil }, at: now)
     }
 
-    private mutating func hear(at now: Int64, using random: inout some RandomNumberGenerator) -> [Action] {
-        guard !unheard.isEmpty else { return [] }
+    private mutating func applyOutcomes(at now: Int64, using random: inout some RandomNumberGenerator) -> [Action] {
+        guard !pendingOutcomes.isEmpty else { return [] }
         var damage: String?
         var maySkip = skipping != .nothing && !isSaveRequested && !isStopping
-        for index in unheard.indices {
-            let (work, outcome) = unheard[index]
+        for index in pendingOutcomes.indices {
+            let (work, outcome) = pendingOutcomes[index]
             if case .unreadable(let message) = outcome { damage = message }
             if case .succeeded = outcome {
             } else {
@@ -136,8 +136,8 @@ struct SagaMachine: Sendable {
             }
             finish(work, outcome, at: now, using: &random)
         }
-        unheard.removeAll(keepingCapacity: true)
-        return damage.map { stick($0) } ?? advance(maySkip: maySkip, at: now)
+        pendingOutcomes.removeAll(keepingCapacity: true)
+        return damage.map { markStuck($0) } ?? advance(maySkip: maySkip, at: now)
     }
 
     /// Decides which steps run next, and saves that before they begin unless the save may be skipped.
@@ -331,10 +331,10 @@ struct SagaMachine: Sendable {
             record.steps[index].error = reason
             record.steps[index].retryAt = now
         }
-        return stick(reason)
+        return markStuck(reason)
     }
 
-    private mutating func stick(_ message: String) -> [Action] {
+    private mutating func markStuck(_ message: String) -> [Action] {
         record.stuckPhase = record.phase
         record.phase = .stuck
         record.error = message

@@ -73,10 +73,10 @@ extension SagaStep {
     private static var recheckMilliseconds: Int64 { 60_000 }
 
     /// One year. A longer wait is split into several.
-    private static var longestPauseMilliseconds: Int64 { 365 * 86_400_000 }
+    private static var maxWaitMilliseconds: Int64 { 365 * 86_400_000 }
 
     private static func pause(_ reason: String, until end: Int64, _ waiting: SagaContext.Waiting) -> SagaWait {
-        SagaWait(reason, pause: .milliseconds(min(end - max(waiting.now, 0), longestPauseMilliseconds)))
+        SagaWait(reason, pause: .milliseconds(min(end - max(waiting.now, 0), maxWaitMilliseconds)))
     }
 
     /// Returns a timer or signal step. Only a failure to read the database is retried.

@@ -9,7 +9,7 @@ extension SagaStore {
     }
 
     /// Writes the progress regardless of who has the claim, ends that claim, and makes the saga due at `due`.
-    static func overrule(_ record: SagaRecord, at due: Int64, in connection: any SQLConnection) throws {
+    static func forceSave(_ record: SagaRecord, at due: Int64, in connection: any SQLConnection) throws {
         try connection.execute(
             """
             UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),

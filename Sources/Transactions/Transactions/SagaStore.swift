@@ -195,7 +195,7 @@ final class SagaStore: Sendable {
                 try skip(row, because: obstacle, at: now, in: connection)
                 continue
             }
-            if wasStuck { try Self.overrule(record, at: now, in: connection) }
+            if wasStuck { try Self.forceSave(record, at: now, in: connection) }
             let token: Int64 = try row.decode("token")
             claimed.append(ClaimedSaga(record: record, fencingToken: token + 1, pass: saga.pass))
         }

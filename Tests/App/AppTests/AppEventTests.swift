@@ -102,9 +102,9 @@ struct AppEventTests {
             for log in logs { #expect(try await lag(of: log) == 1) }
 
             // A plain relay only publishes, and would retry an error for ever.
-            try await brokers.publish([message], to: "unheard")
+            try await brokers.publish([message], to: "unsubscribed")
             let erased: any EventBrokers = brokers
-            #expect(throws: MessagingError.self) { try erased.checkHasSubscriber(of: "unheard") }
+            #expect(throws: MessagingError.self) { try erased.checkHasSubscriber(of: "unsubscribed") }
             try erased.checkHasSubscriber(of: "booked")
             tasks.addTask { await brokers.run() }
         }

@@ -18,7 +18,7 @@ struct EventConsoleTests {
     static let noted = ApusApp.Event<Note>("noted")
     static let calls: Locked<[String: Int]> = Locked([:])
 
-    struct Desk: App {
+    struct Newsroom: App {
         static let components: [any Component.Type] = [Fussy.self, Easy.self]
     }
 
@@ -54,10 +54,10 @@ struct EventConsoleTests {
     @Test func `an operator reads a dead letter, and replays it to the subscriber that failed`() async throws {
         let directory = try TemporaryDirectory()
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-        var settings = try AppEnvironment(of: Desk.name, ["APUS_DATA": directory.file("data")])
+        var settings = try AppEnvironment(of: Newsroom.name, ["APUS_DATA": directory.file("data")])
             .runtime(for: ["fussy", "easy"])
         settings.host.deregistrationDelay = .zero
-        let app = try await AppAssembly(Desk.self, running: Desk.components, settings: settings, logger: logger)
+        let app = try await AppAssembly(Newsroom.self, running: Newsroom.components, settings: settings, logger: logger)
         let telemetry = try TelemetryStore(folder: directory.file("console"), logger: logger)
         let console = ConsoleServer(ConsoleSources(store: app.runtime.store, telemetry: telemetry), logger: logger)
         let group = ServiceGroup(services: app.services + [console], logger: logger)

@@ -142,7 +142,9 @@ import Testing
         #expect(failure.reason == "The test calls Craft.Hidden, which no component exposes.")
     }
 
-    @Test(arguments: [Opaque(), Opaque()]) func `cases whose arguments look the same are told apart`(_: Opaque) throws {
+    @Test(arguments: [Opaque(), Opaque()]) func `cases whose arguments look the same are distinguished`(_: Opaque)
+        throws
+    {
         // A place that two cases shared would be counted twice.
         #expect(try ExploreCall(at: "here", resuming: nil).key.hasSuffix("here 1"))
     }

@@ -6,9 +6,9 @@ import Logging
 import TestSupport
 import Testing
 
-/// Policies follow the config center; what cannot be changes nothing.
+/// Policies follow the config center, and an invalid setting changes nothing.
 @Suite struct LivePoliciesTests {
-    /// Keeps what is logged.
+    /// Records the log lines.
     private final class Lines: Sendable {
         let texts = Locked<[String]>([])
 
@@ -21,20 +21,20 @@ import Testing
         _ names: [String], _ body: (EmbeddedStore, LivePolicies, Lines) async throws -> Void
     ) async throws {
         let (store, lines) = (EmbeddedStore(), Lines())
-        let desk = LivePolicies(store: store, names: names, logger: lines.logger)
+        let policies = LivePolicies(store: store, names: names, logger: lines.logger)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await store.run() }
-            group.addTask { try await desk.run() }
-            try await desk.center.waitUntilReady()
-            try await body(store, desk, lines)
+            group.addTask { try await policies.run() }
+            try await policies.center.waitUntilReady()
+            try await body(store, policies, lines)
             group.cancelAll()
         }
     }
 
     @Test func `the setting of a service applies over that of all`() async throws {
-        try await whileRunning(["all", "payment"]) { store, desk, _ in
+        try await whileRunning(["all", "payment"]) { store, policies, _ in
             let seen = Locked(ResiliencePolicy.Configuration.off)
-            desk.add("payment", over: "all", builtIn: .off) { new in seen.withLock { $0 = new } }
+            policies.add("payment", over: "all", builtIn: .off) { new in seen.withLock { $0 = new } }
             try await store.put("apus/config/resilience/payment", #"{"deadlineMilliseconds": 250}"#)
             try await store.put("apus/config/resilience/all", #"{"deadlineMilliseconds": 900, "breaker": {}}"#)
             try await eventually { seen.withLock { $0.breaker != nil && $0.deadline == .milliseconds(250) } }
@@ -43,18 +43,18 @@ import Testing
         }
     }
 
-    @Test func aStoredPolicyHoldsAtOnceAndWhatItKnowsStays() async throws {
-        try await whileRunning(["payment"]) { store, desk, _ in
+    @Test func `a stored setting applies immediately, and the policy keeps its state`() async throws {
+        try await whileRunning(["payment"]) { store, policies, _ in
             let policy = ResiliencePolicy("payment", .init(breaker: .init(minimumCalls: 4)))
-            desk.add(policy, as: "payment")
+            policies.add(policy, as: "payment")
             for _ in 0..<3 { try? await policy.run { _ in throw Failure() } }
-            // The window of three failures stays: one more opens the breaker, for as long as the new setting says.
+            // The three failures stay in the window, so one more opens the breaker for the new duration.
             try await store.put(
                 "apus/config/resilience/payment", #"{"breaker": {"minimumCalls": 4, "openMilliseconds": 77000}}"#)
             try await eventually { policy.configuration.breaker?.openFor == .seconds(77) }
             try? await policy.run { _ in throw Failure() }
             #expect(Self.isOpen(policy))
-            // A part that the setting does not name is as it was built, not as it was set before.
+            // A part that the setting omits returns to its built-in value, and does not keep the earlier setting.
             try await store.put("apus/config/resilience/payment", #"{"deadlineMilliseconds": 250}"#)
             try await eventually { policy.configuration.deadline == .milliseconds(250) }
             #expect(policy.configuration.breaker == .init(minimumCalls: 4))
@@ -68,11 +68,11 @@ import Testing
         (#"{"breaker": {"openMilliseconds": -5}}"#, "breaker.openMilliseconds"), (#"{"braker": {}}"#, "braker"),
         (#"{"bulkhead": 7}"#, "bulkhead"), ("[]", ""), ("{", ""), ("fast please", ""),
     ])
-    func whatCannotBeIsLoggedAndTheOldOneStays(setting: String, named: String) async throws {
-        try await whileRunning(["payment", "cart"]) { store, desk, lines in
+    func `an invalid setting is logged, and the previous one stays`(setting: String, named: String) async throws {
+        try await whileRunning(["payment", "cart"]) { store, policies, lines in
             let (payment, cart) = (ResiliencePolicy("payment", .off), ResiliencePolicy("cart", .off))
-            desk.add(payment, as: "payment")
-            desk.add(cart, as: "cart")
+            policies.add(payment, as: "payment")
+            policies.add(cart, as: "cart")
             try await store.put("apus/config/resilience/payment", #"{"deadlineMilliseconds": 100}"#)
             try await eventually { payment.configuration.deadline == .milliseconds(100) }
             try await store.put("apus/config/resilience/payment", .init(setting))
@@ -80,22 +80,22 @@ import Testing
             let line = lines.texts.withLock { $0 }.first { $0.hasPrefix("error") } ?? ""
             #expect(line.contains("policy=payment") && (named.isEmpty || line.contains(named)), "\(line)")
             #expect(payment.configuration.deadline == .milliseconds(100))
-            let flaw = try #require(desk.validationError(of: setting, for: "payment"))
-            #expect(named.isEmpty || flaw.contains(named), "\(flaw)")
-            // The others go on being changed.
+            let message = try #require(policies.validationError(of: setting, for: "payment"))
+            #expect(named.isEmpty || message.contains(named), "\(message)")
+            // The other policies still follow their settings.
             try await store.put("apus/config/resilience/cart", #"{"deadlineMilliseconds": 5}"#)
             try await eventually { cart.configuration.deadline == .milliseconds(5) }
         }
     }
 
-    @Test func anInstanceThatComesLaterIsToldWhatTheOthersKnow() async throws {
-        try await whileRunning(["cart-host"]) { store, desk, _ in
+    @Test func `a policy that is added later gets the current setting`() async throws {
+        try await whileRunning(["cart-host"]) { store, policies, _ in
             let first = ResiliencePolicy("cart host", .off)
-            desk.add(first, as: "cart-host")
+            policies.add(first, as: "cart-host")
             try await store.put("apus/config/resilience/cart-host", #"{"deadlineMilliseconds": 100}"#)
             try await eventually { first.configuration.deadline == .milliseconds(100) }
             let second = ResiliencePolicy("cart host", .off)
-            desk.add(second, as: "cart-host")
+            policies.add(second, as: "cart-host")
             #expect(second.configuration.deadline == .milliseconds(100))
         }
     }

@@ -9,7 +9,7 @@ import Testing
 @testable import ApusApp
 
 struct PurgeTests {
-    struct Desk: App {
+    struct Market: App {
         static let components: [any Component.Type] = [Orders.self]
     }
 
@@ -121,7 +121,7 @@ struct PurgeTests {
     }
 
     @Test func `a saga's ID is kept for a year after the saga has gone`() async throws {
-        try await Desk.test { app in
+        try await Market.test { app in
             let database = try app.database(of: Orders.self)
             func startsAfterPurge(days: Int64) async throws -> Bool {
                 try await database.execute("UPDATE apus_saga_id_dates SET at_ms = at_ms - \(days * 86_400_000)")
@@ -139,13 +139,13 @@ struct PurgeTests {
 
     @Test func `the retention of saga IDs can be turned off, but not below that of barriers`() async throws {
         try await Orders.$retention.withValue(.some(nil)) {
-            try await Desk.test { app in
+            try await Market.test { app in
                 let jobs = try await app.database(of: Orders.self).read { try $0.strings("SELECT name FROM apus_jobs") }
                 #expect(jobs == ["apus.purge"])
             }
         }
         await Orders.$retention.withValue(.seconds(89 * 86_400)) {
-            await expectAppError("below 90 days") { try await Desk.test { _ in } }
+            await expectAppError("below 90 days") { try await Market.test { _ in } }
         }
     }
 }

@@ -23,7 +23,7 @@ import Testing
         var buffer: [Int] = []
         var readers: [(ticket: Ticket, id: Int)] = []
         var missed = 0
-        var isCut = false
+        var isDisconnected = false
     }
 
     private struct Run {
@@ -101,7 +101,7 @@ import Testing
                 subscribers[index].buffer.removeFirst()
                 publishWaiting()
                 try checkEqual(found.map { "\($0.reception)" }, "element(\(first))", "read")
-            } else if subscriber.isCut {
+            } else if subscriber.isDisconnected {
                 subscribers.remove(at: index)
                 let error = SubscriberTooSlow(missed: subscriber.missed, capacity: subscriber.capacity)
                 guard case .disconnected(error)? = found?.reception else { throw Differs(description: "not cut off") }
@@ -118,14 +118,16 @@ import Testing
             for index in subscribers.indices {
                 if !subscribers[index].readers.isEmpty {
                     expected.append("\(subscribers[index].readers.removeFirst().id) gets \(element)")
-                } else if !subscribers[index].isCut, subscribers[index].buffer.count < subscribers[index].capacity {
+                } else if !subscribers[index].isDisconnected,
+                    subscribers[index].buffer.count < subscribers[index].capacity
+                {
                     subscribers[index].buffer.append(element)
                 } else {
                     subscribers[index].missed += 1
                     if subscribers[index].policy == .dropOldest {
                         subscribers[index].buffer = Array((subscribers[index].buffer + [element]).dropFirst())
                     }
-                    if subscribers[index].policy == .disconnect { subscribers[index].isCut = true }
+                    if subscribers[index].policy == .disconnect { subscribers[index].isDisconnected = true }
                 }
             }
         }
@@ -142,7 +144,7 @@ import Testing
             var happened = actions.receptions.map { receiver, reception in
                 if case .element(let element) = reception { "\(receiver) gets \(element)" } else { "\(receiver) ends" }
             }
-            happened += actions.published.map { "\($0) published" } + actions.refused.map { "\($0) rejected" }
+            happened += actions.published.map { "\($0) published" } + actions.rejected.map { "\($0) rejected" }
             try checkEqual(happened.sorted(), expected.sorted(), "what follows")
         }
     }

@@ -3,11 +3,11 @@ import Testing
 
 @testable import ApusChannels
 
-@Suite struct WaitLineTests {
+@Suite struct WaitQueueTests {
     /// Against a plain array, with stale and repeated tickets.
     @Test func servesTheRemainingWaitersInOrder() {
         schedules(3_000) { random in
-            var line = WaitLine<Int>()
+            var line = WaitQueue<Int>()
             var model: [(ticket: Ticket, waiter: Int)] = []
             var issued: [Ticket] = []
             for step in 0..<20 {
@@ -35,11 +35,11 @@ import Testing
 
     /// Ten thousand waiters that all leave keep no memory, and cost no more than queueing them.
     @Test func longQueuesAreCompacted() {
-        var line = WaitLine<Int>()
+        var line = WaitQueue<Int>()
         let tickets = (0..<10_000).map { line.join($0) }
         for ticket in tickets.reversed().dropLast() { _ = line.leave(ticket) }
         #expect(line.count == 1)
-        #expect(line.placeCount < 16)
+        #expect(line.slotCount < 16)
         #expect(line.popFirst() == 0)
     }
 }

@@ -49,7 +49,7 @@ import Testing
                     let lease = try table.choose(
                         for: key.map { Bytes($0) }, besides: tried.map(\.lease.id), at: now)
                     guard let lease else {
-                        #expect(allowed.isEmpty && naive.refusal(besides: names, at: now) == nil, "step \(step)")
+                        #expect(allowed.isEmpty && naive.rejection(besides: names, at: now) == nil, "step \(step)")
                         continue
                     }
                     let id = list[lease.position].id
@@ -57,7 +57,7 @@ import Testing
                     guard let permits = naive.began(id, at: now) else { continue }
                     calls.append(Call(lease: lease, id: id, permits: permits))
                 } catch {
-                    #expect(allowed.isEmpty && error.retryAfter == naive.refusal(besides: names, at: now))
+                    #expect(allowed.isEmpty && error.retryAfter == naive.rejection(besides: names, at: now))
                 }
             default:
                 guard let index = calls.indices.randomElement(using: &random) else { continue }

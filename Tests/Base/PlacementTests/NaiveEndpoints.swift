@@ -39,7 +39,7 @@ struct NaiveEndpoints {
     }
 
     /// Returns the shortest wait, if only breakers block the call.
-    func refusal(besides tried: Set<String>, at now: MonotonicTime) -> Duration? {
+    func rejection(besides tried: Set<String>, at now: MonotonicTime) -> Duration? {
         let waits = open(besides: tried).map { id -> Duration? in
             var breaker = known[id]!.breaker
             do throws(ResilienceError) { _ = try breaker.acquire(at: now) } catch { return error.retryAfter }

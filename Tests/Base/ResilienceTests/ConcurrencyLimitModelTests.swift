@@ -5,7 +5,7 @@ import Testing
 /// The limit against `NaiveConcurrencyLimit`, with events in random order and changes of the settings in between.
 @Suite struct ConcurrencyLimitModelTests {
     private struct Tally {
-        var refused = 0
+        var rejected = 0
         var probes = 0
         var falls = 0
         var rises = 0
@@ -19,7 +19,7 @@ import Testing
     @Test func agreesWithTheModel() {
         var tally = Tally()
         for seed in 0..<150 { run(seed: UInt64(seed), &tally) }
-        #expect([tally.refused, tally.probes, tally.falls, tally.rises].allSatisfy { $0 > 100 }, "\(tally)")
+        #expect([tally.rejected, tally.probes, tally.falls, tally.rises].allSatisfy { $0 > 100 }, "\(tally)")
     }
 
     private func settings(_ random: inout SeededRandom) -> ConcurrencyLimit.Configuration {
@@ -64,7 +64,7 @@ import Testing
                 if let permit, let expected {
                     pending.append(Pending(permit: permit, request: expected))
                 } else {
-                    tally.refused += 1
+                    tally.rejected += 1
                 }
             default:
                 guard let index = pending.indices.randomElement(using: &random) else { continue }

@@ -71,7 +71,7 @@ struct NaiveBreaker {
         guard outcome != .ignored else { return }
         switch periods.last! {
         case .open, .forcedOpen: break
-        case .halfOpen: judgeProbes(at: now)
+        case .halfOpen: evaluateProbes(at: now)
         case .forcedClosed:
             seen.append(result)
             seen = remembered(at: now)
@@ -112,7 +112,7 @@ struct NaiveBreaker {
         }
         settings = new
         seen = remembered(at: now)
-        if case .halfOpen = periods.last!, probed.count >= settings.halfOpenProbes { judgeProbes(at: now) }
+        if case .halfOpen = periods.last!, probed.count >= settings.halfOpenProbes { evaluateProbes(at: now) }
     }
 
     mutating func force(_ state: CircuitBreaker.State) {
@@ -128,7 +128,7 @@ struct NaiveBreaker {
         calls.indices.filter(isCurrent).compactMap { calls[$0].recorded }.filter { $0.outcome != .ignored }
     }
 
-    private mutating func judgeProbes(at now: MonotonicTime) {
+    private mutating func evaluateProbes(at now: MonotonicTime) {
         var counts = Self.counts(probed)
         let all = max(counts.calls, settings.halfOpenProbes)
         if isTooMuch(counts, of: all) { return enter(.open(since: now)) }

@@ -17,7 +17,7 @@ struct NaiveConcurrencyLimit {
     var settings: ConcurrencyLimit.Configuration
     private var requests: [Request] = []
     private var samples: [Sample] = []
-    private var refused = 0
+    private var rejected = 0
     /// How many were in flight after each event of the window.
     private var flights: [Int] = [0]
     private var windowStarted = MonotonicTime.zero
@@ -46,7 +46,7 @@ struct NaiveConcurrencyLimit {
     /// Returns the number of the request, or nil if it is rejected.
     mutating func acquire(_ priority: RequestPriority, at now: MonotonicTime) -> Int? {
         guard Double(inFlight) < Double(limit) * settings.shares[priority] else {
-            refused += 1
+            rejected += 1
             return nil
         }
         requests.append(Request(started: now, probe: isProbing ? probes : nil))
@@ -68,7 +68,7 @@ struct NaiveConcurrencyLimit {
         let drops = Double(samples.count - latencies.count) / Double(samples.count)
         adapt(latencies.isEmpty ? nil : Self.median(of: latencies), drops, at: now)
         samples = []
-        refused = 0
+        rejected = 0
         flights = [inFlight]
         windowStarted = now
     }
@@ -98,7 +98,7 @@ struct NaiveConcurrencyLimit {
             steps = []
             measured = now
             estimates = [estimate]
-        } else if refused > 0 || flights.max()! * 2 >= limit {
+        } else if rejected > 0 || flights.max()! * 2 >= limit {
             let isFirst = baseline == nil
             var gradient = 1.0
             if let median, let baseline {

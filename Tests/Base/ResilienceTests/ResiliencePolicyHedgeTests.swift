@@ -7,8 +7,8 @@ import Testing
 @Suite struct ResiliencePolicyHedgeTests {
     private let hedge = Hedge.Configuration(delay: .fixed(.milliseconds(100)), budget: 1)
     /// The first call takes the probe slot before the second begins, and ends after the second was rejected.
-    private let refusal: [PolicyBench.Step] = [
-        .pass(.milliseconds(100), sleepers: 2), .told("rejected by breaker: circuit-open"),
+    private let rejectionSteps: [PolicyBench.Step] = [
+        .pass(.milliseconds(100), sleepers: 2), .reported("rejected by breaker: circuit-open"),
         .pass(.seconds(20), sleepers: 1),
     ]
 
@@ -23,13 +23,13 @@ import Testing
         }
         bench.time.advance(by: .seconds(1))
         #expect(bench.policy.snapshot().breaker == .halfOpen)
-        _ = bench.told()
+        _ = bench.takeEvents()
         return bench
     }
 
     @Test func aRejectedExtraCallLeavesTheFirstAlone() async throws {
         let bench = try await probing()
-        let winner = try await bench.run(steps: refusal) { [policy = bench.policy, source = bench.time.source] in
+        let winner = try await bench.run(steps: rejectionSteps) { [policy = bench.policy, source = bench.time.source] in
             try await policy.run(.safe, outcome: { $0 is PolicyBench.Refused ? .failure : .success }) { attempt in
                 try await source.sleep(for: .seconds(20))
                 return attempt.hedge
@@ -37,7 +37,7 @@ import Testing
         }
         #expect(winner == 1)
         #expect(
-            bench.told() == [
+            bench.takeEvents() == [
                 "admitted", "breaker open → halfOpen", "call 2", "rejected by breaker: circuit-open",
                 "breaker halfOpen → closed", "succeeded after 1",
             ])
@@ -46,14 +46,14 @@ import Testing
     @Test func aFailureIsThrownInsteadOfARejection() async throws {
         let bench = try await probing()
         await #expect(throws: PolicyBench.Refused.self) {
-            try await bench.run(steps: refusal) { [policy = bench.policy, source = bench.time.source] in
+            try await bench.run(steps: rejectionSteps) { [policy = bench.policy, source = bench.time.source] in
                 try await policy.run(.safe) { _ in
                     try await source.sleep(for: .seconds(20))
                     throw PolicyBench.Refused()
                 }
             }
         }
-        #expect(bench.told().contains("rejected by breaker: circuit-open"))
+        #expect(bench.takeEvents().contains("rejected by breaker: circuit-open"))
     }
 
     @Test func aCallThatTimedOutLeavesTheOtherAlone() async throws {
@@ -61,7 +61,7 @@ import Testing
         // Each call sleeps, and so does its timeout; at first the delay of the hedge too.
         let steps: [PolicyBench.Step] = [
             .pass(.milliseconds(100), sleepers: 3), .pass(.milliseconds(900), sleepers: 4),
-            .told("attempt 1 timed out"), .pass(.milliseconds(50), sleepers: 2),
+            .reported("attempt 1 timed out"), .pass(.milliseconds(50), sleepers: 2),
         ]
         let winner = try await bench.run(steps: steps) { [policy = bench.policy, source = bench.time.source] in
             try await policy.run(.safe, outcome: { $0 is PolicyBench.Refused ? .failure : .success }) { attempt in
@@ -70,7 +70,7 @@ import Testing
             }
         }
         #expect(winner == 2)
-        #expect(bench.told() == ["admitted", "call 2", "attempt 1 timed out", "succeeded after 1"])
+        #expect(bench.takeEvents() == ["admitted", "call 2", "attempt 1 timed out", "succeeded after 1"])
     }
 
     @Test func anIgnoredCallLeavesTheOtherAlone() async throws {

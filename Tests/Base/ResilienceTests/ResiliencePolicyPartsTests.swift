@@ -73,7 +73,7 @@ import Testing
         try await bench.time.waitForSleepers()
         waiting.cancel()
         await #expect(throws: CancellationError.self) { try await waiting.value }
-        #expect(bench.told().last == "abandoned")
+        #expect(bench.takeEvents().last == "abandoned")
         let next = Task { [policy = bench.policy] in try await policy.run { _ in } }
         try await bench.time.waitForSleepers()
         bench.time.advance(by: .seconds(1))
@@ -134,7 +134,7 @@ import Testing
         await #expect(throws: PolicyBench.Refused.self) {
             try await bench.policy.run { _ in throw PolicyBench.Refused() }
         }
-        #expect(bench.told() == ["admitted", "failed after 1"])
+        #expect(bench.takeEvents() == ["admitted", "failed after 1"])
     }
 
     @Test func aSlowCallIsHedgedWhenItMayBeDoneTwice() async throws {
@@ -148,7 +148,7 @@ import Testing
             }
         }
         #expect(winner == 2)
-        #expect(bench.told() == ["admitted", "call 2", "succeeded after 1"])
+        #expect(bench.takeEvents() == ["admitted", "call 2", "succeeded after 1"])
         #expect(bench.policy.snapshot().counts.hedges == 1)
     }
 
@@ -157,7 +157,7 @@ import Testing
         let bench = PolicyBench(.init(hedge: hedge, breaker: .init()))
         bench.policy.force(.open)
         #expect(try await code { try await bench.policy.run(.safe) { _ in } } == "circuit-open")
-        #expect(bench.told().contains("rejected by breaker: circuit-open"))
+        #expect(bench.takeEvents().contains("rejected by breaker: circuit-open"))
     }
 
     @Test func theAdaptiveBreakerThrottles() async throws {
@@ -278,10 +278,10 @@ import Testing
         await #expect(throws: PolicyBench.Refused.self) {
             try await bench.policy.run { _ in throw PolicyBench.Refused() }
         }
-        _ = bench.told()
+        _ = bench.takeEvents()
         bench.policy.update(.init(loadShedding: .init(initialLimit: 10, maximumLimit: 10)))
-        #expect(bench.told() == ["reconfigured", "limit 10", "breaker open → closed"])
+        #expect(bench.takeEvents() == ["reconfigured", "limit 10", "breaker open → closed"])
         bench.policy.update(.init(loadShedding: .init(initialLimit: 10, maximumLimit: 10), breaker: .init()))
-        #expect(bench.told() == ["reconfigured"])
+        #expect(bench.takeEvents() == ["reconfigured"])
     }
 }

@@ -21,7 +21,7 @@ struct PolicyBench {
     }
 
     /// Returns the events since the last call.
-    func told() -> [String] {
+    func takeEvents() -> [String] {
         events.withLock { lines in
             defer { lines = [] }
             return lines
@@ -49,7 +49,7 @@ struct PolicyBench {
         /// Waits for so many sleepers, then moves the clock.
         case pass(Duration, sleepers: Int)
         /// Waits until the policy has reported this event.
-        case told(String)
+        case reported(String)
     }
 
     /// Moves the clock by `steps` only, for a `body` whose outcome changes when the clock runs ahead of a task.
@@ -62,7 +62,7 @@ struct PolicyBench {
             case .pass(let duration, let sleepers):
                 try await time.waitForSleepers(sleepers)
                 time.advance(by: duration)
-            case .told(let line):
+            case .reported(let line):
                 try await eventually { events.withLock { $0.contains(line) } }
             }
         }
@@ -99,7 +99,7 @@ struct PolicyBench {
         await #expect(throws: PolicyBench.Refused.self) {
             try await bench.policy.run(.safe) { _ in throw PolicyBench.Refused() }
         }
-        #expect(bench.told() == ["admitted", "succeeded after 1", "admitted", "failed after 1"])
+        #expect(bench.takeEvents() == ["admitted", "succeeded after 1", "admitted", "failed after 1"])
     }
 
     @Test func theStandardHasEveryPartThatNeedsNoNumberOfItsOwn() async throws {
@@ -120,7 +120,7 @@ struct PolicyBench {
         }
         #expect(number == 3)
         #expect(
-            bench.told() == [
+            bench.takeEvents() == [
                 "admitted", "attempt 2 after 0.1 seconds", "attempt 3 after 0.2 seconds", "succeeded after 3",
             ])
         #expect(bench.policy.snapshot().counts.retries == 2)
@@ -135,7 +135,7 @@ struct PolicyBench {
         }
         #expect(
             error.code == .retriesExhausted && error.policy == "payment retry" && error.cause is PolicyBench.Refused)
-        #expect(bench.told().suffix(2) == ["rejected by retry: retries-exhausted", "failed after 3"])
+        #expect(bench.takeEvents().suffix(2) == ["rejected by retry: retries-exhausted", "failed after 3"])
     }
 
     @Test func whatTheClassificationStopsPassesUnchanged() async throws {
@@ -143,7 +143,7 @@ struct PolicyBench {
         await #expect(throws: PolicyBench.Refused.self) {
             try await bench.policy.run(classify: { _ in .stop }) { _ in throw PolicyBench.Refused() }
         }
-        #expect(bench.told() == ["admitted", "failed after 1"])
+        #expect(bench.takeEvents() == ["admitted", "failed after 1"])
     }
 
     @Test func theBreakerIsInsideTheRetryAndItsRejectionIsNotRetried() async throws {
@@ -156,13 +156,13 @@ struct PolicyBench {
         }
         #expect(error.code == .circuitOpen && error.policy == "payment breaker" && error.cause is PolicyBench.Refused)
         #expect(
-            bench.told() == [
+            bench.takeEvents() == [
                 "admitted", "attempt 2 after 0.1 seconds", "breaker closed → open", "attempt 3 after 0.2 seconds",
                 "rejected by breaker: circuit-open", "failed after 2",
             ])
         let next = try await #require(throws: ResilienceError.self) { try await bench.policy.run { _ in } }
         #expect(next.code == .circuitOpen && next.cause == nil)
-        #expect(bench.told() == ["admitted", "rejected by breaker: circuit-open", "failed after 0"])
+        #expect(bench.takeEvents() == ["admitted", "rejected by breaker: circuit-open", "failed after 0"])
     }
 
     @Test(arguments: [CircuitBreaker.Outcome.success, .ignored])
@@ -200,7 +200,7 @@ struct PolicyBench {
         }
         #expect(error.code == .deadlineExceeded && error.policy == "payment deadline")
         #expect(error.cause is CancellationError)
-        #expect(bench.told() == ["admitted", "rejected by deadline: deadline-exceeded", "failed after 1"])
+        #expect(bench.takeEvents() == ["admitted", "rejected by deadline: deadline-exceeded", "failed after 1"])
         #expect(bench.time.sleeperCount == 0)
     }
 
@@ -219,13 +219,13 @@ struct PolicyBench {
             try await Deadline.$current.withValue(Deadline(expires: .zero)) { try await bench.policy.run { _ in } }
         }
         #expect(error.code == .deadlineExceeded)
-        #expect(bench.told() == ["rejected by deadline: deadline-exceeded"])
+        #expect(bench.takeEvents() == ["rejected by deadline: deadline-exceeded"])
     }
 
     @Test func anAttemptThatTakesTooLongIsCancelledAndTriedAgain() async throws {
         let bench = PolicyBench(.init(deadline: .seconds(10), retry: patient, attemptTimeout: .seconds(1)))
         let steps: [PolicyBench.Step] = [
-            .pass(.seconds(1), sleepers: 2), .told("attempt 2 after 0.1 seconds"),
+            .pass(.seconds(1), sleepers: 2), .reported("attempt 2 after 0.1 seconds"),
             .pass(.milliseconds(100), sleepers: 1),
         ]
         let number = try await bench.run(steps: steps) { [policy = bench.policy, source = bench.time.source] in
@@ -236,7 +236,9 @@ struct PolicyBench {
         }
         #expect(number == 2)
         #expect(
-            bench.told() == ["admitted", "attempt 1 timed out", "attempt 2 after 0.1 seconds", "succeeded after 2"])
+            bench.takeEvents() == [
+                "admitted", "attempt 1 timed out", "attempt 2 after 0.1 seconds", "succeeded after 2",
+            ])
     }
 
     @Test func theLastAttemptThatTimedOutSaysSo() async throws {
@@ -248,7 +250,7 @@ struct PolicyBench {
             }
         }
         #expect(error.code == .attemptTimedOut && error.policy == "payment attempt timeout")
-        #expect(bench.told() == ["admitted", "attempt 1 timed out", "breaker closed → open", "failed after 1"])
+        #expect(bench.takeEvents() == ["admitted", "attempt 1 timed out", "breaker closed → open", "failed after 1"])
     }
 
     @Test func aValueThatComesAfterTheAttemptTimeoutIsLate() async throws {
@@ -268,7 +270,7 @@ struct PolicyBench {
         try await bench.time.waitForSleepers()
         call.cancel()
         await #expect(throws: CancellationError.self) { try await call.value }
-        #expect(bench.told() == ["admitted", "cancelled after 1"])
+        #expect(bench.takeEvents() == ["admitted", "cancelled after 1"])
         #expect(bench.policy.snapshot().breaker == .closed && bench.policy.snapshot().counts.underWay == 0)
     }
 
@@ -278,7 +280,7 @@ struct PolicyBench {
         try await bench.time.waitForSleepers()
         call.cancel()
         await #expect(throws: CancellationError.self) { try await call.value }
-        #expect(bench.told() == ["admitted", "attempt 2 after 0.1 seconds", "cancelled after 1"])
+        #expect(bench.takeEvents() == ["admitted", "attempt 2 after 0.1 seconds", "cancelled after 1"])
     }
 
     @Test func theCallersEarlierDeadlineCounts() async throws {

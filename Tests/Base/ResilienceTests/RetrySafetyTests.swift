@@ -5,7 +5,7 @@ import Testing
 @Suite struct RetrySafetyTests {
     private struct Failed: Error {}
 
-    private func refusal(_ code: String, cause: (any Error)? = nil) -> ResilienceError {
+    private func rejection(_ code: String, cause: (any Error)? = nil) -> ResilienceError {
         ResilienceError(
             code: ResilienceError.Code(rawValue: code), message: "", policy: "", retryAfter: .seconds(1), cause: cause)
     }
@@ -24,7 +24,7 @@ import Testing
         for safety in [RetrySafety.safe, .idempotentByKey] {
             #expect(safety.decision(on: Failed()) == .retry)
             #expect(safety.decision(on: CancellationError()) == .stop)
-            #expect(safety.decision(on: refusal("retries-exhausted")) == .retryAfter(.seconds(1)))
+            #expect(safety.decision(on: rejection("retries-exhausted")) == .retryAfter(.seconds(1)))
         }
     }
 
@@ -33,11 +33,11 @@ import Testing
         #expect(RetrySafety.never.decision(on: Failed(), notBegun: true) == .retry)
         #expect(RetrySafety.never.decision(on: CancellationError(), notBegun: true) == .stop)
         for code in ["circuit-open", "throttled", "rate-limited", "bulkhead-full", "overloaded"] {
-            #expect(RetrySafety.never.decision(on: refusal(code)) == .retryAfter(.seconds(1)))
-            #expect(RetrySafety.never.decision(on: refusal(code, cause: Failed())) == .stop, "an attempt was sent")
+            #expect(RetrySafety.never.decision(on: rejection(code)) == .retryAfter(.seconds(1)))
+            #expect(RetrySafety.never.decision(on: rejection(code, cause: Failed())) == .stop, "an attempt was sent")
         }
         for code in ["deadline-exceeded", "retries-exhausted", "retry-budget-exhausted", "attempt-timed-out"] {
-            #expect(RetrySafety.never.decision(on: refusal(code)) == .stop)
+            #expect(RetrySafety.never.decision(on: rejection(code)) == .stop)
         }
     }
 

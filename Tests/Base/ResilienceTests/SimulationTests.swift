@@ -40,7 +40,7 @@ import Testing
     /// Those seeds must reach `floor`; the others, and the median, must reach `bound`.
     private func expect(_ share: (SimulationRecord) -> Double, of pairs: [Pair], above bound: Double, floor: Double) {
         for pair in pairs {
-            #expect(share(pair.on) > (pair.on.lastRefusal > .zero ? floor : bound), "seed \(pair.seed)")
+            #expect(share(pair.on) > (pair.on.lastRejection > .zero ? floor : bound), "seed \(pair.seed)")
             #expect(share(pair.off) < 0.1, "seed \(pair.seed)")
         }
         // A single seed may be a rare one, except that of `make test`.
@@ -124,7 +124,7 @@ import Testing
             $0.faults = [.init(kind: .outage, start: .seconds(5), length: .milliseconds(10_000 + 650 * steps))]
         }
         func rejecting(_ pair: Pair) -> Double {
-            max((pair.on.lastRefusal - pair.scenario.faults[0].end).seconds, 0)
+            max((pair.on.lastRejection - pair.scenario.faults[0].end).seconds, 0)
         }
         func recovered(_ record: SimulationRecord, _ pair: Pair) -> Double? {
             record.cleared(after: pair.scenario.faults[0].end, rate: 0.9).map(Double.init)

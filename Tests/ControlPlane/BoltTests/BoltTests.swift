@@ -50,7 +50,7 @@ import Testing
         return buckets
     }
 
-    @Test(arguments: 1...12 as ClosedRange<UInt64>) func whatIsWrittenIsRead(seed: UInt64) throws {
+    @Test(arguments: 1...12 as ClosedRange<UInt64>) func aDatabaseSurvivesTheRoundTrip(seed: UInt64) throws {
         let buckets = buckets(seed: seed)
         #expect(try read(written(buckets)) == buckets)
     }
@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    @Test func whatIsNoDatabaseIsRefused() {
+    @Test func otherDataIsRejected() {
         #expect(throws: BoltError.self) { try BoltReader(Data("hello".utf8)) }
         #expect(throws: BoltError.self) { try BoltReader(Data(count: 100_000)) }
     }

@@ -37,7 +37,7 @@ import Testing
     }
 
     @Test("Requests without a token, or with a wrong one, are rejected")
-    func refusals() async throws {
+    func invalidTokens() async throws {
         try await TestCluster.with(Self.adjust) { members in
             let member = members[0]
             #expect(try await member.failure { _ = try await member.token("root", "x") } == .authNotEnabled)

@@ -38,7 +38,7 @@ import Testing
         #expect(CertificateName.commonName(inDER: []) == nil)
     }
 
-    @Test func whatIsCutOffIsNoName() {
+    @Test func aTruncatedCertificateHasNoName() {
         let whole = certificate(subject: name("alice"))
         for count in 0..<whole.count { #expect(CertificateName.commonName(inDER: Array(whole.prefix(count))) == nil) }
     }

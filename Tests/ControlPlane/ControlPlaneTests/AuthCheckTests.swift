@@ -75,7 +75,7 @@ import Testing
         }
     }
 
-    @Test func whoHasLostARightIsRefusedAtTheDoorAndWhenApplied() throws {
+    @Test func aRevokedPermissionIsRejectedOnArrivalAndWhenApplied() throws {
         var auth = try store()
         let before = auth.caller("u")
         try auth.check(before, range: .key("a"))
@@ -93,15 +93,15 @@ import Testing
         try AuthState().checkRoot(nil)
     }
 
-    @Test func usersLookAtThemselvesAndTheirRoles() throws {
+    @Test func usersMayReadThemselvesAndTheirRoles() throws {
         let auth = try store()
-        try auth.check(auth.caller("u"), lookAtUser: "u")
-        try auth.check(auth.caller("u"), lookAtRole: "u-role")
-        expect(.permissionDenied) { try auth.check(auth.caller("u"), lookAtUser: "root") }
-        expect(.permissionDenied) { try auth.check(auth.caller("u"), lookAtRole: "root") }
-        expect(.userEmpty) { try auth.check(nil, lookAtUser: "u") }
-        expect(.userEmpty) { try auth.check(nil, lookAtRole: "u-role") }
-        try auth.check(auth.caller("root"), lookAtUser: "u")
+        try auth.check(auth.caller("u"), readingUser: "u")
+        try auth.check(auth.caller("u"), readingRole: "u-role")
+        expect(.permissionDenied) { try auth.check(auth.caller("u"), readingUser: "root") }
+        expect(.permissionDenied) { try auth.check(auth.caller("u"), readingRole: "root") }
+        expect(.userEmpty) { try auth.check(nil, readingUser: "u") }
+        expect(.userEmpty) { try auth.check(nil, readingRole: "u-role") }
+        try auth.check(auth.caller("root"), readingUser: "u")
     }
 
     @Test func theKeysOfALeaseAreRead() throws {

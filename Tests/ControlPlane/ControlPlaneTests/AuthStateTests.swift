@@ -157,7 +157,7 @@ import Testing
         #expect(other.tokens.isEnabled)
     }
 
-    @Test func aDamagedSnapshotIsRefusedOrIsAnother() throws {
+    @Test func aDamagedSnapshotIsRejectedOrDecodesToAnotherState() throws {
         var store = try AuthState.enabled()
         try store.give("u", .read("a"))
         let bytes = store.encoded

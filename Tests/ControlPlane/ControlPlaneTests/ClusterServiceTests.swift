@@ -129,7 +129,7 @@ import Testing
         stranger.isNew = false
         let plan = ClusterPlan.self
         let error = await #expect(throws: ControlPlaneError.self) {
-            try await plan.make(stranger, patience: .zero, logger: .init(label: "test"))
+            try await plan.make(stranger, timeout: .zero, logger: .init(label: "test"))
         }
         #expect(error?.code == .cannotJoin)
         #expect(error?.message.contains("member count is unequal") == true, "\(String(describing: error))")

@@ -72,7 +72,7 @@ import Testing
 
     @Test("Invalid membership changes get a real etcd's errors", .tags(.system), .timeLimit(.minutes(2)))
     func members() async throws {
-        try await Answerer.both { etcd, apus in
+        try await ServerUnderTest.both { etcd, apus in
             var rejections: [[EtcdError?]] = []
             for server in [etcd, apus] {
                 let ports = try await freePorts(2)

@@ -93,14 +93,14 @@ import Testing
         ]
         try await Self.withBoth { etcdPort, port in
             for request in requests {
-                let theirs = try await Self.answers(request, port: etcdPort)
-                #expect(try await Self.answers(request, port: port) == theirs, "\(request)")
+                let theirs = try await Self.responses(request, port: etcdPort)
+                #expect(try await Self.responses(request, port: port) == theirs, "\(request)")
             }
         }
     }
 
     /// Returns the responses to a request, and to a second one sent right after it that closes the connection.
-    private static func answers(_ request: String, port: Int) async throws -> [String] {
+    private static func responses(_ request: String, port: Int) async throws -> [String] {
         let connection = try await RawConnection.connect(port: port)
         try await connection.send(request + "GET /health HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
         try await connection.waitUntilClosed()

@@ -18,7 +18,7 @@ import Testing
         let channel = channel
         try await channel.eventLoop.submit {
             try HTTPConnection(
-                limits: .init(bodyBytes: 10, request: .seconds(30), idle: .seconds(120)), answer: answer
+                limits: .init(bodyBytes: 10, request: .seconds(30), idle: .seconds(120)), handler: answer
             ).join(channel)
         }.get()
         try await channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1))

@@ -26,7 +26,7 @@ import Testing
     func rest() throws {
         var scanner = JSONValueScanner(Array("{}x".utf8))
         #expect(try scanner.next() != nil)
-        #expect(throws: JSONValueScanner.Flaw(message: "invalid character 'x' looking for beginning of value")) {
+        #expect(throws: JSONValueScanner.SyntaxError(message: "invalid character 'x' looking for beginning of value")) {
             _ = try scanner.next()
         }
     }
@@ -51,15 +51,15 @@ import Testing
             ("\u{1}", "invalid character '\\x01' looking for beginning of value"),
             ("'", "invalid character '\\'' looking for beginning of value"),
         ])
-    func flaws(text: String, message: String) {
-        #expect(throws: JSONValueScanner.Flaw(message: message)) { _ = try values(text) }
+    func syntaxErrors(text: String, message: String) {
+        #expect(throws: JSONValueScanner.SyntaxError(message: message)) { _ = try values(text) }
     }
 
     @Test("Depth is bounded, and costs no stack")
     func depth() throws {
         let deep = String(repeating: "[", count: JSONValueScanner.maximumDepth)
-        #expect(throws: JSONValueScanner.Flaw.end) { _ = try values(deep) }
-        #expect(throws: JSONValueScanner.Flaw(message: "exceeded max depth")) { _ = try values(deep + "[") }
+        #expect(throws: JSONValueScanner.SyntaxError.end) { _ = try values(deep) }
+        #expect(throws: JSONValueScanner.SyntaxError(message: "exceeded max depth")) { _ = try values(deep + "[") }
         #expect(try values(deep + String(repeating: "]", count: JSONValueScanner.maximumDepth)).count == 1)
     }
 

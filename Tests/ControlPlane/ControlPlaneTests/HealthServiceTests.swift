@@ -17,7 +17,7 @@ import Testing
 
     @Test("Only the empty service name is SERVING, and no authentication is needed", .tags(.system))
     func check() async throws {
-        try await Answerer.both { etcd, apus in
+        try await ServerUnderTest.both { etcd, apus in
             for server in [etcd, apus] {
                 let status: Status = try await server.call("grpc.health.v1.Health/Check", Question(""))
                 #expect(status == Self.serving, "\(server)")

@@ -11,7 +11,7 @@ import Testing
 @testable import ApusControlPlane
 @testable import ApusNode
 
-@Suite(.timeLimit(.minutes(2))) struct LeaseKeeperTests {
+@Suite(.timeLimit(.minutes(2))) struct LeaseManagerTests {
     @Test func `a leader with a stalled disk does not renew a lease that the others have revoked`() async throws {
         let (folder, network, disk) = (try TemporaryDirectory(), InProcessNetwork(), HangingDisk())
         let (log, found) = try DiskLog.open(folder: folder.file("log"), options: RaftLogOptions(), disk: disk.disk)
@@ -49,12 +49,12 @@ import Testing
         ControlMachine
     > {
         let (loop, logger) = (MultiThreadedEventLoopGroup.singleton.next(), Logger(label: "test"))
-        let machine = ControlMachine(cluster: ClusterBook([]))
+        let machine = ControlMachine(cluster: ClusterMembership([]))
         let hub = WatchHub(
             eventLoop: loop, identity: ClusterIdentity(clusterID: 1, memberID: id),
             settings: ControlPlaneSettings(dataFolder: ""))
         let observer = MemberObserver(
-            watches: hub, leases: LeaseKeeper(notices: machine.leaseNotices, logger: logger), memberID: id)
+            watches: hub, leases: LeaseManager(notices: machine.leaseNotices, logger: logger), memberID: id)
         var settings = NodeSettings()
         settings.ticks = .byHand
         let node = ReplicatedNode(

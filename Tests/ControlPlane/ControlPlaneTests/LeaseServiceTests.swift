@@ -55,7 +55,8 @@ import Testing
 
     @Test("An expiry that a former leader proposes is ignored")
     func staleEnd() throws {
-        var machine = ControlMachine(cluster: ClusterBook([.init(id: 9, name: "m", peerURLs: ["http://127.0.0.1:1"])]))
+        var machine = ControlMachine(
+            cluster: ClusterMembership([.init(id: 9, name: "m", peerURLs: ["http://127.0.0.1:1"])]))
         try machine.store.grant(LeaseID(5), ttlSeconds: 10, at: .zero)
         let end = ControlCommand.expire(LeaseID(5), Term(3)).encoded()
         let late = machine.apply(end[...], at: LogIndex(2), term: Term(4))

@@ -9,7 +9,7 @@ import Testing
 
 /// A member whose disk is not mounted finds an empty directory, while its flags still ask for a new cluster.
 @Suite("A founder without its data", .timeLimit(.minutes(2))) struct LostDataTests {
-    private func refusal(_ settings: ControlPlaneSettings) async throws -> String {
+    private func startError(_ settings: ControlPlaneSettings) async throws -> String {
         let member = try TestMember.start(settings)
         defer { #expect(!FileManager.default.fileExists(atPath: "\(settings.dataFolder)/identity")) }
         do {
@@ -35,7 +35,7 @@ import Testing
         // Older than what the cluster has.
         try FileManager.default.createDirectory(
             atPath: "\(folder).etcd/member/snap", withIntermediateDirectories: true)
-        let message = try await refusal(cluster.settings[2])
+        let message = try await startError(cluster.settings[2])
         #expect(message.contains(" has already been bootstrapped, and \(folder) has no data: is a disk not mounted?"))
 
         try FileManager.default.moveItem(atPath: "\(folder).unmounted", toPath: folder)
@@ -56,7 +56,7 @@ import Testing
         // Either member may respond first, so both must have applied the removal.
         for member in members[0...1] { _ = try await member.put("a", "b") }
         try FileManager.default.removeItem(atPath: cluster.settings[2].dataFolder)
-        #expect(try await refusal(cluster.settings[2]).hasPrefix("member \(id.hex) was removed from its cluster"))
+        #expect(try await startError(cluster.settings[2]).hasPrefix("member \(id.hex) was removed from its cluster"))
         for member in members[0...1] { await member.stop() }
     }
 
@@ -68,7 +68,7 @@ import Testing
         let founder = try TestMember.start(alone)
         _ = try await founder.put("a", "b")
         let url = alone.initialAdvertisePeerURLs[0]
-        #expect(try await refusal(cluster.settings[1]).hasPrefix("\(url) is in another cluster than the one in"))
+        #expect(try await startError(cluster.settings[1]).hasPrefix("\(url) is in another cluster than the one in"))
         await founder.stop()
     }
 

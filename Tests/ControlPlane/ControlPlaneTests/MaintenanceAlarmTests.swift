@@ -8,7 +8,7 @@ import Testing
 
 @Suite struct MaintenanceAlarmTests {
     @Test func withoutRoomNothingGrows() throws {
-        var book = AlarmBook()
+        var book = AlarmTable()
         let grows: [Command] = [
             .put(PutRequest(key: "a", value: "b")), .grant(LeaseID(1), ttlSeconds: 5),
             .txn(TxnRequest(failure: [.put(PutRequest(key: "a", value: ""))])),
@@ -19,7 +19,7 @@ import Testing
             .txn(TxnRequest(success: [.delete(DeleteRangeRequest(.key("a")))])),
         ]
         for command in grows + shrinks { try book.check(command) }
-        let alarm = AlarmBook.Alarm(kind: .noSpace, member: 7)
+        let alarm = AlarmTable.Alarm(kind: .noSpace, member: 7)
         #expect(book.apply(.activate(alarm)) == [alarm])
         #expect(book.apply(.activate(alarm)) == [alarm])
         #expect(book.alarms == [alarm])
@@ -32,23 +32,23 @@ import Testing
         for command in grows + shrinks { expect(.corrupt) { try book.check(command) } }
     }
 
-    @Test func whoStandsAloneIsFound() {
+    @Test func theMemberWithADifferentHashIsFound() {
         func report(_ member: UInt64, _ hash: UInt32, compacted: Int64 = 1) -> AlarmCommand {
             .reportHash(.init(member: member, compacted: Revision(compacted), hash: hash), at: Revision(9))
         }
-        var book = AlarmBook()
+        var book = AlarmTable()
         #expect(book.apply(report(1, 5)) == [], "nobody asked")
         _ = book.apply(.compareHashes(at: Revision(9)))
         #expect(book.apply(report(1, 5)) == [])
         #expect(book.apply(report(2, 4, compacted: 2)) == [], "of another history")
         #expect(book.apply(report(3, 5)) == [])
-        #expect(book.apply(report(4, 6)) == [AlarmBook.Alarm(kind: .corrupt, member: 4)])
+        #expect(book.apply(report(4, 6)) == [AlarmTable.Alarm(kind: .corrupt, member: 4)])
         #expect(book.apply(report(4, 5)) == [], "heard already")
         #expect(book.isRaised(.corrupt))
         var writer = ByteWriter()
         book.encode(to: &writer)
         var reader = ByteReader(writer.bytes)
-        #expect((try? AlarmBook(from: &reader)) == book)
+        #expect((try? AlarmTable(from: &reader)) == book)
     }
 
     @Test func versionsToGoBackTo() throws {

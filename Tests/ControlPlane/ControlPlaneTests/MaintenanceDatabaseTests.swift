@@ -10,7 +10,7 @@ import Testing
 @Suite struct MaintenanceDatabaseTests {
     /// Small and large values, several levels of pages, deletions, leases, users, an alarm.
     private func machine(keys: Int) throws -> ControlMachine {
-        let book = ClusterBook([.init(id: 9, name: "m", peerURLs: ["http://127.0.0.1:1"])])
+        let book = ClusterMembership([.init(id: 9, name: "m", peerURLs: ["http://127.0.0.1:1"])])
         var machine = ControlMachine(cluster: book)
         try machine.store.grant(LeaseID(100), ttlSeconds: 1_000, at: .zero)
         for number in 0..<keys {
@@ -41,7 +41,7 @@ import Testing
         return data
     }
 
-    @Test(arguments: [0, 1, 300, 5_000]) func whatIsWrittenIsRead(keys: Int) throws {
+    @Test(arguments: [0, 1, 300, 5_000]) func aDatabaseSurvivesTheRoundTrip(keys: Int) throws {
         let machine = try machine(keys: keys)
         let read = try DatabaseDecoder.machine(
             from: BoltReader(try database(machine)), cluster: machine.cluster)
@@ -69,7 +69,7 @@ import Testing
         try writer.write(bucket: "meta", [(Array("scheduledCompactRev".utf8), bumped)])
         _ = try writer.finish(transaction: 1)
         let database = try BoltReader(Data(contentsOf: path))
-        let store = try DatabaseDecoder.machine(from: database, cluster: ClusterBook([])).store
+        let store = try DatabaseDecoder.machine(from: database, cluster: ClusterMembership([])).store
         #expect(store.revision == Revision(1_002) && store.compactedRevision == store.revision && store.count == 1)
         withExtendedLifetime(folder) {}
     }

@@ -10,7 +10,7 @@ import Testing
     @Test("Members that were restored from the same snapshot elect a leader and have its keys")
     func members() async throws {
         let cluster = try await TestCluster(members: 3)
-        var machine = ControlMachine(cluster: ClusterBook([]))
+        var machine = ControlMachine(cluster: ClusterMembership([]))
         _ = try machine.store.put(PutRequest(key: Bytes("a"), value: Bytes("b")))
         let path = cluster.folder.file("db")
         #expect(FileManager.default.createFile(atPath: path, contents: nil))

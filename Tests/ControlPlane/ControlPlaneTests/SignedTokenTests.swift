@@ -84,7 +84,7 @@ import Testing
         let folder = try TemporaryDirectory()
         let key = try TokenKeys.write(TokenKeys.privateKey(method), to: folder)
         let flags = ["--auth-token", "jwt,sign-method=\(method.rawValue),priv-key=\(key)", "--bcrypt-cost", "4"]
-        try await Answerer.both(etcdFlags: flags) {
+        try await ServerUnderTest.both(etcdFlags: flags) {
             $0.signedTokens = SignedTokens(method, privateKeyFile: key)
             $0.bcryptCost = 4
         } _: { etcd, apus in

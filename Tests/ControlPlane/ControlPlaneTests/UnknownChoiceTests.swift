@@ -11,7 +11,7 @@ import Testing
 @Suite("Unknown enum values beside a real etcd", .tags(.system), .timeLimit(.minutes(2))) struct UnknownChoiceTests {
     @Test("Comparisons, orders, alarms, downgrades and filters")
     func choices() async throws {
-        try await Answerer.both { etcd, apus in
+        try await ServerUnderTest.both { etcd, apus in
             for server in [etcd, apus] {
                 for (key, value) in [("a", "1"), ("b", "0"), ("a", "2")] { _ = try await server.put(key, value) }
             }

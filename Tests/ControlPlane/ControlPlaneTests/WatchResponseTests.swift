@@ -20,7 +20,7 @@ import Testing
     private static let mebibyte = String(repeating: "v", count: 1 << 20)
 
     /// On a busy disk the put may time out, but it is still written.
-    private static func putMebibyte(_ key: String, _ server: Answerer) async throws {
+    private static func putMebibyte(_ key: String, _ server: ServerUnderTest) async throws {
         do {
             _ = try await server.put(key, mebibyte)
         } catch let error as GRPCError where error.code == .unavailable {
@@ -29,7 +29,7 @@ import Testing
     }
 
     private static func shapes(
-        _ server: Answerer, events count: Int, _ adjust: (inout EtcdWatchCreateRequest) -> Void
+        _ server: ServerUnderTest, events count: Int, _ adjust: (inout EtcdWatchCreateRequest) -> Void
     ) async throws -> [Shape] {
         try await server.watch { watch in
             try await watch.create("k", end: "l", adjust)
@@ -54,7 +54,7 @@ import Testing
 
     @Test("Ten values of 1 MiB from the past are one response, or fragments below the limit")
     func large() async throws {
-        try await Answerer.both { etcd, apus in
+        try await ServerUnderTest.both { etcd, apus in
             for server in [etcd, apus] {
                 for number in 0..<10 { try await Self.putMebibyte("k\(number)", server) }
             }
@@ -73,7 +73,7 @@ import Testing
 
     @Test("A long history arrives in batches of 1,000 whole revisions")
     func long() async throws {
-        try await Answerer.both { etcd, apus in
+        try await ServerUnderTest.both { etcd, apus in
             let both = [etcd, apus]
             let pair = EtcdTxnRequest.with {
                 $0.success = ["k1", "k2"].map { key in .with { $0.requestPut.key = Data(key.utf8) } }
@@ -99,7 +99,7 @@ import Testing
 
     @Test("The live events of one transaction arrive in one response, or in fragments")
     func live() async throws {
-        try await Answerer.both { etcd, apus in
+        try await ServerUnderTest.both { etcd, apus in
             let value = Data(repeating: 7, count: 11 << 10)
             let request = EtcdTxnRequest.with {
                 $0.success = (0..<128).map { number in

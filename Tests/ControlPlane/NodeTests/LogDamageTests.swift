@@ -105,7 +105,7 @@ import Testing
 
     @Test mutating func `a torn end of a segment that others follow is damage`() async throws {
         _ = try await makeLog(writes: 30, bytes: 700)
-        let name = SegmentFolder.segment(2)
+        let name = SegmentDirectory.segment(2)
         let segment = try bench.bytes(name)
         let offsets = try bench.records(of: 2)
         for start in offsets.suffix(3).dropLast() {
@@ -119,7 +119,7 @@ import Testing
     @Test mutating func `a segment that is missing is noticed, at either end of a log`() async throws {
         _ = try await makeLog(writes: 40, bytes: 700)
         for number in [1, 2, UInt64(try bench.names().count { $0.hasPrefix("wal-") })] {
-            let name = SegmentFolder.segment(number)
+            let name = SegmentDirectory.segment(number)
             let segment = try bench.bytes(name)
             try FileManager.default.removeItem(atPath: bench.path + "/" + name)
             let error = #expect(throws: RaftLogError.self) { try bench.open() }
@@ -140,7 +140,7 @@ import Testing
 
     @Test mutating func `a segment under another one's name is damage`() async throws {
         _ = try await makeLog(writes: 40, bytes: 700)
-        try bench.replace(SegmentFolder.segment(2), with: try bench.bytes(SegmentFolder.segment(3)))
+        try bench.replace(SegmentDirectory.segment(2), with: try bench.bytes(SegmentDirectory.segment(3)))
         let error = #expect(throws: RaftLogError.self) { try bench.open() }
         #expect(error?.code == .corrupt)
     }

@@ -122,7 +122,7 @@ import Testing
         let (log, _) = try bench.open()
         try await log.write(make((1...9).map { .test(1, $0) }, state: HardState(term: Term(2))))
         let content = [UInt8](repeating: 5, count: 150_000)
-        for chunk in SnapshotChunk.pieces(of: .test(2, 7), content, bytes: 40_000) {
+        for chunk in SnapshotChunk.chunks(of: .test(2, 7), content, bytes: 40_000) {
             try await log.write(make(chunk: chunk))
         }
         try await log.write(make([.test(2, 8)]))
@@ -139,7 +139,7 @@ import Testing
 
     @Test mutating func `the arrival of a snapshot is resumed after a restart`() async throws {
         let content = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
-        let all = SnapshotChunk.pieces(of: .test(3, 50), content, bytes: 50_000)
+        let all = SnapshotChunk.chunks(of: .test(3, 50), content, bytes: 50_000)
         var (log, _) = try bench.open()
         for chunk in all.prefix(3) { try await log.write(make(chunk: chunk)) }
         await log.close()
@@ -148,7 +148,7 @@ import Testing
         let partial = try #require(found.partialSnapshot)
         #expect(partial.metadata == .test(3, 50))
         #expect(partial.bytes == 2 * 65_536, "whole blocks of what arrived")
-        let rest = SnapshotChunk.pieces(of: .test(3, 50), content, from: Int(partial.bytes), bytes: 50_000)
+        let rest = SnapshotChunk.chunks(of: .test(3, 50), content, from: Int(partial.bytes), bytes: 50_000)
         for chunk in rest { try await log.write(make(chunk: chunk)) }
         #expect(try log.content(of: .test(3, 50)) == content)
         await log.close()
@@ -157,7 +157,7 @@ import Testing
     @Test mutating func `damage to a partial snapshot only costs what comes after it`() async throws {
         let (log, _) = try bench.open()
         let content = [UInt8](repeating: 9, count: 200_000)
-        for chunk in SnapshotChunk.pieces(of: .test(3, 50), content, bytes: 50_000).dropLast() {
+        for chunk in SnapshotChunk.chunks(of: .test(3, 50), content, bytes: 50_000).dropLast() {
             try await log.write(make(chunk: chunk))
         }
         await log.close()

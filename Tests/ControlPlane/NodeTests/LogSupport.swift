@@ -93,7 +93,7 @@ struct WriteMaker {
 
 extension SnapshotChunk {
     /// Returns the chunks of a snapshot that node 2 sends, from an offset on.
-    static func pieces(
+    static func chunks(
         of snapshot: SnapshotMetadata, _ content: [UInt8], from start: Int = 0, bytes: Int
     ) -> [SnapshotChunk] {
         stride(from: start, to: max(content.count, start + 1), by: bytes).map { offset in
@@ -140,7 +140,7 @@ struct LogBench {
 
     /// Returns the offsets at which the records of a segment begin, and at which the last one ends.
     func records(of number: UInt64 = 1) throws -> [Int] {
-        let file = try DiskFile(path + "/" + SegmentFolder.segment(number), .read)
+        let file = try DiskFile(path + "/" + SegmentDirectory.segment(number), .read)
         var reader = try SegmentReader(file, number: number)
         var offsets = [reader.offset]
         while case .record = try reader.next() { offsets.append(reader.offset) }
@@ -148,4 +148,4 @@ struct LogBench {
     }
 }
 
-let firstSegment = SegmentFolder.segment(1)
+let firstSegment = SegmentDirectory.segment(1)

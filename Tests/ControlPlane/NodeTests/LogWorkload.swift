@@ -54,7 +54,7 @@ struct LogWorkload {
     }
 
     mutating func next() -> Write {
-        let write = random.next() % 20 == 0 || !arriving.isEmpty ? arrivingPiece() : usualWrite()
+        let write = random.next() % 20 == 0 || !arriving.isEmpty ? arrivingChunk() : usualWrite()
         model.apply(write)
         return write
     }
@@ -101,12 +101,12 @@ struct LogWorkload {
         }
     }
 
-    private mutating func arrivingPiece() -> Write {
+    private mutating func arrivingChunk() -> Write {
         if arriving.isEmpty {
             let index = model.lastIndex.rawValue + UInt64.random(in: 1...5, using: &random)
             let snapshot = SnapshotMetadata.test(max(model.hardState.term.rawValue, 1), index)
             let content = snapshot.testContent
-            arriving = SnapshotChunk.pieces(of: snapshot, content, bytes: 1_000)
+            arriving = SnapshotChunk.chunks(of: snapshot, content, bytes: 1_000)
         }
         let chunk = arriving.removeFirst()
         guard chunk.isLast else { return make(chunk: chunk) }

@@ -5,21 +5,21 @@ import Testing
 
 @testable import ApusNode
 
-@Suite struct MemberBookTests {
+@Suite struct MemberTableTests {
     @Test func `a member table survives the round trip, and other data decodes as nil`() throws {
-        var book = MemberBook([Member(NodeID(1), at: "a:1"), Member(NodeID(2))])
-        #expect(MemberBook(decoding: book.encoded()) == book)
+        var book = MemberTable([Member(NodeID(1), at: "a:1"), Member(NodeID(2))])
+        #expect(MemberTable(decoding: book.encoded()) == book)
         book.remove([NodeID(9), NodeID(3)])
-        #expect(MemberBook(decoding: book.encoded()) == book)
-        #expect(MemberBook(decoding: book.encoded())?.removed == [NodeID(9), NodeID(3)])
+        #expect(MemberTable(decoding: book.encoded()) == book)
+        #expect(MemberTable(decoding: book.encoded())?.removed == [NodeID(9), NodeID(3)])
         let bytes = book.encoded().array
-        for count in 0..<bytes.count - 2 { #expect(MemberBook(decoding: Bytes(bytes[..<count])) != book) }
-        #expect(MemberBook(decoding: Bytes("something else")) == nil)
+        for count in 0..<bytes.count - 2 { #expect(MemberTable(decoding: Bytes(bytes[..<count])) != book) }
+        #expect(MemberTable(decoding: Bytes("something else")) == nil)
     }
 
     @Test func `only the most recently removed members are remembered`() {
-        var book = MemberBook()
-        let all = (1...UInt64(MemberBook.maximumRemoved) + 5).map { NodeID($0) }
+        var book = MemberTable()
+        let all = (1...UInt64(MemberTable.maximumRemoved) + 5).map { NodeID($0) }
         for id in all { book.remove([id]) }
         #expect(book.removed == Array(all.dropFirst(5)))
     }
@@ -45,7 +45,7 @@ import Testing
         }
         let error = NodeError(
             .learnerBehind, "not yet", retry: .after(.seconds(2)), mayHaveHappened: true, leader: member)
-        for body in [PeerCall.Body.request(.change, bytes), .answer(.success([1, 2])), .answer(.failure(error))] {
+        for body in [PeerCall.Body.request(.change, bytes), .response(.success([1, 2])), .response(.failure(error))] {
             let call = PeerCall(from: NodeID(1), to: NodeID(2), number: .max, body: body)
             let read = try PeerCall(decoding: call.encoded())
             #expect(String(describing: read) == String(describing: call))

@@ -59,10 +59,10 @@ import Testing
             _ = try await cluster.whileTicking { try await follower.write("before") }
             // The proposal arrives, but the follower receives nothing until the log is compacted.
             cluster.network.cut(from: leader.id, to: follower.id)
-            let proposal = Task { try await follower.write("unheard of") }
+            let proposal = Task { try await follower.write("result lost") }
             // No ticks until then: the follower would forget its leader.
             try await eventually { try await follower.status.waiting == 1 }
-            try await cluster.until { try await leader.readLocally { $0.lines.contains("unheard of") } }
+            try await cluster.until { try await leader.readLocally { $0.lines.contains("result lost") } }
             try await write(0..<300, to: leader, in: cluster)
             try await cluster.until { try await leader.status.raft.firstIndex > LogIndex(200) }
             cluster.network.heal()
@@ -71,7 +71,7 @@ import Testing
             }
             #expect(error?.code == .answerLost)
             let lines = try await cluster.converge(302)
-            #expect(lines.filter { $0 == "unheard of" }.count == 1)
+            #expect(lines.filter { $0 == "result lost" }.count == 1)
         }
     }
 

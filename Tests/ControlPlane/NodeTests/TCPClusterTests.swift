@@ -8,11 +8,11 @@ import Testing
 @Suite struct TCPClusterTests {
     @Test func `connections drop repeatedly, and every proposal takes effect once`() async throws {
         let ports = try await freePorts(3)
-        let proxies = Locked<[Cutter]>([])
+        let proxies = Locked<[DroppingProxy]>([])
         // Each node is reached through a proxy that can drop its connections.
         var proxyPorts: [Int] = []
         for port in ports {
-            let proxy = try await Cutter.start(to: port)
+            let proxy = try await DroppingProxy.start(to: port)
             proxies.withLock { $0.append(proxy) }
             proxyPorts.append(proxy.port)
         }
@@ -38,7 +38,7 @@ import Testing
                                     count += 1
                                     return count
                                 }
-                                if count % 20 == 0 { proxies.withLock { $0[count / 20 % 3] }.cut() }
+                                if count % 20 == 0 { proxies.withLock { $0[count / 20 % 3] }.dropConnections() }
                             }
                         }
                     }

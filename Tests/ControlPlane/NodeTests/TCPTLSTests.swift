@@ -58,7 +58,7 @@ import Testing
     }
 
     /// Returns the logs of node 1, which listens with `server`, and of node 2, which connects with `client`.
-    private func refusal(
+    private func connectionError(
         server: TCPTransportTLS?, client: TCPTransportTLS?
     ) async throws -> (server: Lines, client: Lines, lastError: String) {
         let lines = (Lines(), Lines())
@@ -81,10 +81,10 @@ import Testing
 
     @Test func `a certificate of another authority is rejected by both sides`() async throws {
         let stranger = (TestCertificates.stranger, TestCertificates.strangerKey)
-        let server = try await refusal(server: try tls(stranger), client: try tls(Self.good))
+        let server = try await connectionError(server: try tls(stranger), client: try tls(Self.good))
         #expect(server.lastError.contains("of an unknown authority, or not valid now"), "\(server.lastError)")
         #expect(server.client.count("no TLS connection with a peer") == 1)
-        let client = try await refusal(server: try tls(Self.good), client: try tls(stranger))
+        let client = try await connectionError(server: try tls(Self.good), client: try tls(stranger))
         #expect(client.lastError.contains("does not accept this node's certificate"), "\(client.lastError)")
         #expect(client.server.count("closing a connection") > 0)
         #expect(client.client.count("no TLS connection with a peer") == 1)
@@ -92,24 +92,24 @@ import Testing
 
     @Test func `an expired certificate is rejected by both sides`() async throws {
         let expired = (TestCertificates.expired, TestCertificates.expiredKey)
-        let server = try await refusal(server: try tls(expired), client: try tls(Self.good))
+        let server = try await connectionError(server: try tls(expired), client: try tls(Self.good))
         #expect(server.lastError.contains("not valid now"), "\(server.lastError)")
-        let client = try await refusal(server: try tls(Self.good), client: try tls(expired))
+        let client = try await connectionError(server: try tls(Self.good), client: try tls(expired))
         #expect(client.lastError.contains("does not accept this node's certificate"), "\(client.lastError)")
     }
 
     @Test func `a certificate for another name is rejected`() async throws {
         let elsewhere = (TestCertificates.elsewhere, TestCertificates.elsewhereKey)
-        let server = try await refusal(server: try tls(elsewhere), client: try tls(Self.good))
+        let server = try await connectionError(server: try tls(elsewhere), client: try tls(Self.good))
         #expect(server.lastError.contains("is for another name"), "\(server.lastError)")
     }
 
     @Test func `peers without a certificate or without TLS are rejected`() async throws {
-        let nobody = try await refusal(server: try tls(Self.good), client: try tls(nil))
+        let nobody = try await connectionError(server: try tls(Self.good), client: try tls(nil))
         #expect(nobody.lastError.contains("does not accept this node's certificate"), "\(nobody.lastError)")
-        let clear = try await refusal(server: try tls(Self.good), client: nil)
+        let clear = try await connectionError(server: try tls(Self.good), client: nil)
         #expect(clear.server.count("closing a connection") > 0)
-        let server = try await refusal(server: nil, client: try tls(Self.good))
+        let server = try await connectionError(server: nil, client: try tls(Self.good))
         #expect(!server.lastError.isEmpty)
         #expect(server.server.count("closing a connection") > 0)
     }

@@ -36,7 +36,7 @@ import Testing
 
     // MARK: Disks
 
-    @Test func whatIsNotSyncedIsNotOnTheDisk() throws {
+    @Test func unsyncedWritesAreNotOnTheDisk() throws {
         var disk = SimulatedDisk(image: DiskImage())
         disk.submit(Self.write(1, [Self.entry(1)], term: 1))
         _ = disk.start()
@@ -101,7 +101,7 @@ import Testing
         try image.apply(HardState(term: Term(3), votedFor: NodeID(2)))
     }
 
-    @Test func piecesOfASnapshotFit() throws {
+    @Test func snapshotChunksMustFitTogether() throws {
         let metadata = SnapshotMetadata(index: LogIndex(7), term: Term(1), configuration: Configuration(voters: []))
         func piece(_ offset: UInt64, _ bytes: [UInt8], last: Bool = false, from source: UInt64 = 1) -> Write {
             let chunk = SnapshotChunk(
@@ -120,11 +120,11 @@ import Testing
 
     // MARK: The network
 
-    @Test func aCutHoldsAsLongAsAnyOfIt() {
+    @Test func aLinkStaysDownUntilEveryPartitionOfItHeals() {
         var network = SimulatedNetwork(plan: FaultPlan(), random: SeededRandom(seed: 1))
         let links = network.links(to: 1, nodes: 3)
-        network.cut(links)
-        network.cut(links)
+        network.partition(links)
+        network.partition(links)
         #expect(network.arrivals(from: 0, to: 1, at: 5).first == nil)
         #expect(network.arrivals(from: 1, to: 0, at: 5).first != nil)
         network.mend(links)
@@ -153,8 +153,8 @@ import Testing
             _ = store.apply(Entry(term: Term(1), index: LogIndex(index), payload: .command(command)))
         }
         #expect(store.value(of: 0) == Register.apply(.mix(7), to: 0).state)
-        #expect(store.answer(to: 0, 1) == store.value(of: 0))
-        #expect(store.answer(to: 0, 2) == nil)
+        #expect(store.lastOutput(to: 0, 1) == store.value(of: 0))
+        #expect(store.lastOutput(to: 0, 2) == nil)
     }
 
     @Test func aSnapshotIsTheStateAndNotPartsOfTwo() {

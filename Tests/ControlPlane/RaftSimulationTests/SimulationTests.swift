@@ -15,7 +15,7 @@ import Testing
             result.broken == nil, "\(broken); replay: Tests/Simulation/scripts/simulate --seed \(seed) --transcript")
     }
 
-    @Test(.tags(.prove)) func whatIsToHappenHappens() {
+    @Test(.tags(.prove)) func theSeedsCoverEveryKindOfEvent() {
         var total = Statistics()
         for seed in UInt64(16)...35 {
             let result = Simulation.run(seed: seed)

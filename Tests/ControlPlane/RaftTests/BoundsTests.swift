@@ -53,22 +53,22 @@ import Testing
         var node = leader { $0.maximumUncommittedBytes = 250 }
         try propose(&node)
         try propose(&node)
-        #expect(refusal { try propose(&node) } == .busy)
+        #expect(rejection { try propose(&node) } == .busy)
         node.accept(2, from: 2)
         try propose(&node)
         node.accept(4, from: 2)
         try propose(&node, bytes: 10_000)
-        #expect(refusal { try propose(&node) } == .busy, "one that is too large goes alone")
+        #expect(rejection { try propose(&node) } == .busy, "one that is too large goes alone")
     }
 
     @Test func aLogThatWaitsForASnapshotTakesNoMore() throws {
         var node = leader { $0.maximumLogBytes = 400 }
         var count: UInt64 = 1
-        while refusal({ try propose(&node) }) == nil {
+        while rejection({ try propose(&node) }) == nil {
             count += 1
             node.accept(count, from: 2, 3)
         }
-        #expect(refusal { try propose(&node) } == .busy)
+        #expect(rejection { try propose(&node) } == .busy)
         #expect(node.raft.status.logBytes <= 400)
         node.takeSnapshot([1])
         #expect(node.raft.status.logBytes == 0)
@@ -79,12 +79,14 @@ import Testing
         var options = RaftOptions.plain
         options.maximumLogBytes = 200
         var node = TestNode.member(options: options)
-        node.hear(from: 2, term: 1, .append(entries(1, 1, 1, 1), after: 0, 0, commit: 3))
-        #expect(node.answers(to: 2, .append(entries(1, from: 5), after: 4, 1)) == [])
+        node.receive(from: 2, term: 1, .append(entries(1, 1, 1, 1), after: 0, 0, commit: 3))
+        #expect(node.responses(to: 2, .append(entries(1, from: 5), after: 4, 1)) == [])
         #expect(node.raft.lastIndex == LogIndex(4))
         node.takeSnapshot([1])
         #expect(
-            node.answers(to: 2, .append(entries(1, from: 5), after: 4, 1)) == [.appendAccepted(lastIndex: LogIndex(5))])
+            node.responses(to: 2, .append(entries(1, from: 5), after: 4, 1)) == [
+                .appendAccepted(lastIndex: LogIndex(5))
+            ])
     }
 
     @Test func noMoreIsHandedToTheStateMachineThanMayBe() {
@@ -92,7 +94,7 @@ import Testing
         options.maximumUnappliedBytes = 200
         var node = TestNode.member(options: options)
         node.isStateMachineSlow = true
-        node.hear(from: 2, term: 1, .append(entries([UInt64](repeating: 1, count: 10)), after: 0, 0, commit: 10))
+        node.receive(from: 2, term: 1, .append(entries([UInt64](repeating: 1, count: 10)), after: 0, 0, commit: 10))
         // An entry here counts for 67 or 68.
         #expect(node.commands.count == 3)
         node.apply()
@@ -103,20 +105,20 @@ import Testing
         var options = RaftOptions.plain
         options.maximumPendingReads = 5
         var node = isLeader ? TestNode.leader(options: options) : TestNode.member(options: options)
-        if !isLeader { node.hear(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1)) }
+        if !isLeader { node.receive(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1)) }
         for id in 0..<5 as Range<UInt64> { try node.run { try $0.read(ReadID(id)) } }
-        #expect(refusal { try node.run { try $0.read(ReadID(9)) } } == .busy)
+        #expect(rejection { try node.run { try $0.read(ReadID(9)) } } == .busy)
         if isLeader {
-            let answers = node.answers(to: 2, .readRequest(id: ReadID(77)))
+            let answers = node.responses(to: 2, .readRequest(id: ReadID(77)))
             #expect(answers.contains(.readAnswer(id: ReadID(77), index: nil)))
         }
     }
 
-    @Test func noMoreAnswersWaitForTheDiskThanMayBe() {
+    @Test func responsesThatWaitForTheDiskAreBounded() {
         var node = TestNode.member()
         node.isDiskSlow = true
-        node.hear(from: 2, term: 1, .voteRequest(0, 0))
-        for _ in 0..<5_000 { node.hear(from: 2, term: 1, .voteRequest(0, 0)) }
+        node.receive(from: 2, term: 1, .voteRequest(0, 0))
+        for _ in 0..<5_000 { node.receive(from: 2, term: 1, .voteRequest(0, 0)) }
         node.persist()
         #expect(node.takeOutbox().count == 1_024)
     }
@@ -124,21 +126,21 @@ import Testing
     @Test func proposalsDoNotWaitForTheDiskOfAFollower() throws {
         var node = TestNode.member()
         node.isDiskSlow = true
-        node.hear(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1))
-        #expect(refusal { try propose(&node) } == .busy)
+        node.receive(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1))
+        #expect(rejection { try propose(&node) } == .busy)
         node.persist()
         try propose(&node)
         #expect(node.takeOutbox().contains { if case .proposal = $0.body { true } else { false } })
     }
 
-    @Test func aPieceOfASnapshotIsNoLargerThanMayBe() {
+    @Test func snapshotChunksAreBounded() {
         var node = leader {
             $0.snapshotChunkBytes = 7
             $0.trailingEntries = 0
         }
         node.takeSnapshot([UInt8](repeating: 1, count: 20))
         node.run { $0.peerUnreachable(NodeID(3)) }
-        let sent = node.answers(
+        let sent = node.responses(
             to: 3, .appendRejected(rejectedIndex: LogIndex(1), hintIndex: .zero, hintTerm: .zero))
         for case .snapshot(let chunk) in sent { #expect(chunk.bytes.count <= 7) }
     }

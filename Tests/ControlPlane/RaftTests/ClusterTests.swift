@@ -22,7 +22,7 @@ import Testing
         #expect(Set(cluster.nodes.map(\.raft.standing.leader)).count == 1)
     }
 
-    @Test func aFollowerThatWasAwayCatchesUp() throws {
+    @Test func aPartitionedFollowerCatchesUp() throws {
         var cluster = TestCluster(3)
         cluster.elect(1)
         cluster.isLost = { $0.to == NodeID(3) || $0.from == NodeID(3) }
@@ -66,7 +66,7 @@ import Testing
         #expect(cluster[1].raft.standing.leader == NodeID(2))
     }
 
-    @Test(arguments: [1, 2]) func readsAreAnsweredAtTheLeaderAndAtFollowers(reader: UInt64) throws {
+    @Test(arguments: [1, 2]) func readsAreServedAtTheLeaderAndAtFollowers(reader: UInt64) throws {
         var cluster = TestCluster(3)
         cluster.elect(1)
         try cluster.run(1) { try $0.propose("x") }
@@ -98,8 +98,8 @@ import Testing
 
     @Test func aProposalAtAFollowerGoesToTheLeader() throws {
         var cluster = TestCluster(3)
-        #expect(refusal { try cluster.run(2) { try $0.propose("early") } } == .noLeader)
-        #expect(refusal { try cluster.run(2) { _ = try $0.propose([Bytes]()) } } == .invalid)
+        #expect(rejection { try cluster.run(2) { try $0.propose("early") } } == .noLeader)
+        #expect(rejection { try cluster.run(2) { _ = try $0.propose([Bytes]()) } } == .invalid)
         cluster.elect(1)
         var proposed: Proposed?
         try cluster.run(2) { proposed = try $0.propose(["x", "y"]) }
@@ -136,7 +136,7 @@ import Testing
     }
 
     /// A node that campaigned on request while it has a live leader would break that leader's lease.
-    @Test func nobodyCampaignsWhileItHearsFromALeader() {
+    @Test func aNodeWithALiveLeaderDoesNotCampaign() {
         var cluster = TestCluster(3)
         cluster.elect(1)
         cluster.elect(2)

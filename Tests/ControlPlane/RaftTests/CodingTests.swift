@@ -39,7 +39,7 @@ import Testing
         #expect(append.encoded() == [1, 1, 2, 2, 5, 0xAB, 2, 1, 9, 1, 0xAC, 2, 2, 1, 2, 0x61, 0x62])
     }
 
-    @Test func aPrefixIsRefusedAndSoIsWhatFollows() {
+    @Test func truncatedInputAndTrailingBytesAreRejected() {
         var samples = CodingSamples(seed: 23)
         for _ in 0..<300 {
             let bytes = samples.message().encoded()
@@ -52,7 +52,7 @@ import Testing
         }
     }
 
-    @Test func damageIsRefusedOrDecodesToSomethingThatHasAForm() throws {
+    @Test func damagedInputIsRejectedOrDecodesToAWellFormedMessage() throws {
         var samples = CodingSamples(seed: 24)
         for _ in 0..<8_000 {
             var bytes = samples.message().encoded()
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func nonsenseIsRefused() {
+    @Test func invalidInputIsRejected() {
         var samples = CodingSamples(seed: 25)
         for _ in 0..<8_000 {
             let bytes = [1] + (0..<samples.number(0...60)).map { _ in UInt8(samples.number(0...255)) }
@@ -96,7 +96,7 @@ import Testing
         }
     }
 
-    @Test func numbersThatWouldOverflowAreRefused() {
+    @Test func numbersThatWouldOverflowAreRejected() {
         let largest: [UInt8] = [UInt8](repeating: 0xFF, count: 8) + [0x3F]
         let tooLarge: [UInt8] = [UInt8](repeating: 0x80, count: 8) + [0x40]
         #expect(throws: Never.self) { try HardState(decoding: [1] + largest + [0, 3]) }

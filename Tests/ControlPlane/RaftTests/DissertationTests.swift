@@ -19,11 +19,11 @@ import Testing
         try node.run { try $0.read(ReadID(1)) }
         node.tick(1)
         let early = node.raft.status.pendingReads
-        node.hear(from: 2, .heartbeatAnswer(round: 1))
+        node.receive(from: 2, .heartbeatAnswer(round: 1))
         #expect(early == 1)
         #expect(node.reads == [])
         node.accept(2, from: 2)
-        node.answerHeartbeats(from: 2)
+        node.respondToHeartbeats(from: 2)
         #expect(node.reads == [Ready.Read(id: ReadID(1), index: LogIndex(2))])
     }
 
@@ -37,50 +37,50 @@ import Testing
         try node.run { try $0.read(ReadID(1)) }
         for message in earlier {
             if case .heartbeat(_, let round) = message.body {
-                node.hear(from: message.to.rawValue, .heartbeatAnswer(round: round))
+                node.receive(from: message.to.rawValue, .heartbeatAnswer(round: round))
             }
         }
         #expect(node.reads == [])
         guard case .heartbeat(_, let round)? = node.takeOutbox().first?.body else { throw Missing() }
-        node.hear(from: 2, .heartbeatAnswer(round: round))
-        node.hear(from: 2, .heartbeatAnswer(round: round))
+        node.receive(from: 2, .heartbeatAnswer(round: round))
+        node.receive(from: 2, .heartbeatAnswer(round: round))
         #expect(node.reads == [])
-        node.hear(from: 3, .heartbeatAnswer(round: round))
+        node.receive(from: 3, .heartbeatAnswer(round: round))
         #expect(node.reads.map(\.id) == [ReadID(1)])
     }
 
-    @Test func aDeposedLeaderRefusesItsReads() throws {
+    @Test func aDeposedLeaderRejectsItsReads() throws {
         var node = TestNode.leader()
         node.accept(1, from: 2)
         try node.run { try $0.read(ReadID(1)) }
-        node.hear(from: 3, term: 9, .heartbeat(commitIndex: .zero, round: 1))
+        node.receive(from: 3, term: 9, .heartbeat(commitIndex: .zero, round: 1))
         #expect(node.reads == [])
-        #expect(node.refusedReads == [ReadID(1)])
+        #expect(node.rejectedReads == [ReadID(1)])
     }
 
-    @Test func aFollowersReadIsTheLeadersAndIsRefusedWithoutOne() throws {
+    @Test func aFollowerForwardsReadsAndRejectsThemWithoutALeader() throws {
         var node = TestNode.member()
-        #expect(refusal { try node.run { try $0.read(ReadID(1)) } } == .noLeader)
-        node.hear(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1))
+        #expect(rejection { try node.run { try $0.read(ReadID(1)) } } == .noLeader)
+        node.receive(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1))
         node.takeOutbox()
         try node.run { try $0.read(ReadID(1)) }
         guard case .readRequest(let ticket)? = node.takeOutbox().first?.body else { throw Missing() }
-        node.hear(from: 2, .readAnswer(id: ReadID(ticket.rawValue &+ 1), index: LogIndex(3)))
+        node.receive(from: 2, .readAnswer(id: ReadID(ticket.rawValue &+ 1), index: LogIndex(3)))
         #expect(node.reads == [])
-        node.hear(from: 2, .readAnswer(id: ticket, index: LogIndex(4)))
-        node.hear(from: 2, .readAnswer(id: ticket, index: LogIndex(5)))
+        node.receive(from: 2, .readAnswer(id: ticket, index: LogIndex(4)))
+        node.receive(from: 2, .readAnswer(id: ticket, index: LogIndex(5)))
         #expect(node.reads == [Ready.Read(id: ReadID(1), index: LogIndex(4))])
         try node.run { try $0.read(ReadID(2)) }
-        node.hear(from: 3, term: 2, .heartbeat(commitIndex: .zero, round: 1))
-        #expect(node.refusedReads == [ReadID(2)])
+        node.receive(from: 3, term: 2, .heartbeat(commitIndex: .zero, round: 1))
+        #expect(node.rejectedReads == [ReadID(2)])
         try node.run { try $0.read(ReadID(3)) }
         node.tick(9)
-        #expect(node.refusedReads == [ReadID(2)])
+        #expect(node.rejectedReads == [ReadID(2)])
         for _ in 0..<5 {
             node.tick(1)
-            node.hear(from: 3, .heartbeat(commitIndex: .zero, round: 1))
+            node.receive(from: 3, .heartbeat(commitIndex: .zero, round: 1))
         }
-        #expect(node.refusedReads == [ReadID(2), ReadID(3)], "an answer that is lost")
+        #expect(node.rejectedReads == [ReadID(2), ReadID(3)], "an answer that is lost")
     }
 
     /// A response to a request from before a restart must not match a request after it.
@@ -88,7 +88,7 @@ import Testing
         var tickets: [ReadID] = []
         for seed in 0..<2 as Range<UInt64> {
             var node = TestNode(NodeID(1), .bootstrap(Configuration(1, 2)), options: .plain, seed: seed)
-            node.hear(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1))
+            node.receive(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1))
             try node.run { try $0.read(ReadID(1)) }
             for message in node.takeOutbox() { if case .readRequest(let id) = message.body { tickets.append(id) } }
         }
@@ -103,7 +103,7 @@ import Testing
         node.accept(1, from: 2)
         #expect(try !node.readsAtOnce(1), "before any round")
         node.tick(1)
-        node.answerHeartbeats(from: 2)
+        node.respondToHeartbeats(from: 2)
         #expect(try node.readsAtOnce(2))
         for id in 3...8 as ClosedRange<UInt64> {
             node.tick(1)
@@ -117,7 +117,7 @@ import Testing
         var node = TestNode.leader()
         node.accept(1, from: 2)
         node.tick(1)
-        node.answerHeartbeats(from: 2)
+        node.respondToHeartbeats(from: 2)
         #expect(try !node.readsAtOnce(1))
     }
 
@@ -126,12 +126,12 @@ import Testing
         var node = TestNode.leader(options: .votingAtOnce)
         node.accept(1, from: 2)
         node.tick(1)
-        node.answerHeartbeats(from: 2, 3)
+        node.respondToHeartbeats(from: 2, 3)
         try node.run { try $0.transferLeadership(to: NodeID(2)) }
         #expect(try !node.readsAtOnce(1))
         for _ in 0..<10 {
             node.tick(1)
-            node.answerHeartbeats(from: 2, 3)
+            node.respondToHeartbeats(from: 2, 3)
         }
         #expect(node.raft.status.transferTarget == nil)
         #expect(try !node.readsAtOnce(2))
@@ -146,7 +146,7 @@ import Testing
         node.accept(1, from: 2, 3)
         try node.run { try $0.propose("x") }
         try node.run { try $0.transferLeadership(to: NodeID(3)) }
-        #expect(refusal { try node.run { try $0.propose("y") } } == .transferring)
+        #expect(rejection { try node.run { try $0.propose("y") } } == .transferring)
         #expect(!node.takeOutbox().contains { $0.body == .timeoutNow })
         node.accept(2, from: 2)
         #expect(!node.takeOutbox().contains { $0.body == .timeoutNow })
@@ -161,7 +161,7 @@ import Testing
         node.accept(1, from: 2, 3)
         try node.run { try $0.transferLeadership(to: NodeID(3)) }
         node.tick(9)
-        #expect(refusal { try node.run { try $0.propose("y") } } == .transferring)
+        #expect(rejection { try node.run { try $0.propose("y") } } == .transferring)
         node.tick(1)
         try node.run { try $0.propose("y") }
     }
@@ -171,24 +171,24 @@ import Testing
         node.accept(1, from: 2)
         try node.run { _ = try $0.propose(ConfigurationChange([.addLearner(NodeID(4))])) }
         for target in [1, 4, 9] as [UInt64] {
-            #expect(refusal { try node.run { try $0.transferLeadership(to: NodeID(target)) } } == .invalid)
+            #expect(rejection { try node.run { try $0.transferLeadership(to: NodeID(target)) } } == .invalid)
         }
         var follower = TestNode.member()
-        #expect(refusal { try follower.run { try $0.transferLeadership(to: NodeID(3)) } } == .notLeader)
+        #expect(rejection { try follower.run { try $0.transferLeadership(to: NodeID(3)) } } == .notLeader)
     }
 
     /// "The target starts an election …: servers vote though they hear from the leader" (section 4.2.3).
     @Test func theTargetCampaignsAtOnceAndIsVotedFor() {
         var node = TestNode.member(log: [1], options: RaftOptions())
         #expect(
-            node.answers(to: 2, .timeoutNow).allSatisfy {
+            node.responses(to: 2, .timeoutNow).allSatisfy {
                 $0 == .voteRequest(lastIndex: LogIndex(1), lastTerm: Term(1), isTransfer: true)
             })
         #expect(node.role == .candidate)
         var voter = TestNode.member(2, log: [1], options: RaftOptions())
-        voter.hear(from: 3, .heartbeat(commitIndex: .zero, round: 1))
+        voter.receive(from: 3, .heartbeat(commitIndex: .zero, round: 1))
         let request = Message.Body.voteRequest(lastIndex: LogIndex(1), lastTerm: Term(1), isTransfer: true)
-        #expect(voter.answers(to: 1, term: 2, request) == [.vote(granted: true)])
+        #expect(voter.responses(to: 1, term: 2, request) == [.vote(granted: true)])
     }
 
     // MARK: Pre-vote (section 9.6) and check-quorum (section 6.2)
@@ -201,7 +201,7 @@ import Testing
         #expect(node.role == .preCandidate)
         #expect(node.term == 1)
         #expect(node.disk.hardState.term == Term(1))
-        node.hear(from: 2, term: 2, .preVote(granted: true))
+        node.receive(from: 2, term: 2, .preVote(granted: true))
         #expect(node.role == .candidate)
         #expect(node.term == 2)
     }
@@ -213,16 +213,16 @@ import Testing
         node.tick(10)
         let request = Message.Body.preVoteRequest(lastIndex: LogIndex(2), lastTerm: Term(1))
         let worse = Message.Body.preVoteRequest(lastIndex: LogIndex(1), lastTerm: Term(1))
-        #expect(node.answers(to: 2, term: 5, worse) == [.preVote(granted: false)])
-        #expect(node.answers(to: 2, term: 5, request) == [.preVote(granted: true)])
-        #expect(node.answers(to: 3, term: 5, request) == [.preVote(granted: true)], "it promises nothing")
+        #expect(node.responses(to: 2, term: 5, worse) == [.preVote(granted: false)])
+        #expect(node.responses(to: 2, term: 5, request) == [.preVote(granted: true)])
+        #expect(node.responses(to: 3, term: 5, request) == [.preVote(granted: true)], "it promises nothing")
         #expect(node.term == 1)
-        node.hear(from: 3, .heartbeat(commitIndex: .zero, round: 1))
-        #expect(node.answers(to: 2, term: 5, request) == [.preVote(granted: false)])
+        node.receive(from: 3, .heartbeat(commitIndex: .zero, round: 1))
+        #expect(node.responses(to: 2, term: 5, request) == [.preVote(granted: false)])
     }
 
     /// A node that returns from a partition rejoins without disrupting the leader.
-    @Test func whoWasCutOffDoesNotDisturb() {
+    @Test func aRejoiningNodeDoesNotDisruptTheLeader() {
         var cluster = TestCluster(3)
         cluster.elect(1)
         cluster.isLost = { $0.to == NodeID(3) || $0.from == NodeID(3) }
@@ -239,13 +239,13 @@ import Testing
         var node = TestNode.leader(options: .votingAtOnce)
         for _ in 0..<30 {
             node.tick(1)
-            if hearsOne { node.answerHeartbeats(from: 2) }
+            if hearsOne { node.respondToHeartbeats(from: 2) }
         }
         #expect((node.role == .leader) == hearsOne)
     }
 
     /// A leader that steps down drops the work that it still had to send.
-    @Test func whoStepsDownHasNothingLeftToSend() throws {
+    @Test func aLeaderThatStepsDownHasNothingLeftToSend() throws {
         var raft = TestNode.leader().raft
         _ = try raft.propose([Bytes("x")])
         raft.step(
@@ -275,15 +275,15 @@ import Testing
         #expect(node.term > 1)
     }
 
-    @Test func withoutRoomALeaderRefusesProposalsServesReadsAndHandsOver() throws {
+    @Test func withAFullDiskALeaderRejectsProposalsServesReadsAndHandsOver() throws {
         var node = TestNode.leader()
         node.accept(1, from: 2, 3)
         node.run { $0.storageBecame(writable: false) }
         #expect(node.takeOutbox().contains { $0.body == .timeoutNow })
         node.tick(10)
-        #expect(refusal { try node.run { try $0.propose("x") } } != nil)
+        #expect(rejection { try node.run { try $0.propose("x") } } != nil)
         try node.run { try $0.read(ReadID(1)) }
-        node.answerHeartbeats(from: 2)
+        node.respondToHeartbeats(from: 2)
         #expect(node.reads.map(\.id) == [ReadID(1)])
         node.run { $0.storageBecame(writable: true) }
         node.tick(10)
@@ -308,10 +308,10 @@ private struct Missing: Error {}
 
 extension TestNode {
     /// Responds to the heartbeats that wait in the outbox.
-    mutating func answerHeartbeats(from followers: UInt64...) {
+    mutating func respondToHeartbeats(from followers: UInt64...) {
         for message in takeOutbox() where followers.contains(message.to.rawValue) {
             if case .heartbeat(_, let round) = message.body {
-                hear(from: message.to.rawValue, .heartbeatAnswer(round: round))
+                receive(from: message.to.rawValue, .heartbeatAnswer(round: round))
             }
         }
     }

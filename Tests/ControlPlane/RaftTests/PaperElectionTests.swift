@@ -10,7 +10,7 @@ import Testing
     @Test(arguments: [Standing.Role.follower, .candidate, .leader])
     func aSmallerTermIsUpdatedToTheLarger(role: Standing.Role) {
         var node = Self.node(in: role)
-        node.hear(from: 2, term: 9, .append(after: 0, 0))
+        node.receive(from: 2, term: 9, .append(after: 0, 0))
         #expect(node.term == 9)
     }
 
@@ -19,7 +19,7 @@ import Testing
         arguments: [Standing.Role.candidate, .leader], [Message.Body.vote(granted: false), .heartbeatAnswer(round: 0)])
     func whoseTermIsOutOfDateReverts(role: Standing.Role, news: Message.Body) {
         var node = Self.node(in: role)
-        node.hear(from: 3, term: 9, news)
+        node.receive(from: 3, term: 9, news)
         #expect(node.role == .follower)
         #expect(node.raft.standing.leader == nil)
     }
@@ -27,12 +27,13 @@ import Testing
     /// "If a server receives a request with a stale term number, it rejects the request."
     @Test(arguments: [Standing.Role.follower, .candidate, .leader]) func staleRequestsAreRejected(role: Standing.Role) {
         var node = Self.node(in: role)
-        node.hear(from: 2, term: 9, .heartbeatAnswer(round: 0))
+        node.receive(from: 2, term: 9, .heartbeatAnswer(round: 0))
         let before = node.raft.hardState
-        #expect(node.answers(to: 3, term: 8, .voteRequest(99, 7)) == [.vote(granted: false)])
-        let answers = node.answers(to: 3, term: 8, .append(entries(8), after: 0, 0))
+        #expect(node.responses(to: 3, term: 8, .voteRequest(99, 7)) == [.vote(granted: false)])
+        let answers = node.responses(to: 3, term: 8, .append(entries(8), after: 0, 0))
         #expect(answers == [.appendRejected(rejectedIndex: .zero, hintIndex: .zero, hintTerm: .zero)])
-        #expect(node.answers(to: 3, term: 8, .heartbeat(commitIndex: .zero, round: 1)) == [.heartbeatAnswer(round: 0)])
+        #expect(
+            node.responses(to: 3, term: 8, .heartbeat(commitIndex: .zero, round: 1)) == [.heartbeatAnswer(round: 0)])
         #expect(node.raft.hardState == before)
         #expect(node.raft.lastIndex.rawValue == (role == .leader ? 1 : 0))
     }
@@ -46,10 +47,10 @@ import Testing
     }
 
     /// "A server remains in follower state as long as it receives valid RPCs from a leader or candidate."
-    @Test func whoHearsFromTheLeaderStaysFollower() {
+    @Test func aNodeThatReceivesHeartbeatsStaysFollower() {
         var node = TestNode.member()
         for _ in 0..<100 {
-            node.hear(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1))
+            node.receive(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1))
             node.tick(9)
         }
         #expect(node.role == .follower)
@@ -57,10 +58,10 @@ import Testing
     }
 
     /// Granting a vote also resets the election timer.
-    @Test func whoVotesWaitsForAnotherTimeout() {
+    @Test func grantingAVoteResetsTheElectionTimer() {
         var node = TestNode.member()
         for term in 1...20 as ClosedRange<UInt64> {
-            node.hear(from: 2, term: term, .voteRequest(0, 0))
+            node.receive(from: 2, term: term, .voteRequest(0, 0))
             node.tick(9)
         }
         #expect(node.role == .follower)
@@ -99,8 +100,8 @@ import Testing
         for voter in 2..<(2 + others) {
             #expect(node.role == .candidate)
             // A duplicate vote does not count twice.
-            node.hear(from: voter, .vote(granted: true))
-            if voter < 1 + others { node.hear(from: voter, .vote(granted: true)) }
+            node.receive(from: voter, .vote(granted: true))
+            if voter < 1 + others { node.receive(from: voter, .vote(granted: true)) }
         }
         #expect(node.role == .leader)
     }
@@ -108,34 +109,34 @@ import Testing
     @Test func votesOfAnotherTermOrOfStrangersDoNotCount() {
         var node = TestNode.member()
         node.run { $0.campaign() }
-        node.hear(from: 9, .vote(granted: true))
-        node.hear(from: 2, term: 0, .vote(granted: true))
+        node.receive(from: 9, .vote(granted: true))
+        node.receive(from: 2, term: 0, .vote(granted: true))
         #expect(node.role == .candidate)
-        node.hear(from: 2, .vote(granted: false))
-        node.hear(from: 3, .vote(granted: false))
+        node.receive(from: 2, .vote(granted: false))
+        node.receive(from: 3, .vote(granted: false))
         #expect(node.role == .follower)
     }
 
     /// "Each server will vote for at most one candidate in a given term, on a first-come-first-served basis."
     @Test func oneVoteATermFirstComeFirstServed() {
         var node = TestNode.member()
-        #expect(node.answers(to: 2, term: 1, .voteRequest(0, 0)) == [.vote(granted: true)])
-        #expect(node.answers(to: 3, term: 1, .voteRequest(9, 0)) == [.vote(granted: false)])
+        #expect(node.responses(to: 2, term: 1, .voteRequest(0, 0)) == [.vote(granted: true)])
+        #expect(node.responses(to: 3, term: 1, .voteRequest(9, 0)) == [.vote(granted: false)])
         // A repeated request is granted again, because the response may have been lost.
-        #expect(node.answers(to: 2, term: 1, .voteRequest(0, 0)) == [.vote(granted: true)])
+        #expect(node.responses(to: 2, term: 1, .voteRequest(0, 0)) == [.vote(granted: true)])
         node.restart()
-        #expect(node.answers(to: 3, term: 1, .voteRequest(9, 0)) == [.vote(granted: false)])
-        #expect(node.answers(to: 3, term: 2, .voteRequest(9, 0)) == [.vote(granted: true)])
+        #expect(node.responses(to: 3, term: 1, .voteRequest(9, 0)) == [.vote(granted: false)])
+        #expect(node.responses(to: 3, term: 2, .voteRequest(9, 0)) == [.vote(granted: true)])
     }
 
     /// "Once a candidate wins an election, it becomes leader. It then sends heartbeat messages to all of the other
     /// servers": here they carry the first entry.
-    @Test func whoWinsTellsAll() {
+    @Test func theWinnerNotifiesAllMembers() {
         var node = TestNode.member(of: 5)
         node.run { $0.campaign() }
         node.takeOutbox()
-        node.hear(from: 2, .vote(granted: true))
-        node.hear(from: 3, .vote(granted: true))
+        node.receive(from: 2, .vote(granted: true))
+        node.receive(from: 3, .vote(granted: true))
         let sent = node.takeOutbox()
         #expect(sent.map(\.to) == [2, 3, 4, 5].map { NodeID($0) })
         #expect(sent.allSatisfy { $0.body.isAppend })
@@ -148,7 +149,7 @@ import Testing
     func aCandidateRecognizesALeader(term: UInt64, isRecognized: Bool) {
         var node = TestNode.member(log: [1])
         node.run { $0.campaign() }
-        let answers = node.answers(to: 2, term: term, .append(after: 1, 1))
+        let answers = node.responses(to: 2, term: term, .append(after: 1, 1))
         #expect((node.role == .follower) == isRecognized)
         #expect(node.raft.standing.leader == (isRecognized ? NodeID(2) : nil))
         let isRejected = answers.contains {
@@ -209,7 +210,7 @@ import Testing
         ] as [([UInt64], UInt64, UInt64, Bool)])
     func theVoterDeniesWhoIsLessUpToDate(log: [UInt64], index: UInt64, term: UInt64, isGranted: Bool) {
         var node = TestNode.member(log: log)
-        #expect(node.answers(to: 2, term: 3, .voteRequest(index, term)) == [.vote(granted: isGranted)])
+        #expect(node.responses(to: 2, term: 3, .voteRequest(index, term)) == [.vote(granted: isGranted)])
         #expect(node.term == 3)
     }
 
@@ -218,7 +219,7 @@ import Testing
     @Test func aVoteIsGivenWhenItIsOnDisk() {
         var node = TestNode.member()
         node.isDiskSlow = true
-        #expect(node.answers(to: 2, term: 1, .voteRequest(0, 0)) == [])
+        #expect(node.responses(to: 2, term: 1, .voteRequest(0, 0)) == [])
         #expect(node.pendingWrites.map(\.mustSync) == [true])
         node.persist()
         #expect(node.takeOutbox().map(\.body) == [.vote(granted: true)])
@@ -227,8 +228,8 @@ import Testing
     @Test func aVoteThatIsOvertakenByALaterTermIsNotGiven() {
         var node = TestNode.member()
         node.isDiskSlow = true
-        node.hear(from: 2, term: 1, .voteRequest(0, 0))
-        node.hear(from: 3, term: 2, .voteRequest(0, 0))
+        node.receive(from: 2, term: 1, .voteRequest(0, 0))
+        node.receive(from: 3, term: 2, .voteRequest(0, 0))
         node.persist()
         #expect(node.takeOutbox().map(\.to) == [NodeID(3)])
     }
@@ -239,7 +240,7 @@ import Testing
         node.run { $0.campaign() }
         #expect(node.takeOutbox() == [])
         // Votes that this candidate requested before a restart. They would form a majority without its own.
-        for voter in 2...4 as ClosedRange<UInt64> { node.hear(from: voter, .vote(granted: true)) }
+        for voter in 2...4 as ClosedRange<UInt64> { node.receive(from: voter, .vote(granted: true)) }
         #expect(node.role == .candidate)
         node.persist()
         #expect(node.role == .leader)

@@ -48,7 +48,7 @@ extension TestNode {
     ) -> TestNode {
         var node = member(of: size, log: terms, term: term, commit: commit, options: options)
         node.run { $0.campaign() }
-        for other in 2..<max(2, size / 2 + 2) where size > 1 { node.hear(from: other, .vote(granted: true)) }
+        for other in 2..<max(2, size / 2 + 2) where size > 1 { node.receive(from: other, .vote(granted: true)) }
         precondition(node.raft.standing.role == .leader)
         node.takeOutbox()
         return node
@@ -59,15 +59,15 @@ extension TestNode {
     var logTerms: [UInt64] { raft.entries(from: raft.firstIndex).map(\.term.rawValue) }
 
     /// Delivers a message in the node's own term, or in `term`.
-    mutating func hear(from sender: UInt64, term: UInt64? = nil, _ body: Message.Body) {
+    mutating func receive(from sender: UInt64, term: UInt64? = nil, _ body: Message.Body) {
         let message = Message(from: NodeID(sender), to: id, term: Term(term ?? self.term), body: body)
         run { $0.step(message) }
     }
 
     /// Delivers a message, and returns the messages that the node sends in response.
-    mutating func answers(to sender: UInt64, term: UInt64? = nil, _ body: Message.Body) -> [Message.Body] {
+    mutating func responses(to sender: UInt64, term: UInt64? = nil, _ body: Message.Body) -> [Message.Body] {
         takeOutbox()
-        hear(from: sender, term: term, body)
+        receive(from: sender, term: term, body)
         return takeOutbox().map(\.body)
     }
 
@@ -77,7 +77,7 @@ extension TestNode {
 
     /// Makes the followers acknowledge the log through `index`.
     mutating func accept(_ index: UInt64, from followers: UInt64...) {
-        for follower in followers { hear(from: follower, .appendAccepted(lastIndex: LogIndex(index))) }
+        for follower in followers { receive(from: follower, .appendAccepted(lastIndex: LogIndex(index))) }
     }
 }
 

@@ -38,9 +38,9 @@ import Testing
         #expect(node.raft.commitIndex == LogIndex(1))
         var follower = TestNode.member(2, log: [1])
         let entry = Entry(term: Term(1), index: LogIndex(2), payload: .configuration(joint, context: .empty))
-        follower.hear(from: 1, .append([entry], after: 1, 1))
+        follower.receive(from: 1, .append([entry], after: 1, 1))
         #expect(follower.raft.configuration == joint)
-        follower.hear(from: 3, term: 2, .append(entries([2], from: 2), after: 1, 1))
+        follower.receive(from: 3, term: 2, .append(entries([2], from: 2), after: 1, 1))
         #expect(follower.raft.configuration == Configuration(1, 2, 3), "rolled back with its entry")
     }
 
@@ -67,7 +67,7 @@ import Testing
         state.hardState.term = Term(1)
         var candidate = TestNode(NodeID(1), state, options: .plain)
         candidate.run { $0.campaign() }
-        for id in followers { candidate.hear(from: id, .vote(granted: true)) }
+        for id in followers { candidate.receive(from: id, .vote(granted: true)) }
         #expect((candidate.role == .leader) == isCommitted)
     }
 
@@ -75,7 +75,7 @@ import Testing
     @Test(arguments: [1, 5] as [UInt64]) func anyoneOfBothMayLead(id: UInt64) throws {
         var node = TestNode(NodeID(id), try jointLeader().disk, options: .plain)
         node.run { $0.campaign() }
-        for other in [2, 3, 4] as [UInt64] { node.hear(from: other, .vote(granted: true)) }
+        for other in [2, 3, 4] as [UInt64] { node.receive(from: other, .vote(granted: true)) }
         #expect(node.role == .leader)
     }
 
@@ -98,7 +98,7 @@ import Testing
         }
         var next = TestNode(NodeID(2), node.disk, options: .plain)
         next.run { $0.campaign() }
-        for id in [1, 4] as [UInt64] { next.hear(from: id, .vote(granted: true)) }
+        for id in [1, 4] as [UInt64] { next.receive(from: id, .vote(granted: true)) }
         #expect(next.raft.configuration.isJoint)
         next.accept(3, from: 1, 4)
         #expect(next.raft.configuration == Configuration(1, 2, 4))
@@ -167,29 +167,29 @@ import Testing
     /// "Servers disregard RequestVote RPCs when they believe a current leader exists. Specifically, if a server receives a
     /// RequestVote RPC within the minimum election timeout of hearing from a current leader, it does not update its term or
     /// grant its vote."
-    @Test func whoHearsFromALeaderDisregardsCandidates() {
+    @Test func aNodeWithALiveLeaderDisregardsCandidates() {
         var node = TestNode.member(options: RaftOptions())
-        node.hear(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1))
-        #expect(node.answers(to: 3, term: 9, .voteRequest(9, 8)) == [])
+        node.receive(from: 2, term: 1, .heartbeat(commitIndex: .zero, round: 1))
+        #expect(node.responses(to: 3, term: 9, .voteRequest(9, 8)) == [])
         #expect(node.term == 1)
         node.tick(9)
-        #expect(node.answers(to: 3, term: 9, .voteRequest(9, 8)) == [])
+        #expect(node.responses(to: 3, term: 9, .voteRequest(9, 8)) == [])
         node.tick(1)
-        #expect(node.answers(to: 3, term: 9, .voteRequest(9, 8)) == [.vote(granted: true)])
+        #expect(node.responses(to: 3, term: 9, .voteRequest(9, 8)) == [.vote(granted: true)])
     }
 
     @Test func aLeaderDisregardsCandidatesToo() {
         var node = TestNode.leader(options: .votingAtOnce)
-        #expect(node.answers(to: 3, term: 9, .voteRequest(9, 8)) == [])
+        #expect(node.responses(to: 3, term: 9, .voteRequest(9, 8)) == [])
         #expect(node.role == .leader)
     }
 
     /// A restarted node cannot know whether it had promised a leader not to vote.
     @Test func afterARestartAPossiblePromiseIsKept() {
         var node = TestNode.member(term: 1, options: RaftOptions())
-        #expect(node.answers(to: 3, term: 2, .voteRequest(9, 1)) == [])
+        #expect(node.responses(to: 3, term: 2, .voteRequest(9, 1)) == [])
         node.tick(10)
-        #expect(node.answers(to: 3, term: 2, .voteRequest(9, 1)) == [.vote(granted: true)])
+        #expect(node.responses(to: 3, term: 2, .voteRequest(9, 1)) == [.vote(granted: true)])
         var alone = TestNode.member(of: 1, term: 1, options: RaftOptions())
         alone.run { $0.campaign() }
         #expect(alone.role == .leader, "who votes alone promised nobody")
@@ -200,12 +200,12 @@ import Testing
     /// One change at a time, and none before the leader has committed in its term (section 4.1 and its correction of 2015).
     @Test func oneChangeAtATimeAndNoneBeforeTheTermsFirstCommit() throws {
         var node = TestNode.leader()
-        #expect(refusal { try node.run { _ = try $0.propose(change(.addVoter(NodeID(4)))) } } == .changeUnderWay)
+        #expect(rejection { try node.run { _ = try $0.propose(change(.addVoter(NodeID(4)))) } } == .changeUnderWay)
         var later = TestNode.leader(log: [1])
-        #expect(refusal { try later.run { _ = try $0.propose(change(.addVoter(NodeID(4)))) } } == .changeUnderWay)
+        #expect(rejection { try later.run { _ = try $0.propose(change(.addVoter(NodeID(4)))) } } == .changeUnderWay)
         node.accept(1, from: 2)
         try node.run { _ = try $0.propose(change(.addVoter(NodeID(4)), leaving: .automatic)) }
-        #expect(refusal { try node.run { _ = try $0.propose(change(.addVoter(NodeID(5)))) } } == .changeUnderWay)
+        #expect(rejection { try node.run { _ = try $0.propose(change(.addVoter(NodeID(5)))) } } == .changeUnderWay)
         node.accept(2, from: 2, 3)
         try node.run { _ = try $0.propose(change(.addVoter(NodeID(5)), leaving: .automatic)) }
         #expect(node.raft.configuration == Configuration(1, 2, 3, 4, 5))
@@ -226,20 +226,20 @@ import Testing
         }
     }
 
-    @Test func nonsenseIsRefused() {
+    @Test func invalidInputIsRejected() {
         var node = settledLeader()
         let all = (1...3).map { ConfigurationChange.Step.remove(NodeID($0)) }
-        #expect(refusal { try node.run { _ = try $0.propose(ConfigurationChange(all)) } } == .invalid)
-        #expect(refusal { try node.run { _ = try $0.propose(change(.addVoter(NodeID(0)))) } } == .invalid)
-        #expect(refusal { try node.run { _ = try $0.propose(.leaveJoint) } } == .invalid)
+        #expect(rejection { try node.run { _ = try $0.propose(ConfigurationChange(all)) } } == .invalid)
+        #expect(rejection { try node.run { _ = try $0.propose(change(.addVoter(NodeID(0)))) } } == .invalid)
+        #expect(rejection { try node.run { _ = try $0.propose(.leaveJoint) } } == .invalid)
         var follower = TestNode.member()
-        #expect(refusal { try follower.run { _ = try $0.propose(.leaveJoint) } } == .notLeader)
+        #expect(rejection { try follower.run { _ = try $0.propose(.leaveJoint) } } == .notLeader)
     }
 
     /// "A server that is not part of its own latest configuration should still start new elections, as it might still be
     /// needed until the C-new entry is committed. It does not count its own vote in elections unless it is part of its
     /// latest configuration" (section 4.2.2).
-    @Test func whoIsRemovedByAnUncommittedEntryStillCampaigns() throws {
+    @Test func aNodeRemovedByAnUncommittedEntryStillCampaigns() throws {
         var state = PersistentState.bootstrap(Configuration(1, 2, 3))
         state.hardState.term = Term(1)
         let removal = Entry(
@@ -247,9 +247,9 @@ import Testing
         state.entries = [removal]
         var node = TestNode(NodeID(1), state, options: .plain)
         node.run { $0.campaign() }
-        node.hear(from: 2, .vote(granted: true))
+        node.receive(from: 2, .vote(granted: true))
         #expect(node.role == .candidate, "its own vote does not count")
-        node.hear(from: 3, .vote(granted: true))
+        node.receive(from: 3, .vote(granted: true))
         #expect(node.role == .leader)
         node.accept(2, from: 2, 3)
         #expect(node.role == .follower)
@@ -268,7 +268,7 @@ import Testing
     }
 }
 
-func refusal(_ body: () throws -> Void) -> Refusal.Code? {
+func rejection(_ body: () throws -> Void) -> Refusal.Code? {
     do { try body() } catch { return (error as? Refusal)?.code }
     return nil
 }

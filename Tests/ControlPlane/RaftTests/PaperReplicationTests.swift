@@ -62,11 +62,11 @@ import Testing
         }
         #expect(sent.contains(1))
         var follower = TestNode.member()
-        follower.hear(from: 2, term: 1, .append(entries(1, 1, 1), after: 0, 0))
+        follower.receive(from: 2, term: 1, .append(entries(1, 1, 1), after: 0, 0))
         #expect(follower.commands == [])
-        follower.hear(from: 2, .append(after: 3, 1, commit: 2))
+        follower.receive(from: 2, .append(after: 3, 1, commit: 2))
         #expect(follower.commands == ["1@1", "2@1"])
-        follower.hear(from: 2, .append(after: 3, 1, commit: 3))
+        follower.receive(from: 2, .append(after: 3, 1, commit: 3))
         #expect(follower.commands == ["1@1", "2@1", "3@1"])
     }
 
@@ -75,9 +75,9 @@ import Testing
         arguments: [
             (0, 0, nil), (1, 1, nil), (2, 2, nil), (1, 2, (1, 1)), (2, 1, (1, 1)), (3, 3, (2, 2)), (5, 2, (2, 2)),
         ] as [(UInt64, UInt64, (UInt64, UInt64)?)])
-    func aFollowerRefusesWhatDoesNotFit(index: UInt64, term: UInt64, hint: (UInt64, UInt64)?) {
+    func aFollowerRejectsAMismatchedAppend(index: UInt64, term: UInt64, hint: (UInt64, UInt64)?) {
         var node = TestNode.member(log: [1, 2])
-        let answers = node.answers(to: 2, term: 3, .append(entries([3], from: index + 1), after: index, term))
+        let answers = node.responses(to: 2, term: 3, .append(entries([3], from: index + 1), after: index, term))
         if let hint {
             #expect(
                 answers == [
@@ -99,7 +99,7 @@ import Testing
         ] as [(UInt64, UInt64, [UInt64], [UInt64])])
     func conflictsAreDeletedAndNewEntriesAppended(index: UInt64, term: UInt64, new: [UInt64], result: [UInt64]) {
         var node = TestNode.member(log: [1, 2, 2])
-        node.hear(from: 2, term: 4, .append(entries(new, from: index + 1), after: index, term))
+        node.receive(from: 2, term: 4, .append(entries(new, from: index + 1), after: index, term))
         #expect(node.logTerms == result)
         #expect(node.disk.entries.map(\.term.rawValue) == result)
     }
@@ -114,14 +114,14 @@ import Testing
     ) {
         var node = TestNode.member(log: [1, 1, 1])
         let previousTerm: UInt64 = index == 0 ? 0 : 1
-        node.hear(from: 2, .append(entries(new, from: index + 1), after: index, previousTerm, commit: leaderCommit))
+        node.receive(from: 2, .append(entries(new, from: index + 1), after: index, previousTerm, commit: leaderCommit))
         #expect(node.raft.commitIndex == LogIndex(commit))
     }
 
     /// Committed entries are never deleted, whichever node asks for it.
     @Test func committedEntriesAreNotDeleted() {
         var node = TestNode.member(log: [1, 1, 2], commit: 2)
-        node.hear(from: 2, term: 3, .append(entries(3, 3), after: 0, 0))
+        node.receive(from: 2, term: 3, .append(entries(3, 3), after: 0, 0))
         #expect(node.logTerms == [1, 1, 2])
     }
 
@@ -148,7 +148,7 @@ import Testing
     /// "A leader never overwrites or deletes entries in its log; it only appends new entries."
     @Test func aLeaderOnlyAppends() {
         var node = TestNode.leader(log: [1, 2])
-        node.hear(from: 2, .append(entries(3, 3), after: 0, 0))
+        node.receive(from: 2, .append(entries(3, 3), after: 0, 0))
         #expect(node.logTerms == [1, 2, 3])
         #expect(node.role == .leader)
     }
@@ -193,27 +193,27 @@ import Testing
     @Test func anAppendThatComesAgainOrLateChangesNothing() {
         var node = TestNode.member()
         let first = Message.Body.append(entries(1, 1), after: 0, 0)
-        node.hear(from: 2, term: 1, first)
-        node.hear(from: 2, .append(entries(1, 1, from: 3), after: 2, 1, commit: 1))
+        node.receive(from: 2, term: 1, first)
+        node.receive(from: 2, .append(entries(1, 1, from: 3), after: 2, 1, commit: 1))
         let before = node.raft.hardState
-        #expect(node.answers(to: 2, first) == [.appendAccepted(lastIndex: LogIndex(4))])
+        #expect(node.responses(to: 2, first) == [.appendAccepted(lastIndex: LogIndex(4))])
         #expect(node.logTerms == [1, 1, 1, 1])
         #expect(node.raft.hardState == before)
     }
 
-    @Test func aLateAnswerDoesNotMoveTheMatchBack() throws {
+    @Test func aLateResponseDoesNotMoveTheMatchBack() throws {
         var node = TestNode.leader()
         for number in 0..<3 { try node.run { try $0.propose("c\(number)") } }
         node.accept(4, from: 2)
         node.accept(2, from: 2)
-        node.hear(from: 2, .appendRejected(rejectedIndex: LogIndex(3), hintIndex: .zero, hintTerm: .zero))
+        node.receive(from: 2, .appendRejected(rejectedIndex: LogIndex(3), hintIndex: .zero, hintTerm: .zero))
         let peer = node.raft.status.peers[1]
         #expect(peer.matchIndex == LogIndex(4))
         #expect(peer.nextIndex == LogIndex(5))
         #expect(node.raft.commitIndex == LogIndex(4))
     }
 
-    @Test func anAnswerBeyondTheLogIsNotBelieved() {
+    @Test func anAcknowledgementBeyondTheLogIsIgnored() {
         var node = TestNode.leader()
         node.accept(9, from: 2)
         #expect(node.raft.commitIndex == .zero)
@@ -224,11 +224,11 @@ import Testing
     @Test func anAppendIsAcknowledgedWhenItIsOnDisk() {
         var node = TestNode.member(term: 1)
         node.isDiskSlow = true
-        #expect(node.answers(to: 2, .append(entries(1, 1), after: 0, 0, commit: 2)) == [])
+        #expect(node.responses(to: 2, .append(entries(1, 1), after: 0, 0, commit: 2)) == [])
         #expect(node.raft.commitIndex == LogIndex(2))
         #expect(node.commands == [], "and applied not before")
         // The node keeps responding while the write is pending.
-        let round = node.answers(to: 2, .heartbeat(commitIndex: .zero, round: 4))
+        let round = node.responses(to: 2, .heartbeat(commitIndex: .zero, round: 4))
         #expect(round == [.heartbeatAnswer(round: 4)])
         node.persist()
         #expect(node.takeOutbox().map(\.body) == [.appendAccepted(lastIndex: LogIndex(2))])
@@ -239,9 +239,9 @@ import Testing
     @Test func theAcknowledgementOfATruncatedWriteProvesNothing() {
         var node = TestNode.member(term: 1)
         node.isDiskSlow = true
-        node.hear(from: 2, .append(entries(1, 1, 1), after: 0, 0))
+        node.receive(from: 2, .append(entries(1, 1, 1), after: 0, 0))
         let first = node.pendingWrites[0].sequence
-        node.hear(from: 3, term: 2, .append(entries(2, 2, from: 2), after: 1, 1))
+        node.receive(from: 3, term: 2, .append(entries(2, 2, from: 2), after: 1, 1))
         node.run { $0.persisted(through: first) }
         #expect(node.raft.durableIndex == LogIndex(1))
         #expect(node.takeOutbox() == [])
@@ -280,7 +280,7 @@ import Testing
     }
 
     /// Applied entries are committed, even if the commit index on disk is lower.
-    @Test func whatWasAppliedIsNotAppliedAgain() {
+    @Test func appliedEntriesAreNotAppliedAgain() {
         var state = PersistentState.bootstrap(Configuration(1, 2, 3))
         state.entries = entries(1, 1, 1)
         state.hardState = HardState(term: Term(1), commitIndex: LogIndex(1))

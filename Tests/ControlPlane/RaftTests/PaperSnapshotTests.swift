@@ -63,15 +63,15 @@ import Testing
 
     /// "The leader must occasionally send snapshots to followers that lag behind. This happens when the leader has already
     /// discarded the next log entry that it needs to send to a follower": "in chunks", "in order".
-    @Test func whoLagsBehindIsSentTheSnapshotInPieces() {
+    @Test func aLaggingFollowerIsSentTheSnapshotInChunks() {
         var node = leaderWithSnapshot()
-        node.hear(from: 3, .appendRejected(rejectedIndex: LogIndex(5), hintIndex: .zero, hintTerm: .zero))
+        node.receive(from: 3, .appendRejected(rejectedIndex: LogIndex(5), hintIndex: .zero, hintTerm: .zero))
         var offsets: [UInt64] = []
         var last = false
         while !last, case .snapshot(let chunk)? = node.takeOutbox().last?.body {
             offsets.append(chunk.offset)
             last = chunk.isLast
-            if !last { node.hear(from: 3, progress(chunk.offset + UInt64(chunk.bytes.count), index: 6)) }
+            if !last { node.receive(from: 3, progress(chunk.offset + UInt64(chunk.bytes.count), index: 6)) }
         }
         #expect(offsets == [0, 10, 20])
         node.accept(6, from: 3)
@@ -81,9 +81,9 @@ import Testing
         #expect(node.raft.snapshotsInUse.count == 1)
     }
 
-    @Test func aPieceThatIsLostIsSentAgain() {
+    @Test func aLostChunkIsSentAgain() {
         var node = leaderWithSnapshot()
-        node.hear(from: 3, .appendRejected(rejectedIndex: LogIndex(5), hintIndex: .zero, hintTerm: .zero))
+        node.receive(from: 3, .appendRejected(rejectedIndex: LogIndex(5), hintIndex: .zero, hintTerm: .zero))
         node.takeOutbox()
         node.tick(10)
         let chunks = node.takeOutbox().compactMap {
@@ -91,13 +91,13 @@ import Testing
         }
         #expect(chunks == [0])
         // A duplicate progress report must not trigger another chunk.
-        node.hear(from: 3, progress(10, index: 6))
-        #expect(node.answers(to: 3, progress(10, index: 6)) == [])
+        node.receive(from: 3, progress(10, index: 6))
+        #expect(node.responses(to: 3, progress(10, index: 6)) == [])
     }
 
     @Test func theLogIsKeptForASnapshotThatIsUnderWay() throws {
         var node = leaderWithSnapshot()
-        node.hear(from: 3, .appendRejected(rejectedIndex: LogIndex(5), hintIndex: .zero, hintTerm: .zero))
+        node.receive(from: 3, .appendRejected(rejectedIndex: LogIndex(5), hintIndex: .zero, hintTerm: .zero))
         try node.run { try $0.propose("x") }
         node.accept(7, from: 2)
         node.takeSnapshot([9])
@@ -145,7 +145,7 @@ import Testing
         #expect(cluster[1].raft.firstIndex <= LogIndex(2), "a member lacks the rest")
         #expect(cluster[2].raft.firstIndex == LogIndex(52))
         cluster.isLost = { $0.to == NodeID(1) || $0.from == NodeID(1) }
-        cluster[2].isTold = true
+        cluster[2].recordsReadies = true
         cluster.tick(60)
         #expect(cluster[2].role == .leader)
         #expect(cluster[2].readies.contains { $0.needsSnapshot })
@@ -161,9 +161,9 @@ import Testing
     // MARK: Figure 13, InstallSnapshot
 
     /// "Reply immediately if term < currentTerm."
-    @Test func aSnapshotOfAnEarlierTermIsRefused() {
+    @Test func aSnapshotOfAnEarlierTermIsRejected() {
         var node = TestNode.member(log: [1], term: 4)
-        #expect(node.answers(to: 2, term: 3, chunk(0, [1], isLast: true)) == [.heartbeatAnswer(round: 0)])
+        #expect(node.responses(to: 2, term: 3, chunk(0, [1], isLast: true)) == [.heartbeatAnswer(round: 0)])
         #expect(node.disk.snapshot?.index == .zero)
     }
 
@@ -172,17 +172,18 @@ import Testing
     /// (and load snapshot's cluster configuration)."
     @Test func aSnapshotReplacesTheLog() {
         var node = TestNode.member(log: [1, 1], term: 2)
-        #expect(node.answers(to: 2, chunk(0, [1, 2])) == [progress(2)])
-        #expect(node.answers(to: 2, chunk(2, [3])) == [progress(3)])
+        #expect(node.responses(to: 2, chunk(0, [1, 2])) == [progress(2)])
+        #expect(node.responses(to: 2, chunk(2, [3])) == [progress(3)])
         #expect(node.logTerms == [1, 1])
-        #expect(node.answers(to: 2, chunk(3, [4], isLast: true)) == [.appendAccepted(lastIndex: LogIndex(5))])
+        #expect(node.responses(to: 2, chunk(3, [4], isLast: true)) == [.appendAccepted(lastIndex: LogIndex(5))])
         #expect(node.snapshotFile == [1, 2, 3, 4])
         #expect(node.restored == metadata)
         #expect(node.logTerms == [])
         #expect(node.raft.term(at: LogIndex(5)) == Term(2))
         #expect(node.raft.configuration == metadata.configuration)
         #expect(node.raft.commitIndex == LogIndex(5))
-        #expect(node.answers(to: 2, .append(entries(2, from: 6), after: 5, 2, commit: 6)).contains { $0.isAccepted(6) })
+        #expect(
+            node.responses(to: 2, .append(entries(2, from: 6), after: 5, 2, commit: 6)).contains { $0.isAccepted(6) })
         #expect(node.commands == ["6@2"])
     }
 
@@ -190,7 +191,7 @@ import Testing
     /// and reply."
     @Test func aSnapshotOfAPrefixKeepsWhatFollows() {
         var node = TestNode.member(log: [1, 1, 1, 1, 2, 2])
-        #expect(node.answers(to: 2, chunk(0, [1], isLast: true)) == [.appendAccepted(lastIndex: LogIndex(5))])
+        #expect(node.responses(to: 2, chunk(0, [1], isLast: true)) == [.appendAccepted(lastIndex: LogIndex(5))])
         #expect(node.logTerms == [1, 1, 1, 1, 2, 2])
         #expect(node.raft.commitIndex == LogIndex(5))
         #expect(node.restored == nil)
@@ -198,26 +199,26 @@ import Testing
 
     @Test func aSnapshotThatIsOlderThanWhatIsCommittedIsIgnored() {
         var node = TestNode.member(log: [1, 1, 1, 1, 1, 2], commit: 6)
-        #expect(node.answers(to: 2, chunk(0, [1], isLast: true)) == [.appendAccepted(lastIndex: LogIndex(6))])
+        #expect(node.responses(to: 2, chunk(0, [1], isLast: true)) == [.appendAccepted(lastIndex: LogIndex(6))])
         #expect(node.raft.configuration == Configuration(1, 2, 3))
         #expect(node.restored == nil)
     }
 
-    @Test func piecesOutOfOrderAreAnsweredWithWhereToGoOn() {
+    @Test func aChunkOutOfOrderGetsTheExpectedOffsetInResponse() {
         var node = TestNode.member(term: 2)
-        #expect(node.answers(to: 2, chunk(2, [3])) == [progress(0)])
-        #expect(node.answers(to: 2, chunk(0, [1, 2])) == [progress(2)])
-        #expect(node.answers(to: 2, chunk(0, [1, 2])) == [progress(2)])
-        #expect(node.answers(to: 2, chunk(9, [1, 2])) == [progress(2)])
+        #expect(node.responses(to: 2, chunk(2, [3])) == [progress(0)])
+        #expect(node.responses(to: 2, chunk(0, [1, 2])) == [progress(2)])
+        #expect(node.responses(to: 2, chunk(0, [1, 2])) == [progress(2)])
+        #expect(node.responses(to: 2, chunk(9, [1, 2])) == [progress(2)])
     }
 
-    @Test func aPieceIsAcknowledgedWhenItIsOnDisk() {
+    @Test func aChunkIsAcknowledgedWhenItIsOnDisk() {
         var node = TestNode.member(term: 2)
         node.isDiskSlow = true
-        #expect(node.answers(to: 2, chunk(0, [1, 2])) == [])
+        #expect(node.responses(to: 2, chunk(0, [1, 2])) == [])
         node.persist()
         #expect(node.takeOutbox().map(\.body) == [progress(2)])
-        #expect(node.answers(to: 2, chunk(2, [3], isLast: true)) == [])
+        #expect(node.responses(to: 2, chunk(2, [3], isLast: true)) == [])
         #expect(node.restored == nil)
         node.persist()
         #expect(node.takeOutbox().map(\.body) == [.appendAccepted(lastIndex: LogIndex(5))])
@@ -226,20 +227,20 @@ import Testing
 
     @Test func afterARestartItGoesOnWhereItWas() {
         var node = TestNode.member(term: 2)
-        node.hear(from: 2, chunk(0, [1, 2, 3]))
+        node.receive(from: 2, chunk(0, [1, 2, 3]))
         node.restart()
-        #expect(node.answers(to: 2, chunk(0, [1])) == [progress(3)])
-        #expect(node.answers(to: 2, chunk(3, [4], isLast: true)) == [.appendAccepted(lastIndex: LogIndex(5))])
+        #expect(node.responses(to: 2, chunk(0, [1])) == [progress(3)])
+        #expect(node.responses(to: 2, chunk(3, [4], isLast: true)) == [.appendAccepted(lastIndex: LogIndex(5))])
         #expect(node.snapshotFile == [1, 2, 3, 4])
     }
 
     /// Two nodes' snapshots of one index need not have the same bytes.
-    @Test func piecesOfTwoNodesAreNotPutTogether() {
+    @Test func chunksOfTwoNodesAreNotCombined() {
         var node = TestNode.member(term: 2)
-        node.hear(from: 2, chunk(0, [1, 2]))
-        #expect(node.answers(to: 3, term: 3, chunk(2, [9], source: 3)) == [progress(0)])
-        node.hear(from: 3, chunk(0, [7], source: 3))
-        node.hear(from: 3, chunk(1, [8], isLast: true, source: 3))
+        node.receive(from: 2, chunk(0, [1, 2]))
+        #expect(node.responses(to: 3, term: 3, chunk(2, [9], source: 3)) == [progress(0)])
+        node.receive(from: 3, chunk(0, [7], source: 3))
+        node.receive(from: 3, chunk(1, [8], isLast: true, source: 3))
         #expect(node.snapshotFile == [7, 8])
     }
 
@@ -248,7 +249,7 @@ import Testing
         var node = TestNode.member(log: [1, 1, 1, 1, 1, 1, 1], term: 2, commit: 1)
         node.isDiskSlow = true
         node.tick(1)
-        node.hear(from: 2, chunk(0, [1], isLast: true))
+        node.receive(from: 2, chunk(0, [1], isLast: true))
         #expect(node.raft.commitIndex == LogIndex(5))
         #expect(node.pendingWrites.allSatisfy { $0.hardState?.commitIndex ?? .zero <= LogIndex(1) })
         // Without that write, a restart finds the old log and its commit index.

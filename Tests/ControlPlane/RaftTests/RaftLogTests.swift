@@ -17,7 +17,7 @@ import Testing
             return index == 0 ? .zero : entries[index - 1].term
         }
 
-        func lastPlace(upTo index: Int, notAfter term: Term) -> Int {
+        func lastPossibleMatch(upTo index: Int, notAfter term: Term) -> Int {
             let index = min(index, last)
             if index <= compacted { return index }
             return (compacted + 1...index).last { entries[$0 - 1].term <= term } ?? compacted
@@ -34,7 +34,7 @@ import Testing
             return end
         }
 
-        func place(before bytes: Int) -> Int {
+        func trimIndex(before bytes: Int) -> Int {
             (compacted...last).first { self.bytes(after: $0, through: last) <= bytes } ?? last
         }
 
@@ -102,10 +102,10 @@ import Testing
             isSame = isSame && log.configuration(at: place(index)) == naive.configuration(at: index)
         }
         let term = Term(UInt64.random(in: 0...log.lastTerm.rawValue + 1, using: &random))
-        let meeting = log.lastPlace(upTo: place(index), notAfter: term)
-        isSame = isSame && meeting == place(naive.lastPlace(upTo: index, notAfter: term))
+        let meeting = log.lastPossibleMatch(upTo: place(index), notAfter: term)
+        isSame = isSame && meeting == place(naive.lastPossibleMatch(upTo: index, notAfter: term))
         let trailing = Int.random(in: 0...200, using: &random)
-        isSame = isSame && log.place(before: trailing) == place(naive.place(before: trailing))
+        isSame = isSame && log.trimIndex(before: trailing) == place(naive.trimIndex(before: trailing))
         guard first <= naive.last else { return isSame }
         let from = Int.random(in: first...naive.last, using: &random)
         let limit = Int.random(in: from...naive.last, using: &random)

@@ -16,7 +16,7 @@ struct TestNode {
     private(set) var committed: [Entry] = []
     private(set) var restored: SnapshotMetadata?
     private(set) var reads: [Ready.Read] = []
-    private(set) var refusedReads: [ReadID] = []
+    private(set) var rejectedReads: [ReadID] = []
     private(set) var outbox: [Message] = []
     var options: RaftOptions
     /// Every `Ready` of the core, recorded for transcripts.
@@ -24,7 +24,7 @@ struct TestNode {
     /// Writes reach the disk by `persist()` only.
     var isDiskSlow = false
     var isStateMachineSlow = false
-    var isTold = false
+    var recordsReadies = false
 
     init(_ id: NodeID, _ state: PersistentState, options: RaftOptions = RaftOptions(), seed: UInt64 = 1) {
         self.id = id
@@ -93,10 +93,10 @@ struct TestNode {
 
     private mutating func drain() {
         while let ready = raft.nextReady() {
-            if isTold { readies.append(ready) }
+            if recordsReadies { readies.append(ready) }
             outbox += ready.messages
             reads += ready.reads
-            refusedReads += ready.refusedReads
+            rejectedReads += ready.refusedReads
             if let restore = ready.restore {
                 restored = restore
                 committed = []

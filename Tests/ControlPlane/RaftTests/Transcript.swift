@@ -5,7 +5,7 @@ import ApusRaft
 struct Transcript {
     private var cluster = TestCluster(nodes: [])
     private var options = RaftOptions()
-    private var told: [String] = []
+    private var recorded: [String] = []
     private var isSilent = false
 
     struct Mistake: Error {
@@ -26,7 +26,7 @@ struct Transcript {
             } else if line == "----" {
                 isAnswer = true
                 result.append(line)
-                result += transcript.takeTold()
+                result += transcript.takeRecorded()
             } else {
                 result.append(line)
                 if !line.hasPrefix("#") { try transcript.run(line) }
@@ -36,9 +36,9 @@ struct Transcript {
         return result.joined(separator: "\n") + "\n"
     }
 
-    private mutating func takeTold() -> [String] {
-        defer { told = [] }
-        return told
+    private mutating func takeRecorded() -> [String] {
+        defer { recorded = [] }
+        return recorded
     }
 
     private mutating func run(_ line: String) throws {
@@ -51,9 +51,9 @@ struct Transcript {
                 throw Mistake(text: "no such command: \(line)")
             }
         } catch let error as Refusal {
-            tell(["refused: \(error)"])
+            record(["refused: \(error)"])
         }
-        tellReadies()
+        recordReadies()
     }
 
     // MARK: Commands
@@ -82,7 +82,7 @@ struct Transcript {
 
     private func node(_ id: NodeID, _ state: PersistentState) -> TestNode {
         var node = TestNode(id, state, options: options)
-        node.isTold = true
+        node.recordsReadies = true
         return node
     }
 
@@ -109,12 +109,12 @@ struct Transcript {
         case "snapshot": cluster[id].takeSnapshot([UInt8](repeating: 7, count: Int(try number(rest[0]))))
         case "restart":
             cluster[id].restart()
-            cluster[id].isTold = true
+            cluster[id].recordsReadies = true
         case "unreachable":
             let peer = NodeID(try number(rest[0]))
             cluster.run(id) { $0.peerUnreachable(peer) }
-        case "status": tell(Story.text(cluster[id].raft.status))
-        case "entries": tell([Story.text(cluster[id].raft.entries(from: cluster[id].raft.firstIndex))])
+        case "status": record(Story.text(cluster[id].raft.status))
+        case "entries": record([Story.text(cluster[id].raft.entries(from: cluster[id].raft.firstIndex))])
         default: return false
         }
         return true
@@ -168,7 +168,7 @@ struct Transcript {
 
     @discardableResult
     private mutating func deliver(only pair: String?, isLost: Bool) -> Bool {
-        tellReadies()
+        recordReadies()
         let waiting = cluster.takeQueue()
         for message in waiting {
             guard pair == nil || pair == "\(message.from)->\(message.to)" else {
@@ -176,23 +176,23 @@ struct Transcript {
                 continue
             }
             let isGone = isLost || cluster.isLost(message)
-            tell([(isGone ? "lost: " : "") + Story.text(message)])
+            record([(isGone ? "lost: " : "") + Story.text(message)])
             if !isGone { cluster.deliver(message) }
-            tellReadies()
+            recordReadies()
         }
         return !waiting.isEmpty
     }
 
     // MARK: Output
 
-    private mutating func tellReadies() {
+    private mutating func recordReadies() {
         for id in cluster.nodes.map(\.id.rawValue) {
-            for ready in cluster[id].takeReadies() { tell(Story.lines(ready, of: NodeID(id))) }
+            for ready in cluster[id].takeReadies() { record(Story.lines(ready, of: NodeID(id))) }
         }
     }
 
-    private mutating func tell(_ lines: [String]) {
-        if !isSilent { told += lines }
+    private mutating func record(_ lines: [String]) {
+        if !isSilent { recorded += lines }
     }
 
     // MARK: Parsing

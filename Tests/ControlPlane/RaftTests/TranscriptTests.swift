@@ -4,10 +4,10 @@ import Testing
 /// Scenarios of whole clusters, recorded and reviewed as text. `APUS_REWRITE_TRANSCRIPTS=1 swift test --filter
 /// TranscriptTests` records the current behaviour; review the diff by hand.
 @Suite struct TranscriptTests {
-    private static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Transcripts")
+    private static let directory = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Transcripts")
 
     private static var names: [String] {
-        let files = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
+        let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
         return files.filter { $0.hasSuffix(".txt") }.sorted()
     }
 
@@ -15,8 +15,8 @@ import Testing
         #expect(Self.names.count >= 12)
     }
 
-    @Test(arguments: names) func itHappensAsItIsTold(name: String) throws {
-        let file = Self.folder.appending(path: name)
+    @Test(arguments: names) func aRerunMatchesTheTranscript(name: String) throws {
+        let file = Self.directory.appending(path: name)
         let expected = try String(contentsOf: file, encoding: .utf8)
         let actual = try Transcript.rerun(expected)
         if ProcessInfo.processInfo.environment["APUS_REWRITE_TRANSCRIPTS"] != nil {

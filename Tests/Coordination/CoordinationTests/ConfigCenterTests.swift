@@ -186,12 +186,12 @@ import Testing
     @Test func `the last known values apply during an outage, and after the store lost data`() async throws {
         try await running {
             try await center.set("limit", to: 77)
-            store.setAway(true)
+            store.setUnavailable(true)
             try await eventually { center.freshness == .lastKnown }
             #expect(try center.int("limit") == 77)
             await #expect(throws: CoordinationError.self) { try await center.set("limit", to: 78) }
             store.replace(with: EmbeddedStore(time: time.source))
-            store.setAway(false)
+            store.setUnavailable(false)
             try await eventually {
                 time.advance(by: .seconds(1))
                 return center.freshness == .live
@@ -205,9 +205,9 @@ import Testing
     @Test func `a value that was removed during an outage is the default again`() async throws {
         try await running {
             try await center.set("limit", to: 77)
-            store.setAway(true)
+            store.setUnavailable(true)
             try await store.real.delete("apus/config/order/limit")
-            store.setAway(false)
+            store.setUnavailable(false)
             try await eventually {
                 time.advance(by: .seconds(1))
                 return try center.int("limit") == 10

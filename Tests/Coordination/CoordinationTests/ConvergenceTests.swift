@@ -47,15 +47,15 @@ import Testing
                 case 3:
                     wanted[index] = wanted[index, default: []].filter { $0.key != instance.key }
                     try await registries[index].deregister(instance)
-                case 4: store.setAway(true)
-                case 5: store.setAway(false)
+                case 4: store.setUnavailable(true)
+                case 5: store.setUnavailable(false)
                 case 6: store.breakWatches()
                 case 7:
                     if let lease = store.real.snapshot.leases.randomElement(using: &random) {
                         try? await store.real.revokeLease(lease.id)
                     }
                 case 8: try? await store.real.compact(at: store.real.revision)
-                case 9: store.setLosesAnswers(Bool.random(using: &random))
+                case 9: store.setLosesResponses(Bool.random(using: &random))
                 case 10:
                     if Int.random(in: 0..<3, using: &random) == 0 {
                         store.replace(with: EmbeddedStore(time: time.source))
@@ -66,8 +66,8 @@ import Testing
                 for _ in 0..<Int.random(in: 0..<20, using: &random) { await Task.yield() }
             }
 
-            store.setAway(false)
-            store.setLosesAnswers(false)
+            store.setUnavailable(false)
+            store.setLosesResponses(false)
             let all = wanted.values.flatMap { $0 }
             let expected = Dictionary(grouping: all, by: \.service).mapValues { $0.sorted { $0.id < $1.id } }
             let final = try await final(center, time)

@@ -203,7 +203,7 @@ import Testing
     @Test func `a failed snapshot loses nothing`() async throws {
         var limits = EmbeddedStoreLimits()
         limits.snapshotAfterLogBytes = 2_000
-        let store = try open(limits, disk: .refusingBigWrites)
+        let store = try open(limits, disk: .rejectingBigWrites)
         for index in 0..<200 { try await store.put(Bytes("k\(index)"), "a value that makes the snapshot big") }
         await store.close()
         #expect(try files("snapshot").contains("snapshot") == false)
@@ -251,7 +251,7 @@ import Testing
 
 extension Disk {
     /// Accepts the small writes of the log, but not those of a snapshot.
-    fileprivate static var refusingBigWrites: Disk {
+    fileprivate static var rejectingBigWrites: Disk {
         var disk = Disk.posix
         disk.write = { file, bytes, offset in
             bytes.count > 1_000 ? -Int(ENOSPC) : Disk.posix.write(file, bytes, offset)

@@ -6,8 +6,8 @@ import ApusPrimitives
 final class FaultyStore: CoordinationStore {
     private struct State {
         var store: EmbeddedStore
-        var isAway = false
-        var losesAnswers = false
+        var isUnavailable = false
+        var losesResponses = false
         var watches: [CoordinationWatch] = []
         var replacement: EmbeddedStore?
     }
@@ -21,14 +21,14 @@ final class FaultyStore: CoordinationStore {
     /// The current underlying store.
     var real: EmbeddedStore { state.withLock { $0.store } }
 
-    func setAway(_ isAway: Bool) {
-        state.withLock { $0.isAway = isAway }
+    func setUnavailable(_ isAway: Bool) {
+        state.withLock { $0.isUnavailable = isAway }
         if isAway { breakWatches() }
     }
 
     /// Writes take effect, but their responses do not arrive.
-    func setLosesAnswers(_ losesAnswers: Bool) {
-        state.withLock { $0.losesAnswers = losesAnswers }
+    func setLosesResponses(_ losesAnswers: Bool) {
+        state.withLock { $0.losesResponses = losesAnswers }
     }
 
     func breakWatches() {
@@ -52,29 +52,31 @@ final class FaultyStore: CoordinationStore {
 
     private func reachable() throws -> EmbeddedStore {
         try state.withLock { state in
-            if state.isAway { throw CoordinationError(.unavailable, "the store is away", retry: .after(.seconds(1))) }
+            if state.isUnavailable {
+                throw CoordinationError(.unavailable, "the store is away", retry: .after(.seconds(1)))
+            }
             return state.store
         }
     }
 
-    private func answer<Value>(_ value: Value) throws -> Value {
-        if state.withLock({ $0.losesAnswers || $0.isAway }) {
+    private func respond<Value>(_ value: Value) throws -> Value {
+        if state.withLock({ $0.losesResponses || $0.isUnavailable }) {
             throw CoordinationError(.unavailable, "the answer was lost", mayHaveHappened: true)
         }
         return value
     }
 
     func range(_ request: RangeRequest) async throws -> RangeResponse { try await reachable().range(request) }
-    func put(_ request: PutRequest) async throws -> PutResponse { try answer(try await reachable().put(request)) }
+    func put(_ request: PutRequest) async throws -> PutResponse { try respond(try await reachable().put(request)) }
     func delete(_ request: DeleteRangeRequest) async throws -> DeleteRangeResponse {
-        try answer(try await reachable().delete(request))
+        try respond(try await reachable().delete(request))
     }
-    func txn(_ request: TxnRequest) async throws -> TxnResponse { try answer(try await reachable().txn(request)) }
+    func txn(_ request: TxnRequest) async throws -> TxnResponse { try respond(try await reachable().txn(request)) }
     func grantLease(ttlSeconds: Int64) async throws -> LeaseGrant {
-        try answer(try await reachable().grantLease(ttlSeconds: ttlSeconds))
+        try respond(try await reachable().grantLease(ttlSeconds: ttlSeconds))
     }
-    func keepAlive(_ lease: LeaseID) async throws -> Int64 { try answer(try await reachable().keepAlive(lease)) }
-    func revokeLease(_ lease: LeaseID) async throws { try answer(try await reachable().revokeLease(lease)) }
+    func keepAlive(_ lease: LeaseID) async throws -> Int64 { try respond(try await reachable().keepAlive(lease)) }
+    func revokeLease(_ lease: LeaseID) async throws { try respond(try await reachable().revokeLease(lease)) }
     func compact(at revision: Revision) async throws { try await reachable().compact(at: revision) }
 
     func watch(_ request: WatchRequest) async throws -> CoordinationWatch {
@@ -84,7 +86,7 @@ final class FaultyStore: CoordinationStore {
         let iterator = SendableIterator(inner.makeAsyncIterator())
         state.withLock { $0.watches.append(inner) }
         // A fault that came while the watch was set up did not find it in the list.
-        if state.withLock({ $0.isAway || $0.store !== store }) { inner.cancel() }
+        if state.withLock({ $0.isUnavailable || $0.store !== store }) { inner.cancel() }
         return CoordinationWatch(
             next: {
                 do {

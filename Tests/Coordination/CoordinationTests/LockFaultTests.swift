@@ -8,14 +8,14 @@ import Testing
 
 /// Five contenders, each with its own faulty link to one store. Once the faults stop, each must get the lock.
 @Suite struct LockFaultTests {
-    private struct Turn {
+    private struct Acquisition {
         let contender: Int
         let held: HeldLock
         let isReader: Bool
     }
 
     private let time = ManualTime()
-    private let turns = Locked<[Turn]>([])
+    private let acquisitions = Locked<[Acquisition]>([])
 
     @Test(arguments: [LockKind.mutex, .readWriteLock, .semaphore(permits: 2)], Search.seeds(1, of: 1...200))
     func `no contender gets a lock that another believes it holds`(_ kind: LockKind, seed: UInt64) async throws {
@@ -32,10 +32,10 @@ import Testing
                 return steps == 200
             }
             for link in links { heal(link) }
-            let before = turns.withLock { $0.count }
+            let before = acquisitions.withLock { $0.count }
             try await eventually(within: .seconds(300)) {
                 time.advance(by: .milliseconds(300))
-                return turns.withLock { Set($0[before...].map(\.contender)).count } == links.count
+                return acquisitions.withLock { Set($0[before...].map(\.contender)).count } == links.count
             }
             group.cancelAll()
         }
@@ -44,8 +44,8 @@ import Testing
 
     private func disturb(_ link: FaultyStore, using random: inout SeededRandom) async {
         switch Int.random(in: 0..<20, using: &random) {
-        case 0, 1: link.setAway(true)
-        case 2: link.setLosesAnswers(true)
+        case 0, 1: link.setUnavailable(true)
+        case 2: link.setLosesResponses(true)
         case 3: link.breakWatches()
         case 4: try? await link.real.compact(at: link.real.revision)
         case 5...9: heal(link)
@@ -55,15 +55,15 @@ import Testing
     }
 
     private func heal(_ link: FaultyStore) {
-        link.setAway(false)
-        link.setLosesAnswers(false)
+        link.setUnavailable(false)
+        link.setLosesResponses(false)
     }
 
     private func contend(_ index: Int, for kind: LockKind, on link: FaultyStore) async {
         let locks = LockClient(store: link, holder: "\(index)", time: time.source, logger: .quiet)
         let isReader = kind == .readWriteLock && index.isMultiple(of: 2)
         let work: @Sendable (HeldLock) async throws -> Void = { held in
-            enter(Turn(contender: index, held: held, isReader: isReader))
+            enter(Acquisition(contender: index, held: held, isReader: isReader))
             // Some work for longer than a lease lasts.
             try await time.source.sleep(for: .seconds(1 + index * index))
         }
@@ -81,8 +81,8 @@ import Testing
         }
     }
 
-    private func enter(_ turn: Turn) {
-        turns.withLock { turns in
+    private func enter(_ turn: Acquisition) {
+        acquisitions.withLock { turns in
             guard turn.held.isHeld else { return }
             #expect(["x", "x#0", "x#1"].contains(turn.held.token.lock))
             for other in turns where other.held.token.lock == turn.held.token.lock && !(other.isReader && turn.isReader)

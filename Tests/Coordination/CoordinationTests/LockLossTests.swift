@@ -52,7 +52,7 @@ import Testing
             }
         }
         try await eventually { isHeld }
-        link.setAway(true)
+        link.setUnavailable(true)
         time.advance(by: .seconds(799))
         #expect(isHeld)
         time.advance(by: .seconds(1))

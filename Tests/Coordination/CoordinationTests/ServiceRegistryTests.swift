@@ -137,12 +137,12 @@ import Testing
         try await running([registry, directory]) {
             try await registry.register(cart)
             try await eventually { directory.services == ["cart"] }
-            store.setAway(true)
+            store.setUnavailable(true)
             try await registry.register(order)
             #expect(!registry.isRegistered(order))
             try await pass { directory.freshness == .lastKnown }
             #expect(directory.services == ["cart"])
-            store.setAway(false)
+            store.setUnavailable(false)
             try await pass { directory.services == ["cart", "order"] && directory.freshness == .live }
         }
     }
@@ -199,9 +199,9 @@ import Testing
             try await directory.waitUntilReady()
             try await registry.register(order)
             try await eventually { directory.services == ["order"] }
-            store.setAway(true)
+            store.setUnavailable(true)
             try await store.real.delete(order.key)
-            store.setAway(false)
+            store.setUnavailable(false)
             try await pass { directory.services.isEmpty }
         }
     }
@@ -210,12 +210,12 @@ import Testing
         try await running([directory]) {
             try await registry.register(order)
             try await eventually { directory.services == ["order"] }
-            store.setAway(true)
+            store.setUnavailable(true)
             for index in 0..<10 { try await store.real.put("other", Bytes("\(index)")) }
             try await store.real.delete(order.key)
             try await store.real.put(cart.key, #"{"service":"cart","id":"cart-1","host":"h","port":1}"#)
             try await store.real.compact(at: store.real.revision)
-            store.setAway(false)
+            store.setUnavailable(false)
             try await pass { directory.services.contains("cart") }
             try await pass { directory.services == ["cart"] }
         }
@@ -225,9 +225,9 @@ import Testing
         var huge = cart
         huge.metadata = ["x": String(repeating: "x", count: 2_000_000)]
         // While the store is unavailable, the registry cannot know that the registration will be rejected.
-        store.setAway(true)
+        store.setUnavailable(true)
         try await registry.register(huge)
-        store.setAway(false)
+        store.setUnavailable(false)
         try await registry.register(order)
         #expect(registry.isRegistered(order))
         let error = await #expect(throws: CoordinationError.self) { try await registry.register(huge) }

@@ -138,7 +138,7 @@ import Testing
                 return [a, b].allSatisfy { $0.status.standing == .granted && $0.status.instances == 2 }
                     && a.status.share > 80 && b.status.share < 20
             }
-            for network in [networkA, networkB] { network.setAway(true) }
+            for network in [networkA, networkB] { network.setUnavailable(true) }
             let share = a.status.share
             time.advance(by: .seconds(3))
             #expect(a.status.share == share && a.status.standing == .granted)
@@ -146,7 +146,7 @@ import Testing
             #expect(a.status.share == 50 && b.status.share < 20, "\(a.status) \(b.status)")
             try await pass { a.status.standing == .alone && b.status.standing == .alone }
             #expect(a.status.share == 50 && b.status.share == 50, "\(a.status) \(b.status)")
-            for network in [networkA, networkB] { network.setAway(false) }
+            for network in [networkA, networkB] { network.setUnavailable(false) }
             try await pass {
                 admitted(b, of: 40)
                 return b.status.share > 80 && a.status.share < 20
@@ -157,11 +157,11 @@ import Testing
 
     @Test func `an instance that starts during an outage has an even part of those expected`() async throws {
         let (quota, network) = instance("a", expected: 5)
-        network.setAway(true)
+        network.setUnavailable(true)
         try await running([quota]) {
             try await eventually { quota.status.standing == .alone }
             #expect(quota.status.share == 20)
-            network.setAway(false)
+            network.setUnavailable(false)
             try await pass { quota.status.share == 100 }
         }
     }
@@ -229,11 +229,11 @@ import Testing
             while time.now < begin + .seconds(40) {
                 let network = instances.randomElement(using: &random)!.store
                 switch Int.random(in: 0..<24, using: &random) {
-                case 0: network.setLosesAnswers(true)
-                case 1: network.setLosesAnswers(false)
+                case 0: network.setLosesResponses(true)
+                case 1: network.setLosesResponses(false)
                 // The outage is shorter than a lease. A longer one is a partition, which has a bound of its own.
-                case 2: for instance in instances { instance.store.setAway(true) }
-                case 3, 4, 5: for instance in instances { instance.store.setAway(false) }
+                case 2: for instance in instances { instance.store.setUnavailable(true) }
+                case 3, 4, 5: for instance in instances { instance.store.setUnavailable(false) }
                 default: break
                 }
                 for _ in 0..<60 {
@@ -243,8 +243,8 @@ import Testing
                 for _ in 0..<Int.random(in: 0..<30, using: &random) { await Task.yield() }
             }
             for instance in instances {
-                instance.store.setAway(false)
-                instance.store.setLosesAnswers(false)
+                instance.store.setUnavailable(false)
+                instance.store.setLosesResponses(false)
             }
             try await pass {
                 instances.allSatisfy { $0.quota.status.standing == .granted }

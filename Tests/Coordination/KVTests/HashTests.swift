@@ -49,7 +49,7 @@ import Testing
         #expect(try store.hash(at: store.compactedRevision) == hash)
     }
 
-    @Test func whatIsStoredIsCounted() throws {
+    @Test func storedBytesAreCounted() throws {
         var store = KVStore()
         #expect(store.storedBytes == 0)
         for round in 0..<10 { _ = try store.put(PutRequest(key: "k", value: Bytes("value \(round)"))) }

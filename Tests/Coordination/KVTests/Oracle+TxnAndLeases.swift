@@ -121,7 +121,7 @@ extension Oracle {
         for operation in succeeded ? request.success : request.failure {
             switch operation {
             case .range(let range):
-                responses.append(.range(answer(range, now: work.state, changed: !work.events.isEmpty)))
+                responses.append(.range(respond(range, now: work.state, changed: !work.events.isEmpty)))
             case .put(let request): responses.append(.put(put(request, &work)))
             case .delete(let request): responses.append(.delete(delete(request, &work)))
             case .txn(let nested): responses.append(.txn(run(nested, &work)))

@@ -18,7 +18,7 @@ struct Oracle {
     func range(_ request: RangeRequest) throws(KVError) -> RangeResponse {
         if request.range.start.isEmpty { throw failure(.emptyKey) }
         try check(request.revision)
-        return answer(request, now: state, changed: false)
+        return respond(request, now: state, changed: false)
     }
 
     private func check(_ revision: Revision) throws(KVError) {
@@ -26,7 +26,7 @@ struct Oracle {
         if revision > .zero, revision.rawValue < compacted { throw failure(.compacted) }
     }
 
-    func answer(_ request: RangeRequest, now: [Bytes: KeyValue], changed: Bool) -> RangeResponse {
+    func respond(_ request: RangeRequest, now: [Bytes: KeyValue], changed: Bool) -> RangeResponse {
         let state = request.revision <= .zero ? now : states[request.revision.rawValue] ?? [:]
         let all = keyValues(in: request.range, of: state)
         var response = RangeResponse(

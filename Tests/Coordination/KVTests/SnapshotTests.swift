@@ -80,7 +80,7 @@ import Testing
         #expect(restored.expiries.count == 1)
     }
 
-    @Test func theBytesMayComeInPiecesOfAnySize() throws {
+    @Test func theBytesMayComeInChunksOfAnySize() throws {
         let store = Self.store(seed: 24)
         let bytes = store.snapshotChunks().flatMap { $0 }
         for size in [1, 3, 7, 1_000] {

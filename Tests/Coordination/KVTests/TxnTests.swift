@@ -3,7 +3,7 @@ import ApusPrimitives
 import Testing
 
 @Suite struct TxnTests {
-    private func refusal(_ operations: [Operation]) -> KVError.Code? {
+    private func rejection(_ operations: [Operation]) -> KVError.Code? {
         var store = KVStore()
         let code = code { _ = try store.txn(TxnRequest(success: operations)) }
         #expect(code == nil || store.revision == Revision(1), "a rejected transaction changes nothing")
@@ -74,21 +74,21 @@ import Testing
     }
 
     @Test func aKeyMayBePutOnceOnAPath() {
-        #expect(refusal([put("a"), put("a")]) == .duplicateKey)
-        #expect(refusal([put("a"), .txn(TxnRequest(success: [put("a")]))]) == .duplicateKey)
+        #expect(rejection([put("a"), put("a")]) == .duplicateKey)
+        #expect(rejection([put("a"), .txn(TxnRequest(success: [put("a")]))]) == .duplicateKey)
         #expect(
-            refusal([.txn(TxnRequest(success: [put("a")])), .txn(TxnRequest(failure: [put("a")]))]) == .duplicateKey)
-        #expect(refusal([.txn(TxnRequest(success: [put("a")], failure: [put("a")]))]) == nil)
+            rejection([.txn(TxnRequest(success: [put("a")])), .txn(TxnRequest(failure: [put("a")]))]) == .duplicateKey)
+        #expect(rejection([.txn(TxnRequest(success: [put("a")], failure: [put("a")]))]) == nil)
     }
 
     @Test func aPutMayNotMeetADeletionOfItsBranch() {
-        #expect(refusal([put("a"), delete(.key("a"))]) == .duplicateKey)
-        #expect(refusal([delete(.range("a", "c")), put("b")]) == .duplicateKey)
-        #expect(refusal([delete(.range("a", "c")), put("c")]) == nil)
-        #expect(refusal([delete(.range("a", "c")), .txn(TxnRequest(success: [put("b")]))]) == .duplicateKey)
-        #expect(refusal([put("b"), .txn(TxnRequest(failure: [delete(.key("b"))]))]) == .duplicateKey)
-        #expect(refusal([delete(.range("a", "c")), delete(.range("b", "d"))]) == nil)
-        #expect(refusal([.txn(TxnRequest(success: [delete(.key("a"))], failure: [put("a")]))]) == nil)
+        #expect(rejection([put("a"), delete(.key("a"))]) == .duplicateKey)
+        #expect(rejection([delete(.range("a", "c")), put("b")]) == .duplicateKey)
+        #expect(rejection([delete(.range("a", "c")), put("c")]) == nil)
+        #expect(rejection([delete(.range("a", "c")), .txn(TxnRequest(success: [put("b")]))]) == .duplicateKey)
+        #expect(rejection([put("b"), .txn(TxnRequest(failure: [delete(.key("b"))]))]) == .duplicateKey)
+        #expect(rejection([delete(.range("a", "c")), delete(.range("b", "d"))]) == nil)
+        #expect(rejection([.txn(TxnRequest(success: [delete(.key("a"))], failure: [put("a")]))]) == nil)
         let message = error {
             var store = KVStore(); _ = try store.txn(TxnRequest(success: [put("a"), put("a")]))
         }?.message
@@ -123,7 +123,7 @@ import Testing
 
     @Test func aTransactionHasABudgetOf128Operations() {
         let full = (0..<128).map { put(Bytes("k\($0)")) }
-        #expect(refusal(full) == nil)
+        #expect(rejection(full) == nil)
         let rejected = error {
             var store = KVStore()
             _ = try store.txn(TxnRequest(success: full + [put("one more")]))
@@ -137,18 +137,18 @@ import Testing
     @Test func nestedTransactionsShareTheBudget() {
         let nested = Operation.txn(TxnRequest(success: (0..<64).map { put(Bytes("n\($0)")) }))
         let beside = (0..<63).map { put(Bytes("k\($0)")) }
-        #expect(refusal([nested] + beside) == nil)
-        #expect(refusal([nested] + beside + [put("k63"), put("k64")]) == .tooManyOperations)
+        #expect(rejection([nested] + beside) == nil)
+        #expect(rejection([nested] + beside + [put("k63"), put("k64")]) == .tooManyOperations)
     }
 
     @Test func everythingIsCheckedBeforeAnythingChanges() {
-        #expect(refusal([put("a"), .put(PutRequest(key: "b", value: "", ignoreValue: true))]) == .keyNotFound)
-        #expect(refusal([put("a"), .put(PutRequest(key: "b", value: "", lease: LeaseID(9)))]) == .leaseNotFound)
-        #expect(refusal([put("a"), .range(RangeRequest(.all, revision: Revision(9)))]) == .futureRevision)
-        #expect(refusal([put("a"), .txn(TxnRequest(success: [put("")]))]) == .emptyKey)
-        #expect(refusal([put("a"), delete(KeyRange(key: ""))]) == .emptyKey)
-        #expect(refusal([put("a"), .range(RangeRequest(KeyRange(key: "")))]) == .emptyKey)
-        #expect(refusal([put("a"), .put(PutRequest(key: "b", value: "x", ignoreValue: true))]) == .valueProvided)
+        #expect(rejection([put("a"), .put(PutRequest(key: "b", value: "", ignoreValue: true))]) == .keyNotFound)
+        #expect(rejection([put("a"), .put(PutRequest(key: "b", value: "", lease: LeaseID(9)))]) == .leaseNotFound)
+        #expect(rejection([put("a"), .range(RangeRequest(.all, revision: Revision(9)))]) == .futureRevision)
+        #expect(rejection([put("a"), .txn(TxnRequest(success: [put("")]))]) == .emptyKey)
+        #expect(rejection([put("a"), delete(KeyRange(key: ""))]) == .emptyKey)
+        #expect(rejection([put("a"), .range(RangeRequest(KeyRange(key: "")))]) == .emptyKey)
+        #expect(rejection([put("a"), .put(PutRequest(key: "b", value: "x", ignoreValue: true))]) == .valueProvided)
     }
 
     @Test func aBranchThatDoesNotRunIsCheckedOnlyForItsForm() throws {

@@ -21,7 +21,7 @@ struct EncodingTests {
         return Bytes(writer.bytes)
     }
 
-    private func refusal<Value: CRDT>(of bytes: Bytes, as _: Value.Type) -> CRDTDecodingError.Code? {
+    private func errorCode<Value: CRDT>(of bytes: Bytes, as _: Value.Type) -> CRDTDecodingError.Code? {
         #expect(throws: CRDTDecodingError.self) { try Value(decoding: bytes) }?.code
     }
 
@@ -37,17 +37,17 @@ struct EncodingTests {
 
     @Test func `every truncation and every flipped bit is rejected`() {
         for index in bytes.indices {
-            #expect(refusal(of: Bytes(bytes.prefix(index)), as: Lists.self) == .damaged)
+            #expect(errorCode(of: Bytes(bytes.prefix(index)), as: Lists.self) == .damaged)
             var flipped = bytes
             flipped[index] ^= 1 << (index % 8)
-            #expect(refusal(of: Bytes(flipped), as: Lists.self) == .damaged)
+            #expect(errorCode(of: Bytes(flipped), as: Lists.self) == .damaged)
         }
     }
 
     @Test func `another version and another type are named`() {
-        #expect(refusal(of: sealed([2] + bytes.dropFirst().dropLast(4)), as: Lists.self) == .unknownVersion)
-        #expect(refusal(of: Bytes(bytes), as: ORMap<String, ORSet<String>>.self) == .otherType)
-        #expect(refusal(of: PNCounter().encoded(), as: ORCounter.self) == .otherType)
+        #expect(errorCode(of: sealed([2] + bytes.dropFirst().dropLast(4)), as: Lists.self) == .unknownVersion)
+        #expect(errorCode(of: Bytes(bytes), as: ORMap<String, ORSet<String>>.self) == .otherType)
+        #expect(errorCode(of: PNCounter().encoded(), as: ORCounter.self) == .otherType)
     }
 
     @Test func `nonsense under a right checksum is rejected, or is a value that works`() throws {

@@ -164,7 +164,7 @@ import Testing
         }
         #expect([check(0), check(1), check(2), check(3)] == [.fine, .asking, .probing, .fine])
         #expect(check(4) == .silent)
-        streams.hear(at: .zero + .seconds(12))
+        streams.recordActivity(at: .zero + .seconds(12))
         #expect(try streams.finish(0) == nil)
         #expect([check(12), check(13)] == [.fine, .clogged])
         await expectError(.unexpectedReply, mayHaveHappened: true) { try streams.finish(3) as Any }

@@ -10,7 +10,7 @@ import Testing
 /// Holds our codec, tokens and replicas to those of DataStax's driver, and the tests' server to that driver and `cqlsh`.
 @Suite(.tags(.system)) struct ReferenceTests {
     /// A value as samples.py describes it.
-    struct Told: Decodable {
+    struct DescribedValue: Decodable {
         let value: CQLValue
 
         init(from decoder: any Decoder) throws {
@@ -19,7 +19,7 @@ import Testing
             var (words, parts) = ([String](), [CQLValue]())
             while !items.isAtEnd {
                 if ["list", "set", "map", "tuple", "user"].contains(kind) {
-                    parts.append(try items.decode(Told.self).value)
+                    parts.append(try items.decode(DescribedValue.self).value)
                 } else {
                     words.append(try items.decode(String.self))
                 }
@@ -59,7 +59,7 @@ import Testing
     struct ValueSample: Decodable {
         let type: String
         let bytes: String
-        let value: Told
+        let value: DescribedValue
     }
 
     @Test func `random values of every type have the driver's bytes`() async throws {

@@ -17,7 +17,7 @@ import Testing
     }
 
     @discardableResult
-    private func expectRefusal(
+    private func expectRejection(
         _ code: ConsistencyError.Code = .unavailable, sourceLocation: SourceLocation = #_sourceLocation,
         _ body: () async throws -> Any
     ) async -> ConsistencyError? {
@@ -43,23 +43,23 @@ import Testing
 
         for level in [.linearizable, session] {
             #expect(try await many.read("k", level).value == "new")
-            await expectRefusal { try await few.read("k", level) }
+            await expectRejection { try await few.read("k", level) }
             let degraded = try await few.read("k", level, otherwise: .degrade)
             #expect(degraded.value == "old" && degraded.receipt.level == .eventual && degraded.receipt.isDegraded)
         }
         for level in [Consistency.serializable, .eventual] { #expect(try await few.read("k", level).value == "old") }
         for level in [Consistency.linearizable, .serializable] {
-            #expect(await expectRefusal { try await few.write("k", "rejected", level) }?.mayHaveHappened == false)
+            #expect(await expectRejection { try await few.write("k", "rejected", level) }?.mayHaveHappened == false)
         }
         try await many.write("other", "taken", session)
-        let unsure = await expectRefusal { try await few.write("other", "unsure", session) }
+        let unsure = await expectRejection { try await few.write("other", "unsure", session) }
         #expect(unsure?.mayHaveHappened == faults.contains("unnoticed"))
-        await expectRefusal(.unsupported) { try await many.read("k", .boundedStaleness(.seconds(9))) }
+        await expectRejection(.unsupported) { try await many.read("k", .boundedStaleness(.seconds(9))) }
 
         // Only one replica has it, so its session cannot be served without that one.
         let weak = try await few.write("mine", "kept", .linearizable, otherwise: .degrade)
         #expect(weak.level == .eventual && weak.isDegraded)
-        await expectRefusal { try await many.read("mine", .readYourWrites(weak.token)) }
+        await expectRejection { try await many.read("mine", .readYourWrites(weak.token)) }
         try await cluster.cause("heal")
         #expect(try await many.read("mine", .readYourWrites(weak.token)).value == "kept")
         #expect(try await few.read("k", .eventual).value == "new")
@@ -76,12 +76,12 @@ import Testing
         try await one.write("k", "last", .readYourWrites(token))
         #expect(try await other.read("k", .linearizable).value == "last")
 
-        await expectRefusal(.tooStale) {
+        await expectRejection(.tooStale) {
             try await one.write("k", "x", .readYourWrites(SessionToken(["quorum": .max])))
         }
         try await cluster.cause("clock -3600 0")
         try await one.write("new", "plain", .readYourWrites(token))
-        await expectRefusal { try await one.write("new", "hidden", .linearizable) }
+        await expectRejection { try await one.write("new", "hidden", .linearizable) }
     }
 
     @Test func `the example writes notes that cqlsh reads, and degrades when it must`() async throws {

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 struct CRDTStoreTests {
-    private typealias Sets = Places<ORSet<Int64>>
+    private typealias Sets = Sites<ORSet<Int64>>
 
     @Test func `no write is lost among partitions, broken rounds, restarts, restores and skewed clocks`() async throws {
         for seed in Search.seeds(6, of: 1...2_000) {
@@ -159,9 +159,9 @@ struct CRDTStoreTests {
         let places = try await Sets(2) { $0.maxValueBytes = 30 }
         try await places.insert(1, at: 0)
         try await places.insert(2, at: 0)
-        #expect(try await refusal { try await places.insert(3, at: 0) } == .invalidRequest)
+        #expect(try await errorCode { try await places.insert(3, at: 0) } == .invalidRequest)
         #expect(
-            try await refusal { try await places[0].update("k", .eventual) { set, _ in set = ORSet() } }
+            try await errorCode { try await places[0].update("k", .eventual) { set, _ in set = ORSet() } }
                 == .invalidRequest)
         places.state.withLock { $0.damages = true }
         await #expect(throws: ByteReader.Malformed.self) { try await places.fetch(1, from: 0) }
@@ -173,7 +173,7 @@ struct CRDTStoreTests {
     }
 }
 
-extension Places<ORSet<Int64>> {
+extension Sites<ORSet<Int64>> {
     fileprivate func insert(_ number: Int64, _ key: String = "k", at index: Int) async throws {
         try await self[index].update(key, .eventual) { set, change in set.insert(number, at: change.replica) }
     }

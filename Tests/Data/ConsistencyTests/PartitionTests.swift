@@ -42,7 +42,7 @@ struct PartitionTests {
         #expect(answer.receipt.staleness == .seconds(11))
     }
 
-    private let away = [String](repeating: "unavailable", count: 5)
+    private let allUnavailable = [String](repeating: "unavailable", count: 5)
 
     @Test(.tags(.system))
     func `a minority of the control plane rejects everything, and a cache in front of it serves what it can vouch for`()
@@ -69,14 +69,15 @@ struct PartitionTests {
             #expect(try await reads(unhurried, new) == [String](repeating: "new", count: 5))
 
             for member in cluster.members[1...] { try await member.kill() }
-            #expect(try await reads(hasty, old) == away)
-            #expect(try await writes(hasty, old) == away)
-            #expect(try await refusal { try await hasty.read("k", .linearizable, otherwise: .degrade) } == .unavailable)
+            #expect(try await reads(hasty, old) == allUnavailable)
+            #expect(try await writes(hasty, old) == allUnavailable)
+            #expect(
+                try await errorCode { try await hasty.read("k", .linearizable, otherwise: .degrade) } == .unavailable)
             #expect(try await reads(cached, old) == ["unavailable", "unavailable", "old", "old", "old"])
             time.advance(by: .seconds(11))
             #expect(
                 try await reads(cached, new) == ["unavailable", "unavailable", "unavailable", "unavailable", "old"])
-            #expect(try await writes(cached, new) == away)
+            #expect(try await writes(cached, new) == allUnavailable)
             try await expectDegraded(cached, Self.bound, to: "old")
 
             try cluster.members[1].start()
@@ -106,22 +107,22 @@ struct PartitionTests {
         #expect(try await reads(keys, old) == ["unavailable", "old", "old", "old", "old"])
         time.advance(by: .seconds(11))
         #expect(try await reads(keys, new) == ["unavailable", "old", "too stale", "too stale", "old"])
-        #expect(try await writes(keys, new) == away)
+        #expect(try await writes(keys, new) == allUnavailable)
         try await expectDegraded(keys, .readYourWrites(new), to: "old")
 
         try await pair.primary.start()
         try await pair.replica.stop()
         #expect(try await reads(keys, new) == [String](repeating: "new", count: 5))
         let lost = SessionToken(new.positions.mapValues { $0 + 100 })
-        #expect(try await refusal { try await keys.read("k", .readYourWrites(lost)) } == .tooStale)
+        #expect(try await errorCode { try await keys.read("k", .readYourWrites(lost)) } == .tooStale)
     }
 
     @Test func `a partitioned site with CRDTs takes reads and writes, although its clock is an hour behind`()
         async throws
     {
-        let places = try await Places<LWWRegister<Bytes>>(2)
+        let places = try await Sites<LWWRegister<Bytes>>(2)
         let old = try await places[0].write("k", "old", .eventual).token
-        #expect(try await refusal { try await places[1].read("k", Self.bound) } == .tooStale)
+        #expect(try await errorCode { try await places[1].read("k", Self.bound) } == .tooStale)
         try await places.settle()
         places.isolate(1)
         let new = try await places[0].write("k", "new", .eventual).token

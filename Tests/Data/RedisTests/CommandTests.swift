@@ -6,7 +6,9 @@ import Testing
 
 /// On every deployment, in both protocols.
 @Suite(.tags(.system), .serialized) struct CommandTests {
-    @Test(arguments: Wire.all) func `keys and collections have the same types everywhere`(wire: Wire) async throws {
+    @Test(arguments: RedisVariant.all) func `keys and collections have the same types everywhere`(wire: RedisVariant)
+        async throws
+    {
         try await wire.run { redis, k in
             let (binary, large) = (Bytes((0...255).map(UInt8.init)), Bytes([UInt8](repeating: 13, count: 3 << 20)))
             #expect(try await redis.set(k + "a", to: binary, ttl: .seconds(600), if: .absent))
@@ -41,8 +43,9 @@ import Testing
         }
     }
 
-    @Test(arguments: Wire.all) func `errors name their reason, and leave the connection usable`(wire: Wire) async throws
-    {
+    @Test(arguments: RedisVariant.all) func `errors name their reason, and leave the connection usable`(
+        wire: RedisVariant
+    ) async throws {
         try await wire.run { redis, k in
             try await redis.listAppend(k, ["x"])
             await expectError("WRONGTYPE") { try await redis.get(k) as Any }
@@ -58,7 +61,9 @@ import Testing
         }
     }
 
-    @Test(arguments: Wire.all) func `concurrent callers get their own replies, also beside cancelled ones`(wire: Wire)
+    @Test(arguments: RedisVariant.all) func `concurrent callers get their own replies, also beside cancelled ones`(
+        wire: RedisVariant
+    )
         async throws
     {
         try await wire.run { redis, k in
@@ -80,7 +85,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Wire.all) func `a transaction runs whole or not at all`(wire: Wire) async throws {
+    @Test(arguments: RedisVariant.all) func `a transaction runs whole or not at all`(wire: RedisVariant) async throws {
         try await wire.run { redis, k in
             let increment = RedisCommand("INCR", k)
             #expect(try await redis.transaction([increment, increment]) == [.integer(1), .integer(2)])
@@ -99,7 +104,9 @@ import Testing
         }
     }
 
-    @Test(arguments: Wire.all) func `a script is sent again to a server that has lost it`(wire: Wire) async throws {
+    @Test(arguments: RedisVariant.all) func `a script is sent again to a server that has lost it`(wire: RedisVariant)
+        async throws
+    {
         try await wire.run { redis, k in
             let script = RedisScript("return redis.call('INCRBY', KEYS[1], ARGV[1])")
             for round in 1...3 {
@@ -117,7 +124,9 @@ import Testing
         }
     }
 
-    @Test(arguments: Wire.all) func `a stream's group gets each entry, and a blocked reader holds up nobody`(wire: Wire)
+    @Test(arguments: RedisVariant.all) func `a stream's group gets each entry, and a blocked reader holds up nobody`(
+        wire: RedisVariant
+    )
         async throws
     {
         try await wire.run { redis, k in
@@ -147,8 +156,9 @@ import Testing
         }
     }
 
-    @Test(arguments: Wire.all) func `subscribers and trackers get all events, and notice a gap`(wire: Wire) async throws
-    {
+    @Test(arguments: RedisVariant.all) func `subscribers and trackers get all events, and notice a gap`(
+        wire: RedisVariant
+    ) async throws {
         try await wire.run { redis, k in
             let subscriber = try await Ear.listening {
                 try await redis.subscribe(to: [k + "a", k + "b"], patterns: [k + "p*"], $0)

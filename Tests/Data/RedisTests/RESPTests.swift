@@ -38,16 +38,16 @@ struct RESPTests {
         #expect(try decode(bytes.map { [$0] }) == Self.samples.map(\.1))
     }
 
-    private static let refused = [
+    private static let rejected = [
         "HTTP/1.1 400", ":12a\r\n", ":9223372036854775808\r\n", "$1\r\nab\r\n", "$1001\r\n", "*99999999999\r\n",
         "+a\rb",
         String(repeating: "*1\r\n", count: 129), "*300\r\n" + String(repeating: ":1\r\n", count: 300),
         "+" + String(repeating: "a", count: 65_537),
     ]
 
-    @Test(arguments: refused.indices)
+    @Test(arguments: rejected.indices)
     func `what is not RESP, or too large, is rejected`(index: Int) {
-        #expect(throws: RedisError.self) { try decode([Array(Self.refused[index].utf8)]) }
+        #expect(throws: RedisError.self) { try decode([Array(Self.rejected[index].utf8)]) }
     }
 
     @Test func `damaged replies never trap`() {

@@ -7,10 +7,10 @@ import Testing
 let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
 /// A deployment and a protocol.
-struct Wire: Sendable, CustomStringConvertible {
+struct RedisVariant: Sendable, CustomStringConvertible {
     /// The slice has every deployment, but both protocols only on a single server.
     static let all = RedisDeployment.Kind.allCases
-        .flatMap { [Wire(kind: $0, version: 2), Wire(kind: $0, version: 3)] }
+        .flatMap { [RedisVariant(kind: $0, version: 2), RedisVariant(kind: $0, version: 3)] }
         .filter { Search.isWhole || $0.kind == .alone || $0.version == 3 }
 
     let kind: RedisDeployment.Kind
@@ -45,10 +45,12 @@ func expectError(
 
 /// Collects the events of a subscriber or tracker, while it exists.
 final class Ear: Sendable {
-    private let heard: Locked<[RedisEvent]>
+    private let received: Locked<[RedisEvent]>
     private let task: Task<Void, any Error>
 
-    private init(heard: Locked<[RedisEvent]>, task: Task<Void, any Error>) { (self.heard, self.task) = (heard, task) }
+    private init(heard: Locked<[RedisEvent]>, task: Task<Void, any Error>) {
+        (self.received, self.task) = (heard, task)
+    }
 
     static func listening(_ listen: @escaping @Sendable (@Sendable (RedisEvent) -> Void) async throws -> Void)
         async throws -> Ear
@@ -61,7 +63,7 @@ final class Ear: Sendable {
 
     deinit { task.cancel() }
 
-    var events: [RedisEvent] { heard.withLock { $0 } }
+    var events: [RedisEvent] { received.withLock { $0 } }
 
     func wait(for event: RedisEvent, times: Int = 1) async throws {
         try await eventually { events.count { $0 == event } >= times }

@@ -22,14 +22,14 @@ import Testing
 
     @Test func noCheckpointRunsDuringAWrite() throws {
         // Two connections and the log between them, as a database has them, but with every step in the test's hand.
-        let turn = SQLiteTurn(path, patience: .milliseconds(10))
+        let writerLock = SQLiteWriterLock(path, timeout: .milliseconds(10))
         let writer = try DatabaseQueue(path: path)
         var configuration = Configuration()
         configuration.allowsUnsafeTransactions = true
         let other = try DatabaseQueue(path: path, configuration: configuration)
         try writer.writeWithoutTransaction { database in
             try database.execute(sql: "PRAGMA journal_mode = WAL")
-            let log = try SQLiteLog(path, turn: turn)
+            let log = try SQLiteLog(path, writerLock: writerLock)
             log.watch(database)
             try database.execute(sql: "CREATE TABLE t (v BLOB)")
             for _ in 0..<20 { try database.execute(sql: "INSERT INTO t VALUES (zeroblob(400000))") }

@@ -8,7 +8,7 @@ import TestTiers
 import Testing
 
 struct ShardFailureTests {
-    private static let away = SQLError(.unavailable, "connection refused")
+    private static let unavailable = SQLError(.unavailable, "connection refused")
 
     @Test(.tags(.engines), arguments: Engine.inTier)
     func `a mover that dies before any one of its calls leaves every key served, and is resumed`(engine: Engine)
@@ -22,7 +22,7 @@ struct ShardFailureTests {
             let (hook, left) = (Locked(Bank.Hook()), Locked(calls))
             let (mover, reader) = (try await bank.open(hook: hook), try await bank.open())
             hook.withLock {
-                $0.run = { _ in if left.withLock({ exchange(&$0, with: $0 - 1) }) <= 0 { throw Self.away } }
+                $0.run = { _ in if left.withLock({ exchange(&$0, with: $0 - 1) }) <= 0 { throw Self.unavailable } }
             }
             guard await failure({ try await mover.move([0], to: other) }) != nil else { break }
             let all = try await reader.queryAll("SELECT slot, id FROM accounts", limit: 99).complete()
@@ -175,7 +175,7 @@ struct ShardFailureTests {
             #expect(try await shards.queryAll("SELECT * FROM accounts", limit: 99).partial.count == 20)
         }
         #expect(try await fresh.check().first?.contains("restored") == true)
-        let hook = Locked(Bank.Hook { if $0 == "b" { throw Self.away } })
+        let hook = Locked(Bank.Hook { if $0 == "b" { throw Self.unavailable } })
         #expect(await failure { try await bank.open(hook: hook).balance(of: 5) } != nil)
         #expect(await failure { try await fresh.accept("b") } == .misuse)
         #expect(try await fresh.accept("a") == [2])
@@ -206,7 +206,7 @@ struct ShardFailureTests {
         settings.pulseInterval = .zero
         let early = try await bank.open(hook: hook)
         _ = try await early.openAccounts(30)
-        hook.withLock { $0.run = { if $0 == "a" { throw Self.away } } }
+        hook.withLock { $0.run = { if $0 == "a" { throw Self.unavailable } } }
         let late = try await bank.open(["a", "b"], settings: settings, hook: hook)
         for (shards, name) in [(early, "a"), (late, nil)] {
             #expect(await failure { try await shards.deposit(1, to: 5) } == .unavailable)

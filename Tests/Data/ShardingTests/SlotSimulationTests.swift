@@ -18,7 +18,7 @@ private struct SlotWorld {
         var keys: [Int]?
         var held: Int??
         var count = 0
-        /// The records read so far by a `readRecords` step, which is not atomic either.
+        /// The records read so far by a `read` step, which is not atomic either.
         var seen: [(String, SlotRecord?)] = []
     }
 
@@ -42,7 +42,7 @@ private struct SlotWorld {
     var switches = 0
     var thaws = 0
     var fenced = 0
-    var flaw: String?
+    var violation: String?
 
     subscript(name: String) -> Shard {
         get { shards[name] ?? Shard() }
@@ -50,7 +50,7 @@ private struct SlotWorld {
     }
 
     mutating func run() {
-        for _ in 0..<1_500 where flaw == nil {
+        for _ in 0..<1_500 where violation == nil {
             let index = Int.random(in: 0..<3, using: &random)
             switch Int.random(in: 0..<200, using: &random) {
             case 0: movers[index] = nil
@@ -69,7 +69,7 @@ private struct SlotWorld {
         let isSettled =
             self["c"].record?.state == .owned && self["c"].rows == truth
             && ["a", "b"].allSatisfy { self[$0].rows.isEmpty && self[$0].record?.state ?? .gone == .gone }
-        if !isSettled { flaw = flaw ?? "it does not come to rest: \(shards)" }
+        if !isSettled { violation = violation ?? "it does not come to rest: \(shards)" }
     }
 
     private mutating func start(_ index: Int, to goal: String?) {
@@ -79,7 +79,7 @@ private struct SlotWorld {
     private mutating func swap(at name: String, _ old: SlotRecord?, _ new: SlotRecord) -> SlotRecord? {
         let found = self[name].record
         if found == old { self[name].record = new }
-        if shards.values.count(where: { $0.record?.serves == true }) > 1 { flaw = "two owners: \(shards)" }
+        if shards.values.count(where: { $0.record?.serves == true }) > 1 { violation = "two owners: \(shards)" }
         return found
     }
 
@@ -91,8 +91,8 @@ private struct SlotWorld {
             if swap(at: name, old, new) == old, old.state == .frozen { thaws += 1 }
             return
         }
-        guard let record = self[name].record else { return flaw = "led to \(name), which knows nothing" }
-        if record.serves, self[name].rows != truth { flaw = "\(name) serves \(self[name].rows), not \(truth)" }
+        guard let record = self[name].record else { return violation = "led to \(name), which knows nothing" }
+        if record.serves, self[name].rows != truth { violation = "\(name) serves \(self[name].rows), not \(truth)" }
         if record.takesWrites {
             let key = Int.random(in: 0..<Self.keys.count, using: &random)
             truth[key] = Int.random(in: 0..<4, using: &random) == 0 ? nil : Int.random(in: 0...999, using: &random)
@@ -101,22 +101,22 @@ private struct SlotWorld {
             client = Client(search: SlotSearch(at: name))
             return
         }
-        switch client.search.refused(by: record, after: client.waited) {
+        switch client.search.rejected(by: record, after: client.waited) {
         case .wait: client.waited += .milliseconds(20)
         case .swap(let new): client.swap = (record, new)
         case .ask: client.redirections += 1
         }
-        if client.redirections > 30 { flaw = "a call goes round in circles" }
+        if client.redirections > 30 { violation = "a call goes round in circles" }
     }
 
     private mutating func advance(_ index: Int) {
         guard var mover = movers[index] else { return }
         switch mover.move.step {
-        case .look:
+        case .read:
             let name = Self.names[mover.seen.count]
             mover.seen.append((name, self[name].record))
             if mover.seen.count == Self.names.count {
-                mover.move.looked(
+                mover.move.didRead(
                     Dictionary(uniqueKeysWithValues: exchange(&mover.seen, with: [])).compactMapValues { $0 })
             }
         case .swap(let name, let old, let new):
@@ -133,7 +133,7 @@ private struct SlotWorld {
         case .verify(let transfer): work(&mover, transfer, keys: Self.keys, compares: true)
         case .remove(let name, let record):
             if self[name].record != record {
-                mover.move.refused(at: name, found: self[name].record)
+                mover.move.rejected(at: name, found: self[name].record)
             } else if let key = self[name].rows.keys.min() {
                 self[name].rows[key] = nil
             } else {
@@ -161,7 +161,7 @@ private struct SlotWorld {
             if mover.keys == [] {
                 mover.move.completed(keys: mover.count * 8)
             } else {
-                mover.move.refused(at: name, found: found)
+                mover.move.rejected(at: name, found: found)
             }
             return (mover.keys, mover.held) = (nil, nil)
         }
@@ -169,7 +169,7 @@ private struct SlotWorld {
         mover.keys?.removeFirst()
         guard compares else { return self[name].rows[key] = value }
         let isChanged = self[name].changes.contains { $0.epoch == transfer.epoch && $0.key == key }
-        if !isChanged, self[name].rows[key] != value { flaw = "the verification of key \(key) fails" }
+        if !isChanged, self[name].rows[key] != value { violation = "the verification of key \(key) fails" }
     }
 }
 
@@ -179,8 +179,8 @@ struct SlotSimulationTests {
         for seed in Search.seeds(60, of: 1...20_000) {
             var world = SlotWorld(random: SeededRandom(seed: seed))
             world.run()
-            #expect(world.flaw == nil, "APUS_SEED=\(seed)")
-            if world.flaw != nil { return }
+            #expect(world.violation == nil, "APUS_SEED=\(seed)")
+            if world.violation != nil { return }
             (switches, thaws, fenced) = (switches + world.switches, thaws + world.thaws, fenced + world.fenced)
         }
         #expect(switches > 0 && thaws > 0 && fenced > 0)
@@ -190,7 +190,7 @@ struct SlotSimulationTests {
         let isFound = (UInt64(1)...50).contains { seed in
             var world = SlotWorld(random: SeededRandom(seed: seed), forgetsFrozenRound: true)
             world.run()
-            return world.flaw != nil
+            return world.violation != nil
         }
         #expect(isFound)
     }

@@ -288,9 +288,11 @@ import Testing
             await core.waitUntilEmpty()
             let error = await #expect(throws: GRPCError.self) {
                 try await withCheckedThrowingContinuation {
-                    (continuation: CheckedContinuation<ClientStream.Answer, any Error>) in
+                    (continuation: CheckedContinuation<ClientStream.Response, any Error>) in
                     let call = ClientStream(
-                        head: head, previousAttempts: 0, place: ClientPlace(handle), limit: 1000, hasStreams: false)
+                        head: head, previousAttempts: 0, connection: PickedConnection(handle), limit: 1000,
+                        hasStreams: false
+                    )
                     call.form = .unary(ByteBuffer(), continuation)
                     handle.start(call)
                 }

@@ -17,13 +17,13 @@ import Testing
         let attempts = Locked<[Int]>([])
         let failures: Int
         let reads: Int
-        let answersFirst: Bool
+        let respondsFirst: Bool
         let pushback: Duration?
 
         init(failures: Int, reads: Int = 1, answersFirst: Bool = false, pushback: Duration? = nil) {
             self.failures = failures
             self.reads = reads
-            self.answersFirst = answersFirst
+            self.respondsFirst = answersFirst
             self.pushback = pushback
         }
 
@@ -36,7 +36,7 @@ import Testing
                     }
                     if number <= self.failures {
                         for _ in 0..<self.reads { _ = try await requests.next() }
-                        if self.answersFirst { try await replies.send(ByteBuffer(string: "begun")) }
+                        if self.respondsFirst { try await replies.send(ByteBuffer(string: "begun")) }
                         var error = GRPCError(.unavailable, "not yet")
                         error.retryPushback = self.pushback
                         throw error

@@ -8,7 +8,7 @@ import TestTiers
 import Testing
 
 @Suite struct AlertServiceTests {
-    /// One gauge, whose value a test sets; nil makes the store fail.
+    /// A source with one gauge, whose value a test sets. A value of nil makes queries fail.
     private final class Gauge: SeriesSource {
         let value = Locked<Double?>(0)
         let recorded = Locked<Set<String>>([])
@@ -145,7 +145,7 @@ import Testing
         }
     }
 
-    @Test func `a damaged file is set aside; a newer one, and a folder in use, are refused`() throws {
+    @Test func `a damaged file is set aside, and a newer file or a directory in use is rejected`() throws {
         let bench = try RuleBench()
         try FileManager.default.createDirectory(atPath: bench.folder.file("alerts"), withIntermediateDirectories: true)
         try bench.write("alerts/alerts.json", "{\"vers")

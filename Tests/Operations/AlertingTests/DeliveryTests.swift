@@ -14,7 +14,7 @@ import Testing
 
     private let log: Locked<[String]> = Locked([])
 
-    /// - Returns: why it failed.
+    /// - Returns: the error of the delivery, or nil if it succeeded.
     private func deliver(_ kind: String, _ config: String, in bench: RuleBench, timeout: String = "1m") async throws
         -> String?
     {
@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    @Test func `a webhook is tried again a bounded number of times, unless it refuses`() async throws {
+    @Test func `a webhook is retried a bounded number of times, unless it rejects the request`() async throws {
         try await Receivers.run { peers in
             let login = "max_alerts: 1, http_config: {basic_auth: {username: a, password: b}}"
             #expect(
@@ -55,9 +55,9 @@ import Testing
             #expect(requests[0]["body"]?.contains(#""truncatedAlerts":1"#) == true)
             let late = try await deliver("webhook", "url: '\(peers.webhook)/hang'", in: peers.bench, timeout: "50ms")
             #expect(late?.hasPrefix("no response within") == true)
-            let away = try await deliver(
+            let unreachable = try await deliver(
                 "webhook", "url: 'http://127.0.0.1:\(freePorts(1)[0])/secret'", in: peers.bench)
-            #expect(away?.contains("secret") == false)
+            #expect(unreachable?.contains("secret") == false)
         }
     }
 
@@ -99,8 +99,8 @@ import Testing
                 headers: {Subject: '{{ .Status | toUpper }} {{ .CommonLabels.Names | join "," }}'}, \
                 text: '{{ range .Alerts.Firing }}{{ .Labels.alertname }};{{ end }}'
                 """
-            let refusal = try await deliver("email", config, in: bench)
-            #expect(refusal == "the mail server offers no STARTTLS; see require_tls")
+            let failure = try await deliver("email", config, in: bench)
+            #expect(failure == "the mail server offers no STARTTLS; see require_tls")
             #expect(try await deliver("email", config + ", require_tls: false", in: bench) == nil)
             #expect(try server.mails().map { [$0.subject, $0.text] } == [["FIRING user", "A;B;"]])
         }
@@ -146,7 +146,7 @@ import Testing
         try await ForeignProgram(["flock", "-w", "60", lock, "true"]).run()
     }
 
-    @Test func `the daemon of a command lives on`() async throws {
+    @Test func `a daemon that a command starts keeps running`() async throws {
         let bench = try RuleBench()
         let (go, done) = (bench.folder.file("go"), bench.folder.file("done"))
         let script = "(for i in $(seq 600); do [ -e \(go) ] && exec touch \(done); sleep 0.1; done) &"

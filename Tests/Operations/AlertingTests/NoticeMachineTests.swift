@@ -7,7 +7,7 @@ import Testing
 @testable import ApusAlerting
 
 @Suite struct NoticeMachineTests {
-    /// A machine that is looked at every second.
+    /// Drives a `NoticeMachine` in steps of one second.
     private struct Run {
         let routing: AlertRouting
         var machine = NoticeMachine()
@@ -109,7 +109,7 @@ import Testing
         #expect(slow.count == 300 && Set(slow.map(\.groupID)).count == 300)
     }
 
-    @Test func `a group waits, tells of news at its interval, repeats, and tells of the end once`() throws {
+    @Test func `a group waits, notifies of changes at its interval, repeats, and sends a resolution once`() throws {
         var run = try Run()
         #expect(run.hold([a], until: 5) == [])
         #expect(run.hold([a, b, ["alertname": "C"]], until: 20) == ["10 all +A+B", "15 all +C"])
@@ -118,7 +118,7 @@ import Testing
         #expect(run.machine.groupCount == 0)
     }
 
-    @Test func `an alert that ends before its group is due tells nobody`() throws {
+    @Test func `an alert that ends before its group is due notifies nobody`() throws {
         var run = try Run()
         #expect(run.hold([a], until: 5) + run.hold([], until: 100) == [])
         #expect(run.machine.groupCount == 0)
@@ -132,7 +132,7 @@ import Testing
         #expect(run.hold([alert], until: 130) == ["100 quiet +A", "110 all +A"])
     }
 
-    @Test func `a notice that fails comes again, and one that tells of an end does so for an hour`() throws {
+    @Test func `a failed notification is retried, and a failed resolution is retried for an hour`() throws {
         var run = try Run()
         #expect(run.hold([a], until: 100, delivers: false) == ["10 all +A", "70 all +A"])
         #expect(run.hold([a], until: 200) == ["130 all +A"])
@@ -146,7 +146,7 @@ import Testing
         #expect(run.hold([a, b], until: 200) == ["10 all +B", "130 all +A+B"])
     }
 
-    @Test func `an alert inhibits those with equal labels, but not its like`() throws {
+    @Test func `an alert inhibits those with equal labels, unless they match the source side too`() throws {
         var run = try Run()
         let alerts = [
             ("A", "order", "critical"), ("B", "order", "critical"), ("C", "order", "warning"), ("D", "cart", "warning"),
@@ -156,7 +156,7 @@ import Testing
         #expect(run.hold(Array(alerts[2...]), until: 100) == ["70 all -A-B+C"])
     }
 
-    @Test func `only so many groups are on their way at a time`() throws {
+    @Test func `the number of groups with notifications in flight is bounded`() throws {
         var run = try Run()
         let alerts = (0...AlertSettings.maxDeliveringGroups).map { Labels(["service": "\($0)"]) }
         let notices = (0..<200).flatMap { _ in run.step(alerts) }
@@ -165,7 +165,7 @@ import Testing
         #expect(run.step(alerts).count == 1)
     }
 
-    @Test func `silences are bounded, and one for everything is refused`() throws {
+    @Test func `silences are bounded, and one that matches everything is rejected`() throws {
         var run = try Run()
         for matchers in ["", "a=~.*", "a", "a=\"b", "a=~(", "a=“b”"] {
             #expect(throws: AlertingError.self) { try run.silence(matchers, until: 10) }
@@ -177,13 +177,13 @@ import Testing
         #expect(run.silences.all.count == AlertSettings.maxSilences)
     }
 
-    @Test func `matchers read back what they write`() throws {
+    @Test func `matchers round-trip through their text`() throws {
         let matchers = AlertMatchers(equalTo: ["a": "\",}\\\n\u{301}", "b": " {x} "])
         #expect(try AlertMatchers(parsing: "\(matchers)") == matchers)
     }
 
     @Test(arguments: Search.seeds(2, of: 1...500))
-    func `after failures, late outcomes and restarts a receiver knows just what fires`(seed: UInt64) throws {
+    func `after failures, late outcomes and restarts a receiver has exactly the firing alerts`(seed: UInt64) throws {
         var (run, random) = (try Run(), SeededRandom(seed: seed))
         let all = (0..<6).map { Labels(["alertname": "\($0)", "service": "\($0 % 2)"]) }
         var (firing, believed, underway) = ([Labels](), Set<Labels>(), [Notice]())

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusAlerting
 
-/// A folder of rule files, for promtool and for us.
+/// A directory of rule files, which both promtool and Apus evaluate.
 struct RuleBench {
     static let files = ForeignProgram.tests.appending(path: "Operations/AlertingTests/Files")
 
@@ -25,7 +25,7 @@ struct RuleBench {
         #expect(status == 0, "\(output.prefix(3_000))")
     }
 
-    /// Writes what our rules give at each minute as a test, which must then pass in both.
+    /// Writes the results of Apus at each minute as a rule test, which must then pass in promtool and in Apus.
     ///
     /// - Parameter input: the values of each series, one a minute.
     /// - Returns: the alerts that fire at each minute, with the index of their rule.

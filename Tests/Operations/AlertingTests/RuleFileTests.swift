@@ -49,14 +49,14 @@ import Testing
     ]
 
     @Test(arguments: ruleMistakes)
-    func `a mistake in a rule is refused with its line and what was meant`(text: String, line: Int, part: String) {
+    func `an invalid rule is rejected with its line and a suggestion`(text: String, line: Int, part: String) {
         let message =
             #expect(throws: PolicyError.self) { try RuleSet([PolicyText(name: "f", text: text)]) }?.description ?? ""
         #expect(message.hasPrefix("f:\(line): ") && message.contains(part), "\(message)")
     }
 
     @Test(arguments: routingMistakes)
-    func `a mistake in the routing is refused with its line`(text: String, line: Int, part: String) {
+    func `an invalid routing file is rejected with its line`(text: String, line: Int, part: String) {
         let message = #expect(throws: PolicyError.self) { try AlertRouting(text: text) }?.description ?? ""
         #expect(message.hasPrefix("f:\(line): ") && message.contains(part), "\(message)")
     }
@@ -84,7 +84,7 @@ import Testing
         #expect(groups == [["service.name": "cart"]])
     }
 
-    @Test func `all wrong rules are reported at once`() {
+    @Test func `all invalid rules are reported together`() {
         let text = Self.head + "expr: a b\n  - {alert: B, expr: up}\n  - {alert: C}"
         #expect(
             #expect(throws: PolicyError.self) { try RuleSet([PolicyText(name: "f", text: text)]) }?.problems.count == 2)
@@ -129,11 +129,11 @@ import Testing
         #expect(try GoTemplate(text, for: .rule).text(for: data, in: scope).hasPrefix("<error expanding template"))
     }
 
-    @Test func `a damaged template is refused or expanded, and never traps`() {
+    @Test func `a damaged template is rejected or expanded, and never traps`() {
         let whole = Array(
             #"a{{- if gt .Value 1.5 }}{{ range $k, $v := $labels }}{{ printf "%-5.2s%03d" $k (len $v) | title }}{{ end }}{{ else }}{{/* b */}}{{ end }}"#
         )
-        var (random, scope, refused) = (SeededRandom(seed: 1), TemplateScope(), 0)
+        var (random, scope, rejected) = (SeededRandom(seed: 1), TemplateScope(), 0)
         scope.time = 1
         for _ in 0..<1_000 {
             var text = whole
@@ -141,10 +141,10 @@ import Testing
                 "{}()|$.\"`-%9é\n ".randomElement(using: &random) ?? " "
             let template = try? GoTemplate(String(text), for: .rule)
             if template?.text(for: scope.data(for: InstantSample(labels: ["a": "é"], value: 2)), in: scope) == nil {
-                refused += 1
+                rejected += 1
             }
         }
-        #expect((500..<1_000).contains(refused))
+        #expect((500..<1_000).contains(rejected))
     }
 }
 

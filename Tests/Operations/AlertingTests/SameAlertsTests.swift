@@ -8,13 +8,13 @@ import Testing
 
 @testable import ApusAlerting
 
-/// Each of these runs in promtool and in our rules.
+/// Runs the same rule tests in promtool and in Apus.
 @Suite(.tags(.system)) struct SameAlertsTests {
     private let bench: RuleBench
 
     init() throws { bench = try RuleBench() }
 
-    /// The folder of documents in Debian's etcd-server.
+    /// Returns the documentation directory of Debian's etcd-server package.
     private func etcdDocuments() async throws -> String {
         let script = """
             dpkg-deb --fsys-tarfile "${ETCD_SERVER_DEB:-${XDG_CACHE_HOME:-$HOME/.cache}/apus/etcd-server.deb}" |
@@ -51,27 +51,27 @@ import Testing
     func `every rule of Debian's etcd-server fires and ends at the same minutes`(file: String) async throws {
         let path = try await etcdDocuments() + "/" + file
         var input: [(series: String, values: [Double])] = []
-        // The cluster is ill from minute 3 to minute 22.
-        func add(_ name: String, _ labels: String = "", sums: Bool = true, well: Double, ill: Double) {
+        // The cluster is unhealthy from minute 3 to minute 22.
+        func add(_ name: String, _ labels: String = "", sums: Bool = true, healthy: Double, unhealthy: Double) {
             var total = 0.0
             let values = (0..<40).map { minute in
-                total = (sums ? total : 0) + ((3...22).contains(minute) ? ill : well)
+                total = (sums ? total : 0) + ((3...22).contains(minute) ? unhealthy : healthy)
                 return total
             }
             input.append(("\(name){job='etcd',instance='a',\(labels)}", values))
         }
-        for member in 1...3 { add("up", "member='\(member)'", sums: false, well: 1, ill: member == 1 ? 1 : 0) }
-        add("etcd_server_has_leader", sums: false, well: 1, ill: 0)
-        add("process_open_fds", well: 0, ill: 40)
-        add("process_max_fds", sums: false, well: 1024, ill: 1024)
+        for member in 1...3 { add("up", "member='\(member)'", sums: false, healthy: 1, unhealthy: member == 1 ? 1 : 0) }
+        add("etcd_server_has_leader", sums: false, healthy: 1, unhealthy: 0)
+        add("process_open_fds", healthy: 0, unhealthy: 40)
+        add("process_max_fds", sums: false, healthy: 1024, unhealthy: 1024)
         for name in ["leader_changes_seen", "proposals_failed", "proposal_failed"] {
-            add("etcd_server_\(name)_total", well: 0, ill: 7_000)
+            add("etcd_server_\(name)_total", healthy: 0, unhealthy: 7_000)
         }
-        add("grpc_server_handled_total", "grpc_method='Put',grpc_code='OK'", well: 500, ill: 300)
-        add("grpc_server_handled_total", "grpc_method='Put',grpc_code='Unavailable'", well: 0, ill: 70)
+        add("grpc_server_handled_total", "grpc_method='Put',grpc_code='OK'", healthy: 500, unhealthy: 300)
+        add("grpc_server_handled_total", "grpc_method='Put',grpc_code='Unavailable'", healthy: 0, unhealthy: 70)
         for (method, code, count) in [("GET", 500, 20.0), ("PUT", 403, 70)] {
-            add("etcd_http_received_total", "method='\(method)'", well: 100, ill: 100)
-            add("etcd_http_failed_total", "method='\(method)',code='\(code)'", well: 0, ill: count)
+            add("etcd_http_received_total", "method='\(method)'", healthy: 100, unhealthy: 100)
+            add("etcd_http_failed_total", "method='\(method)',code='\(code)'", healthy: 0, unhealthy: count)
         }
         for name in [
             "grpc_server_handling_seconds", "etcd_network_peer_round_trip_time_seconds",
@@ -80,7 +80,7 @@ import Testing
             "etcd_http_successful_duration_second", "etcd_wal_fsync_durations_seconds",
         ] {
             for (bound, count) in [("0.1", 70.0), ("2", 100), ("+Inf", 100)] {
-                add("\(name)_bucket", "grpc_type='unary',le='\(bound)'", well: 100, ill: count)
+                add("\(name)_bucket", "grpc_type='unary',le='\(bound)'", healthy: 100, unhealthy: count)
             }
         }
         let firing = try await bench.compare(rules: path, input: input)
@@ -161,7 +161,7 @@ import Testing
         ] {
             #expect(text.contains("rate\(window){slo=\"orders\"} > \(rate)"))
         }
-        // A tenth fails from minute 80 on.
+        // A tenth of the events fail from minute 80 on.
         let bad = (0..<90).map { Double(max($0 - 80, 0) * 100) }
         let good = bad.enumerated().map { Double($0 * 1_000) - $1 }
         let firing = try await bench.compare(
@@ -169,7 +169,7 @@ import Testing
         func minutes(_ labels: Labels) -> [Int] {
             firing.indices.filter { firing[$0].contains { $0.alert.labels == labels } }
         }
-        // The longer windows have all that there is: over 0.6 % of it is bad at minute 86, over 0.1 % at minute 81.
+        // The longer windows cover the whole series, of which over 0.1 % is bad at minute 81 and over 0.6 % at 86.
         #expect(
             minutes(["alertname": "ErrorBudgetBurnsFast", "slo": "orders", "severity": "critical", "team": "shop"])
                 == Array(86..<90))

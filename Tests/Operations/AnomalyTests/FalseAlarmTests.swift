@@ -4,14 +4,14 @@ import NAB
 import TestSupport
 import Testing
 
-/// The full search applies the limits to each distribution. The slice is too small for that, and applies them to all.
+/// The full search applies the limits to each distribution. The short run has too few samples, and pools them.
 struct FalseAlarmTests {
     private var noise = Noise(seed: Search.seed(1))
 
     @Test mutating func `stationary noise raises at most one alarm in 10,000 samples`() {
         let rows = Search.count(3500, of: 100_000)
         let alarms: [Int] = Noise.Distribution.allCases.map { distribution in
-            judge(noise.samples(rows, of: distribution), every: .seconds(60)).count { $0.isAlarm }
+            evaluate(noise.samples(rows, of: distribution), every: .seconds(60)).count { $0.isAlarm }
         }
         #expect(alarms.reduce(0, +) <= alarms.count * rows / 10_000, "\(alarms)")
         #expect(!Search.isWhole || alarms.allSatisfy { $0 <= rows / 10_000 }, "\(alarms)")
@@ -49,11 +49,11 @@ struct FalseAlarmTests {
     @Test mutating func `an outlier in the warm-up does not hide a spike`() {
         var values = noise.normal(32, mean: 100, deviation: 5)
         values[10] = 250
-        #expect(judge(values + [450]).last?.isAlarm == true)
+        #expect(evaluate(values + [450]).last?.isAlarm == true)
     }
 
     @Test mutating func `an alarm does not hide a much larger spike just after it`() {
-        let verdicts = judge(noise.normal(40, mean: 100, deviation: 5) + [200, 100, 900, 100, 1000])
+        let verdicts = evaluate(noise.normal(40, mean: 100, deviation: 5) + [200, 100, 900, 100, 1000])
         #expect(verdicts.indices.filter { verdicts[$0].isAlarm } == [40, 42])
     }
 
@@ -64,11 +64,11 @@ struct FalseAlarmTests {
                 level = 0.9 * level + step
                 return level
             }
-            #expect(!judge(values).contains { $0.isAlarm })
+            #expect(!evaluate(values).contains { $0.isAlarm })
         }
     }
 
     @Test mutating func `with a longer history, a smaller spike in white noise is found`() {
-        #expect(judge(noise.normal(1000, mean: 100, deviation: 5) + [140]).last?.isAlarm == true)
+        #expect(evaluate(noise.normal(1000, mean: 100, deviation: 5) + [140]).last?.isAlarm == true)
     }
 }

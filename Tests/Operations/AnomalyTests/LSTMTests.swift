@@ -14,16 +14,16 @@ struct LSTMTests {
         var start = LSTMNetwork.State()
         for input in noise.normal(3) { _ = network.step(input, state: &start) }
 
-        func loss(moving place: Int, by distance: Double) -> Double {
+        func loss(moving index: Int, by distance: Double) -> Double {
             var (moved, state) = (network, start)
-            moved.weights[place] += distance
+            moved.weights[index] += distance
             let errors = zip(series, series.dropFirst()).map { moved.step($0, state: &state) - $1 }
             return errors.reduce(0) { $0 + $1 * $1 } / Double(2 * errors.count)
         }
         let gradient = network.gradient(over: series, from: start)
-        for place in gradient.indices {
-            let slope = (loss(moving: place, by: 1e-4) - loss(moving: place, by: -1e-4)) / 2e-4
-            #expect(slope != 0 && abs(gradient[place] - slope) < 1e-8 + 1e-5 * abs(slope), "weight \(place)")
+        for index in gradient.indices {
+            let slope = (loss(moving: index, by: 1e-4) - loss(moving: index, by: -1e-4)) / 2e-4
+            #expect(slope != 0 && abs(gradient[index] - slope) < 1e-8 + 1e-5 * abs(slope), "weight \(index)")
         }
     }
 
@@ -32,9 +32,9 @@ struct LSTMTests {
         var trainer = AdamTrainer(before)
         let gradient = before.weights.indices.map { Double($0) - 99.5 }
         trainer.descend(along: gradient)
-        for (place, weight) in trainer.network.weights.enumerated() {
-            let step = AdamTrainer.learningRate * (gradient[place] < 0 ? 1 : -1)
-            #expect(abs(weight - before.weights[place] - step) < 1e-6)
+        for (index, weight) in trainer.network.weights.enumerated() {
+            let step = AdamTrainer.learningRate * (gradient[index] < 0 ? 1 : -1)
+            #expect(abs(weight - before.weights[index] - step) < 1e-6)
         }
     }
 
@@ -47,13 +47,13 @@ struct LSTMTests {
         #expect(errors.allSatisfy { $0 < 0.03 } && errors.contains { $0 > 0 })
     }
 
-    @Test func `it learns a pattern that the last sample does not tell`() {
+    @Test func `the forecaster learns a pattern that the last sample alone does not predict`() {
         let pattern: [Double] = [10, 10, 30, 10, 20]
         var forecaster = LSTMForecaster()
         var errors: [Double] = []
-        for place in 0..<3000 {
-            errors.append(abs(pattern[place % 5] - (forecaster.forecast ?? 0)))
-            forecaster.learn(pattern[place % 5])
+        for index in 0..<3000 {
+            errors.append(abs(pattern[index % 5] - (forecaster.forecast ?? 0)))
+            forecaster.learn(pattern[index % 5])
         }
         // The best forecast from the last sample alone is off by 4 on average.
         func mean(_ errors: ArraySlice<Double>) -> Double { errors.reduce(0, +) / Double(errors.count) }

@@ -5,7 +5,7 @@ import Testing
 struct NABScorerTests {
     private let standard = NABScorer.Costs.standard
 
-    /// Of 100 rows, of which 15 are the probation.
+    /// Returns the scorer of a series with 100 rows, of which the first 15 are the probation.
     private func scorer(_ scores: [Int: Double], windows: [ClosedRange<Int>] = [40...49, 80...89]) -> NABScorer {
         NABScorer([((0..<100).map { scores[$0] ?? 0 }, windows)])
     }
@@ -43,7 +43,7 @@ struct NABScorerTests {
     }
 
     @Test(arguments: [("windows.json", "profiles.json"), ("labels/combined_windows.json", "config/profiles.json")])
-    func `a folder is read in either layout`(windows: String, profiles: String) throws {
+    func `a corpus is read in either directory layout`(windows: String, profiles: String) throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "nab-\(UUID())")
         defer { try? FileManager.default.removeItem(at: folder) }
         #expect(throws: NABCorpus.Unreadable.self) { try NABCorpus(folder: folder) }

@@ -22,7 +22,7 @@ struct NoveltyTests {
 
     @Test func `a value is remembered for one generation, and forgotten after two`() {
         var novelty = Novelty()
-        func pass(_ count: Int) { for place in 0..<count { _ = novelty.observe(Double(place % 2)) } }
+        func pass(_ count: Int) { for index in 0..<count { _ = novelty.observe(Double(index % 2)) } }
         func novel(_ value: Double) -> Double {
             var copy = novelty
             return copy.observe(value)
@@ -37,7 +37,7 @@ struct NoveltyTests {
 
     @Test func `a value between known ones is new`() {
         var novelty = Novelty()
-        for place in 0..<200 { _ = novelty.observe(place == 50 ? 1000 : Double(place % 2)) }
+        for index in 0..<200 { _ = novelty.observe(index == 50 ? 1000 : Double(index % 2)) }
         #expect(novelty.observe(1000) == 0 && novelty.observe(1.05) == 0)
         #expect(novelty.observe(300) > 0.2)
     }

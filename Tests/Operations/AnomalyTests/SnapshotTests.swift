@@ -35,7 +35,7 @@ struct SnapshotTests {
     }
 
     @Test func `a restored detector gives the same verdicts, also in a warm-up and in an anomaly`() throws {
-        let expected = judge(Self.values, every: .seconds(3600), Self.settings)
+        let expected = evaluate(Self.values, every: .seconds(3600), Self.settings)
         #expect(expected[235].isAnomalous && expected[280].isAlarm)
         var detector = AnomalyDetector(Self.settings)
         for (hour, value) in Self.values.enumerated() {

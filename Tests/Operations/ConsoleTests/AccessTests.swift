@@ -33,18 +33,18 @@ struct AccessTests {
         ("::", true),
         ("192.0.2.1", true), ("127.example.com", true),
     ])
-    func `a console asks when it listens beyond the loopback`(_ host: String, _ asks: Bool) {
+    func `a console requires a token beyond the loopback`(_ host: String, _ asks: Bool) {
         let gate = Gate(settings: ConsoleSettings(host: host), config: nil, isPlain: false)
-        #expect(gate.visitor(token: nil, at: nil).isAdmitted != asks)
-        #expect(gate.visitor(token: "", at: nil).isAdmitted != asks)
+        #expect(gate.principal(token: nil, at: nil).isAdmitted != asks)
+        #expect(gate.principal(token: "", at: nil).isAdmitted != asks)
     }
 
     @Test func `an address that guesses a short token is locked out`() {
         var settings = ConsoleSettings()
         settings.token = "secret"
         let gate = Gate(settings: settings, config: nil, isPlain: false)
-        #expect((0..<20).contains { gate.visitor(token: "guess \($0)", at: "a").retryAfter != nil })
-        #expect(gate.visitor(token: "secret", at: "b").isAdmitted)
+        #expect((0..<20).contains { gate.principal(token: "guess \($0)", at: "a").retryAfter != nil })
+        #expect(gate.principal(token: "secret", at: "b").isAdmitted)
     }
 
     @Test func `without a control plane, every page asks for the console's token`() async throws {
@@ -93,7 +93,7 @@ struct AccessTests {
         }
     }
 
-    @Test func `the console of a control plane warns until there is a grant for everything, then asks`() async throws {
+    @Test func `a control plane's console warns until a global grant exists, then requires a token`() async throws {
         try await ConsoleBench.run { bench in
             #expect(try await bench.text("/locks").contains("without authentication"))
             _ = try await bench.admin.grant([.read], in: "*", to: "grace")

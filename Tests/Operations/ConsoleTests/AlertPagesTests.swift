@@ -48,8 +48,8 @@ struct AlertPagesTests {
                 (["length": "1h", "matchers": "team"], "expected a matcher"),
                 (["length": "1h", "matchers": ""], "needs a matcher"),
             ] {
-                let refusal = try await bench.post(to: form, fields)
-                #expect(refusal.status == 422 && refusal.bodyText.contains(reason))
+                let rejection = try await bench.post(to: form, fields)
+                #expect(rejection.status == 422 && rejection.bodyText.contains(reason))
             }
             #expect(try await bench.post(to: form, ["length": "1h", "comment": "known <xss>"]).status == 303)
             #expect(try await bench.text("/alerts").contains("Always firing silenced"))
@@ -65,7 +65,7 @@ struct AlertPagesTests {
         }
     }
 
-    @Test func `who may only read cannot silence`() async throws {
+    @Test func `a read-only user cannot add a silence`() async throws {
         try await withAlerts(ConsoleSettings(hostNames: ["console.test"])) { bench in
             let silence = ["length": "1h", "matchers": "alertname=Always"]
             #expect(try await bench.post(to: "/alerts/silences", silence).status == 401)

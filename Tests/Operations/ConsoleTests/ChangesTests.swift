@@ -34,12 +34,12 @@ struct ChangesTests {
         return try await bench.targets(on: "/changes", Self.takeBack)
     }
 
-    @Test func `a live setting is changed with a name and a reason, and taken back with one button`() async throws {
+    @Test func `a live setting is changed with a name and a reason, and reverted with one button`() async throws {
         try await withPayment { bench, center in
             try await bench.signIn("ada", [.edit, .publish])
             for (value, revision, status) in [("many", "0", 422), ("13", "0", 422), ("8", "7", 409)] {
-                let refusal = try await bench.post(to: Self.limit, ["value": value, "revision": revision])
-                #expect(refusal.status == status && refusal.bodyText.contains("value='\(value)'"))
+                let rejection = try await bench.post(to: Self.limit, ["value": value, "revision": revision])
+                #expect(rejection.status == status && rejection.bodyText.contains("value='\(value)'"))
             }
             try await bench.post(to: Self.limit, ["value": "8", "revision": "0", "note": "less\nChanged-by: bob"])
             #expect(try center.int("limit") == 8)
@@ -65,14 +65,14 @@ struct ChangesTests {
             let center = ConfigCenter(store: bench.store, namespace: "cart", defaults: ["size": 1], logger: logger)
             try await center.set("size", to: 2)
             let starting = ConsoleSources(store: bench.store, config: ConfigManager(store: bench.store, logger: logger))
-            // Alone, because either source would load the settings for the other.
+            // Each source is tested alone, because either one would load the settings for the other.
             let timeline = AuditTimeline(sources: [AuditTimeline(starting, logger: logger).sources[source]])
             let subjects = await timeline.entries(within: .seconds(120)).entries.map(\.subject)
             #expect(subjects.contains(subject))
         }
     }
 
-    @Test func `what another process set is taken back, unless it was changed again`() async throws {
+    @Test func `a value that another process set is reverted, unless it was changed again`() async throws {
         try await ConsoleBench.run { bench in
             let scope = ConfigScope(namespace: "a/b", application: "cart", environment: "pro d")
             let center = ConfigCenter(
@@ -97,7 +97,7 @@ struct ChangesTests {
         }
     }
 
-    @Test func `changes are shown and taken back by permission, and without secrets`() async throws {
+    @Test func `changes are shown and reverted according to permissions, and without secrets`() async throws {
         try await withPayment { bench, center in
             try await center.set("password", to: "hunter2")
             try await center.set("token_seconds", to: 4711)

@@ -19,7 +19,7 @@ struct ConsoleBench {
     let port: Int
     var token = ""
 
-    /// - Parameter prepare: adds to what the console shows, or takes from it.
+    /// - Parameter prepare: changes the console's sources before it starts.
     static func run(
         _ settings: ConsoleSettings = ConsoleSettings(hostNames: ["Console.test"]),
         prepare: (inout ConsoleSources) async throws -> Void = { _ in },

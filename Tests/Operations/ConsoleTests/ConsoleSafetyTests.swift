@@ -53,7 +53,7 @@ struct ConsoleSafetyTests {
         }
     }
 
-    @Test func `posts from other sites and requests under other names are refused`() async throws {
+    @Test func `cross-site posts and requests for other host names are rejected`() async throws {
         try await ConsoleBench.run { bench in
             for header in [
                 "Origin: http://other.test", "Origin: http://localhost:81", "Origin: null", "Sec-Fetch-Site: same-site",

@@ -13,7 +13,7 @@ struct DrawingTests {
         #expect(Figures.number(value) == text)
     }
 
-    @Test func `callers stand above those they call`() {
+    @Test func `callers are drawn above their callees`() {
         let layout = GraphLayout(count: 3, edges: [(2, 1), (1, 0), (2, 0)])
         #expect((0..<3).map { layout.point(of: $0).row } == [2, 1, 0])
         #expect(layout.path(between: 2, 0).map(\.row) == [0, 1, 2])

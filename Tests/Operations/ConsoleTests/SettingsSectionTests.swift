@@ -8,7 +8,7 @@ import Testing
 struct SettingsSectionTests {
     private let file = ConsoleBench.file
 
-    @Test func `a change against an older version is refused, and the typed text is kept`() async throws {
+    @Test func `a change against an older version is rejected, and the typed text is kept`() async throws {
         try await ConsoleBench.run { bench in
             try await bench.admin.publish("limit: 2", to: file)
             for action in ["review", "publish", "draft"] {
@@ -42,7 +42,7 @@ struct SettingsSectionTests {
         }
     }
 
-    @Test func `a gray release is taken back or promoted, and a mistake in its rule publishes nothing`() async throws {
+    @Test func `a canary release is aborted or promoted, and an invalid rule publishes nothing`() async throws {
         try await ConsoleBench.run { bench in
             for (field, value) in [("percent", "0"), ("percent", "101"), ("percent", "ten"), ("tags", " , ")] {
                 #expect(

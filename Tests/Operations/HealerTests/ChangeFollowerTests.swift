@@ -9,15 +9,15 @@ import Testing
 struct ChangeFollowerTests {
     private final class SlowSource: AuditSource {
         let name = "slow"
-        let mayAnswer = Locked(false)
+        let mayRespond = Locked(false)
 
         func entries() async throws -> [AuditEntry] {
-            try await eventually { self.mayAnswer.withLock { $0 } }
+            try await eventually { self.mayRespond.withLock { $0 } }
             return []
         }
     }
 
-    @Test func `a look does not wait for a slow timeline, and a later one gets its answer`() async throws {
+    @Test func `an evaluation does not wait for a slow timeline, and a later one gets the result`() async throws {
         let source = SlowSource()
         let sources = ConsoleSources(additions: ConsoleAdditions(auditSources: [source]))
         let follower = ChangeFollower(ChangeDesk(sources, author: "healer", logger: Logger(label: "test")))
@@ -25,7 +25,7 @@ struct ChangeFollowerTests {
             defer { group.cancelAll() }
             group.addTask { await follower.run() }
             #expect(await follower.changes(at: 1_000).asOf < 1_000)
-            source.mayAnswer.withLock { $0 = true }
+            source.mayRespond.withLock { $0 = true }
             try await eventually { await follower.changes(at: 2_000).asOf == 2_000 }
         }
     }

@@ -17,7 +17,7 @@ import Testing
 struct HealerTests {
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
-    @Test func `of two healers one asks, a button of the other approves, and the instance is drained once`()
+    @Test func `one healer asks for approval, another's page approves, and the instance is drained once`()
         async throws
     {
         let (folder, store) = (try TemporaryDirectory(), EmbeddedStore(time: ManualTime().source, logger: logger))

@@ -12,7 +12,7 @@ import Testing
 
 @testable import ApusHealer
 
-/// Each step and its undoing on a real registry and config center.
+/// Runs each step and its revert on a real registry and config center.
 struct StepRunnerTests {
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
     private let path = ConfigPath(ConfigScope(application: "payment"), "application.yml")
@@ -24,8 +24,9 @@ struct StepRunnerTests {
         store = EmbeddedStore(time: ManualTime().source, logger: logger)
         config = ConfigManager(store: store, logger: logger)
         try await config.refresh()
-        let desk = ChangeDesk(ConsoleSources(store: store, config: config), author: Healer.author, logger: logger)
-        runner = StepRunner(deployment: nil, registry: store, desk: desk)
+        let changeManager = ChangeDesk(
+            ConsoleSources(store: store, config: config), author: Healer.author, logger: logger)
+        runner = StepRunner(deployment: nil, registry: store, desk: changeManager)
     }
 
     private func run(_ steps: HealingStep...) async throws {
@@ -35,10 +36,10 @@ struct StepRunnerTests {
         }
     }
 
-    /// Of the only change that can be rolled back.
+    /// Returns the handle of the only change that can be rolled back.
     private func handle(_ kind: Cause.Kind) async throws -> String {
         try await config.refresh()
-        let changes = try #require(await runner.desk.entries(within: .seconds(60))).compactMap(Change.init)
+        let changes = try #require(await runner.changeManager.entries(within: .seconds(60))).compactMap(Change.init)
         #expect(changes.map(\.kind) == [kind])
         return try #require(changes.first?.handle)
     }
@@ -84,7 +85,7 @@ struct StepRunnerTests {
         #expect(try ada.file(path)?.text == "a: 2")
     }
 
-    @Test func `a gray release is stopped and resumed`() async throws {
+    @Test func `a canary release is stopped and resumed`() async throws {
         let ada = config.administrator("ada")
         try await ada.publish("a: 1", to: path)
         try await ada.publish("a: 2", to: path, gray: GrayRule(percent: 10))
@@ -109,7 +110,7 @@ struct StepRunnerTests {
     }
 
     @Test(arguments: [false, true])
-    func `a drain keeps the lease, and its undoing leaves an instance that drains by itself`(isDraining: Bool)
+    func `a drain keeps the lease, and reverting it spares an instance that drains itself`(isDraining: Bool)
         async throws
     {
         var instance = ServiceInstance(service: "cart", id: "cart-1", host: "127.0.0.1", port: 1, zone: "west")

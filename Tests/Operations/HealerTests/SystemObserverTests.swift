@@ -29,13 +29,13 @@ struct SystemObserverTests {
             telemetry: try TelemetryStore(folder: files.file("data"), logger: logger), deployment: nil,
             directory: directory,
             timeline: ChangeFollower(ChangeDesk(ConsoleSources(), author: "healer", logger: logger)))
-        let view = await observer.look().view
+        let view = await observer.observe().view
         let cause = Cause(
             kind: .instance, subject: "order-1-p2", service: "order", signals: [.errors], score: 1, reasons: [],
             traceID: nil)
         for action in [Playbook.Action.drain, .failOver] {
-            let remedy = try Remedy.plan(action, for: cause, [], view)
-            #expect((remedy == nil) == isPartitioned)
+            let remediation = try Remediation.plan(action, for: cause, [], view)
+            #expect((remediation == nil) == isPartitioned)
         }
     }
 }

@@ -15,24 +15,26 @@ struct DiagnosisTests {
         return Diagnosis(symptoms, in: view).causes.map(\.description)
     }
 
-    private var complaints: [Symptom] {
+    private var callerSymptoms: [Symptom] {
         [order1, order2].flatMap {
             [Symptom(.errors, at: $0, peer: "payment", since: 0), Symptom(.errors, at: $0, since: 0)]
         }
     }
 
-    @Test func `the cause is the deepest ill service, not those that suffer with it`() {
-        #expect(causes(complaints) == ["the service payment"])
+    @Test func `the cause is the deepest unhealthy service, not its affected callers`() {
+        #expect(causes(callerSymptoms) == ["the service payment"])
     }
 
     @Test func `spans single out an instance that has no symptom itself`() {
         let clue = SpanClue(at: payment1, text: "Payment.Charge failed", traceID: "ab")
         #expect(
-            causes(complaints) { $0.clues = [clue, clue, clue] } == ["the instance payment-1", "the service payment"])
-        #expect(causes(complaints) { $0.clues = [clue] }.first == "the service payment")
+            causes(callerSymptoms) { $0.clues = [clue, clue, clue] } == [
+                "the instance payment-1", "the service payment",
+            ])
+        #expect(causes(callerSymptoms) { $0.clues = [clue] }.first == "the service payment")
     }
 
-    @Test func `one caller's complaint that nobody shares is held against the caller`() {
+    @Test func `a symptom that only one caller sees is blamed on that caller`() {
         #expect(causes([Symptom(.latency, at: order1, peer: "payment", since: 0)]).first == "the instance order-1")
         let clue = SpanClue(at: payment1, text: "Payment.Charge took 900 ms", traceID: "ab")
         let narrow = causes([Symptom(.latency, at: order1, peer: "payment", since: 0)]) {
@@ -41,9 +43,9 @@ struct DiagnosisTests {
         #expect(narrow.first == "the instance payment-1")
     }
 
-    @Test func `a change leads if it concerns the service and came shortly before`() {
+    @Test func `a change ranks first if it concerns the service and came shortly before`() {
         func ranked(_ kind: Cause.Kind, _ subject: String, at time: Int64) -> [String] {
-            causes(complaints) { $0.changes = [Change(kind, of: subject, by: "ada", at: time)] }
+            causes(callerSymptoms) { $0.changes = [Change(kind, of: subject, by: "ada", at: time)] }
         }
         #expect(ranked(.setting, "resilience/payment-host", at: -3_000).first == "the setting resilience/payment-host")
         #expect(ranked(.deploy, "payment", at: -3_000).first == "the deploy payment")
@@ -58,7 +60,7 @@ struct DiagnosisTests {
     }
 
     @Test func `a setting does not explain what only one instance has`() {
-        let found = causes(complaints + [Symptom(.errors, at: payment1, since: 0)]) {
+        let found = causes(callerSymptoms + [Symptom(.errors, at: payment1, since: 0)]) {
             $0.changes = [Change(.setting, of: "payment/limit", by: "ada", at: 0)]
         }
         #expect(found.first == "the instance payment-1")
@@ -81,9 +83,9 @@ struct DiagnosisTests {
         #expect(unnamed.allSatisfy { $0 == "the service payment" })
     }
 
-    @Test func `services that call each other in a ring still get a cause`() {
+    @Test func `services that call each other in a cycle still get a cause`() {
         let ring =
-            complaints
+            callerSymptoms
             + [payment1, Place("payment", "payment-2")].map { Symptom(.errors, at: $0, peer: "order", since: 0) }
         #expect(causes(ring).count >= 2)
     }

@@ -5,7 +5,8 @@ import HealingModel
 import TestSupport
 import Testing
 
-/// Two healers on one ledger, which die at any point, go blind, and fail at what they do; then a calm in which all must settle.
+/// Runs two healers on one ledger. They crash, lose their view and fail to execute steps at random, and must then
+/// settle in a period without faults.
 struct HealerSimulationTests {
     private struct Simulation {
         var system: ModelSystem
@@ -56,7 +57,7 @@ struct HealerSimulationTests {
             var view = system.look()
             let symptoms = thresholds.judge(view)
             if chance(0.03) { view.blindness = "no registry" }
-            // Both read before either writes.
+            // Both healers read the ledger before either writes it.
             let read = stored
             for index in machines.indices.shuffled(using: &random) {
                 if chance(0.004) { machines[index] = newborn() }
@@ -98,7 +99,7 @@ struct HealerSimulationTests {
     }
 
     @Test(arguments: Search.seeds(2, of: 1...2_000))
-    func `budgets hold, good instances stay, and whatever did not help is undone`(seed: UInt64) throws {
+    func `budgets hold, healthy instances stay, and remediations that did not help are reverted`(seed: UInt64) throws {
         var simulation = Simulation(seed: seed)
         for _ in 0..<400 { try simulation.tick() }
         (simulation.isStormy, simulation.system.faults) = (false, [])
@@ -114,7 +115,7 @@ struct HealerSimulationTests {
             #expect(zip(times, times.dropFirst(2)).allSatisfy { $1 - $0 >= 150_000 }, "\(simulation.deeds)")
         }
         let incidents = simulation.finished + simulation.stored.incidents
-        // After `maximumUndoings` failures a remedy stays, and people are told.
+        // After `maximumUndoings` failed reverts, a remediation stays in effect and operators are notified.
         let abandoned = incidents.flatMap(\.events).filter { $0.text.hasPrefix("could not undo") }
         let instances = simulation.system.instances
         #expect(instances.count == 12 || abandoned.contains { $0.text.contains("“scale") })

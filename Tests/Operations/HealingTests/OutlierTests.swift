@@ -4,7 +4,7 @@ import HealingModel
 import TestSupport
 import Testing
 
-/// Which slowness is one instance's, with the real detectors.
+/// Tests when slowness is attributed to a single instance, with the real detectors.
 struct OutlierTests {
     private let payment1: Place = Place("payment", "payment-1")
 
@@ -14,7 +14,7 @@ struct OutlierTests {
         return clue
     }
 
-    /// The delay is on the wire, so only callers measure it, and their balancers send a tenth of the calls there.
+    /// Adds a network delay. Only callers measure it, and their balancers send a tenth of the calls to those instances.
     private func delay(_ places: [Place], since start: Int64, in view: inout SystemView) {
         for (index, calls) in view.calls.enumerated() where calls.peer == "payment" {
             view.calls[index].slow = (calls.count / 10).rounded(.up)
@@ -26,24 +26,24 @@ struct OutlierTests {
     }
 
     @Test func `a delay that hardly moves the mean is seen, and its instance is drained`() {
-        var ward = Ward.withDetectors()
-        let start: Int64 = ward.system.time
-        ward.run(seconds: 12) { delay([payment1], since: start, in: &$0) }
-        #expect(ward.steps == [.route(payment1, isOn: false)])
+        var bench = HealerBench.withDetectors()
+        let start: Int64 = bench.system.time
+        bench.run(seconds: 12) { delay([payment1], since: start, in: &$0) }
+        #expect(bench.steps == [.route(payment1, isOn: false)])
     }
 
     @Test func `a delay to the instances of one zone fails the zone over`() {
-        var ward = Ward.withDetectors()
-        ward.system.apply(.scale(service: "payment", from: 2, to: 4))
-        ward.run(seconds: 5)
-        let (start, west): (Int64, [Place]) = (ward.system.time, [payment1, Place("payment", "payment-3")])
-        ward.run(seconds: 12) { view in
+        var bench = HealerBench.withDetectors()
+        bench.system.apply(.scale(service: "payment", from: 2, to: 4))
+        bench.run(seconds: 5)
+        let (start, west): (Int64, [Place]) = (bench.system.time, [payment1, Place("payment", "payment-3")])
+        bench.run(seconds: 12) { view in
             delay(west, since: start, in: &view)
             for (index, instance) in view.instances.enumerated() {
                 view.instances[index].zone = west.contains(instance.place) ? "west" : "east"
             }
         }
-        #expect(ward.steps == west.map { .route($0, isOn: false) })
+        #expect(bench.steps == west.map { .route($0, isOn: false) })
     }
 
     @Test func `the spans of one stall do not single out an instance`() {
@@ -66,9 +66,9 @@ struct OutlierTests {
 
     @Test(arguments: Search.seeds(2, of: 1...200))
     func `no instance is acted on when a busy host slows all instances of a service unevenly`(seed: UInt64) {
-        var ward = Ward.withDetectors(seed: seed)
+        var bench = HealerBench.withDetectors(seed: seed)
         var random = SeededRandom(seed: seed)
-        ward.run(seconds: 30) { view in
+        bench.run(seconds: 30) { view in
             for (index, calls) in view.calls.enumerated() where calls.place.service == "user" {
                 // Only the first is slow in every sample, so only its detector fires.
                 let isSlow: Bool = calls.place.instance == "user-1" || view.time / 1_000 % 3 == 0
@@ -76,6 +76,6 @@ struct OutlierTests {
             }
             for (index, instance) in view.instances.enumerated() { view.instances[index].zone = "\(instance.place)" }
         }
-        #expect(ward.story.contains(.seen) && ward.steps.isEmpty)
+        #expect(bench.story.contains(.seen) && bench.steps.isEmpty)
     }
 }

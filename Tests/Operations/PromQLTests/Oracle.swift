@@ -4,7 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Random series, and what `promtool` says about queries on them.
+/// Random series, on which the results of queries are compared with those of `promtool`.
 struct Oracle {
     static let interval: Int64 = 20_000
     static let length = 90
@@ -39,7 +39,7 @@ struct Oracle {
         }
     }
 
-    /// With gaps, some longer than the lookback, and stale markers.
+    /// Adds a series with stale markers and gaps, some of which are longer than the lookback.
     private mutating func add(
         _ labels: Labels, _ random: inout SeededRandom, next: (Double, inout SeededRandom) -> Double
     ) {
@@ -58,9 +58,9 @@ struct Oracle {
     /// - Returns: how many had a result that was not empty.
     @discardableResult
     func compare(_ cases: [(query: String, time: Int64)], tolerance: Double) async throws -> Int {
-        let (answers, source) = (try await answers(cases), MemorySeries(series))
-        try #require(answers.count == cases.count)
-        for ((text, time), theirs) in zip(cases, answers) {
+        let (results, source) = (try await promtoolResults(cases), MemorySeries(series))
+        try #require(results.count == cases.count)
+        for ((text, time), theirs) in zip(cases, results) {
             let ours = Result { try QueryEngine().instant(Query(text), at: time, in: source) }
             let samples = (try? ours.get())?.samples?.sorted { $0.labels < $1.labels }
             let agrees =
@@ -77,11 +77,11 @@ struct Oracle {
                 Issue.record("\(text) at \(time)\nours: \(shown[0] ?? "\(ours)")\npromtool: \(shown[1] ?? "fails")")
             }
         }
-        return answers.count { $0?.isEmpty == false }
+        return results.count { $0?.isEmpty == false }
     }
 
-    /// Expects of each query what it cannot give, so that promtool prints what it gives. Nil where it fails.
-    private func answers(_ cases: [(query: String, time: Int64)]) async throws -> [[InstantSample]?] {
+    /// Returns promtool's result for each query, or nil if it fails. A wrong expectation makes promtool print it.
+    private func promtoolResults(_ cases: [(query: String, time: Int64)]) async throws -> [[InstantSample]?] {
         let input = series.map { series in
             let values = (0..<Int64(Self.length)).map { index in
                 series.samples.first { $0.time == index * Self.interval }.map { $0.isStale ? "stale" : "\($0.value)" }
@@ -101,8 +101,8 @@ struct Oracle {
         try JSONSerialization.data(withJSONObject: file, options: .withoutEscapingSlashes).write(
             to: folder.url.appending(path: "test.json"))
         let output = try await ForeignProgram(["promtool", "test", "rules", folder.file("test.json")]).outcome().output
-        return try output.components(separatedBy: "\n    expr: ").dropFirst().map { answer in
-            guard let got = answer.components(separatedBy: "\n        got: ").dropFirst().first else { return nil }
+        return try output.components(separatedBy: "\n    expr: ").dropFirst().map { section in
+            guard let got = section.components(separatedBy: "\n        got: ").dropFirst().first else { return nil }
             return try got.components(separatedBy: "{").dropFirst().map { sample in
                 let parts = sample.components(separatedBy: "} ")
                 let value = try #require(Double(parts[1].prefix { $0 != "," && $0 != "\n" }))

@@ -69,7 +69,7 @@ import Testing
         #expect(throws: QueryError.self) { try result("rate(x[step()])", .v3) }
     }
 
-    @Test func `labels with quoted names read back what they write`() throws {
+    @Test func `labels with quoted names round-trip through their text`() throws {
         for labels in [Labels(name: "a.b"), Labels(name: "a b", ["1": "x", "\"\n": "y"])] {
             #expect(try Labels(parsing: "\(labels)") == labels)
         }

@@ -30,7 +30,7 @@ import Testing
     ]
 
     @Test(arguments: mistakes)
-    func `a mistake is reported with its place and what was meant`(text: String, message: String) {
+    func `a mistake is reported with its position and a suggestion`(text: String, message: String) {
         #expect(#expect(throws: QueryError.self) { try Query(text) }?.description == message)
     }
 
@@ -76,20 +76,20 @@ import Testing
         #expect(code("x @ 9") == .limit)
     }
 
-    @Test func `a damaged query is refused or evaluated, and never traps`() {
+    @Test func `a damaged query is rejected or evaluated, and never traps`() {
         var maker = RandomQuery(random: SeededRandom(seed: 1))
-        var refused = 0
+        var rejected = 0
         for _ in 0..<1_000 {
             var text = Array(maker.vector(depth: 2))
             text[Int.random(in: text.indices, using: &maker.random)] =
                 "\\\"'`#@[](){}:.-e09é ".randomElement(using: &maker.random) ?? " "
             if Bool.random(using: &maker.random) { text.removeLast(Int.random(in: text.indices, using: &maker.random)) }
-            if (try? QueryEngine().instant(Query(String(text)), at: 0, in: source)) == nil { refused += 1 }
+            if (try? QueryEngine().instant(Query(String(text)), at: 0, in: source)) == nil { rejected += 1 }
         }
-        #expect((500..<1_000).contains(refused))
+        #expect((500..<1_000).contains(rejected))
     }
 
-    @Test func `labels read back what they write`() throws {
+    @Test func `labels round-trip through their text`() throws {
         let labels = Labels(name: "a:b", ["z": "\"\\\n\u{1B}\u{9B}é", "a": "1", "empty": ""])
         #expect("\(labels)" == #"a:b{a="1", z="\"\\\n\x1b\u009bé"}"#)
         #expect(try Labels(parsing: "\(labels)") == labels)

@@ -103,7 +103,7 @@ struct ForeignCallTests {
         #expect(rates == [0.008, 2])
     }
 
-    @Test func `the metrics of a service take the place of its spans`() async throws {
+    @Test func `the metrics of a service take precedence over its spans`() async throws {
         let served: SpanRecord = span(1, "web", .server, ["http.method": "GET", "http.route": "/a"])
         try await bench.store.ingest(TelemetryBatch(spans: [served]))
         try await bench.push()

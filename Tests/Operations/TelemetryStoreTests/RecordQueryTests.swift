@@ -129,7 +129,7 @@ struct RecordQueryTests {
         #expect(try await bench.messages(LogQuery(limit: -1)) == [])
     }
 
-    @Test func `a cursor misses and repeats no line, over restarts and an emptied folder`() async throws {
+    @Test func `a cursor misses and repeats no line, across restarts and an emptied directory`() async throws {
         var cursor = try await bench.store.logs(LogQuery()).cursor
         func follow() async throws -> [String] {
             let page = try await bench.store.logs(LogQuery(limit: 2), after: LogCursor(cursor.description))
@@ -147,7 +147,7 @@ struct RecordQueryTests {
         #expect(try await follow() == ["6"])
     }
 
-    @Test func `huge texts are cut, and absurd times are dropped and counted`() async throws {
+    @Test func `huge texts are truncated, and absurd times are dropped and counted`() async throws {
         let huge = String(repeating: "é", count: 500_000)
         var span = bench.span(1, service: huge)
         (span.name, span.durationNanoseconds) = (huge, .max)

@@ -46,7 +46,7 @@ struct SeriesTests {
         #expect(bench.store.exemplars(matching: matchers, last: .seconds(60)) == record.exemplars)
     }
 
-    @Test func `a label with too many values is cut off and counted, and other metrics go on`() async throws {
+    @Test func `excess values of a label are dropped and counted, and other metrics are kept`() async throws {
         let bench = try StoreBench { $0.maximumSeriesOfMetric = 100 }
         let values = Search.count(10_000, of: 1_000_000)
         for start in stride(from: 0, to: values, by: 10_000) {
@@ -58,7 +58,7 @@ struct SeriesTests {
         #expect(bench.dropped == ["samples too_many_series": values - 100])
     }
 
-    @Test func `one job cannot take all series, and ended ones give way`() async throws {
+    @Test func `one job cannot take all series, and ended series are evicted`() async throws {
         let bench = try StoreBench { $0.maximumSeries = 100 }
         for round in 0..<5 {
             let names = (0..<200).map { bench.metric("m\(round)_\($0)", [:], .gauge(1)) }
@@ -70,7 +70,7 @@ struct SeriesTests {
         }
     }
 
-    @Test func `beyond the bound on memory the oldest samples go`() async throws {
+    @Test func `the oldest samples are dropped beyond the memory limit`() async throws {
         let bench = try StoreBench { $0.maximumSampleMemoryBytes = 4000 }
         for step in 0..<600 { try await bench.push(bench.metric("value", [:], .gauge(Double(step) + 0.5))) }
         let samples = try bench.series("value")[0].samples
@@ -89,7 +89,7 @@ struct SeriesTests {
         #expect(bench.dropped == ["samples malformed": 3, "samples out_of_order": 1])
     }
 
-    @Test func `a process that falls silent is down until it is replaced, and a restart of the store downs none`()
+    @Test func `a silent process is down until it is replaced, and a store restart marks none as down`()
         async throws
     {
         let bench = try StoreBench()

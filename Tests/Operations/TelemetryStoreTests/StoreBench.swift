@@ -7,7 +7,7 @@ import Foundation
 import Logging
 import TestSupport
 
-/// A store in a folder of its own, on a clock that the test moves.
+/// A store in a temporary directory, on a clock that the test moves.
 final class StoreBench {
     static let start: Int64 = 1_800_000_000_000_000_000
     static let second: Int64 = 1_000_000_000
@@ -74,7 +74,7 @@ final class StoreBench {
         try await store.ingest(TelemetryBatch(logs: messages.map { line($0) }))
     }
 
-    /// Then five seconds pass, and the store does its upkeep.
+    /// Ingests the metrics, advances the clock by five seconds, and runs the store's maintenance.
     func push(_ metrics: MetricRecord...) async throws {
         try await store.ingest(TelemetryBatch(metrics: metrics))
         advance(seconds: 5)

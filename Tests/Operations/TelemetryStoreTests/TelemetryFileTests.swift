@@ -18,7 +18,7 @@ struct TelemetryFileTests {
         #expect(try await bench.store.trace(.number(1)) != nil)
     }
 
-    @Test func `what is older than the retention goes, from files and memory`() async throws {
+    @Test func `data older than the retention is removed from files and memory`() async throws {
         let bench = try StoreBench { $0.retention = .seconds(600) }
         try await bench.write("old")
         try await bench.push(bench.metric("old", [:], .gauge(1)))
@@ -81,7 +81,7 @@ struct TelemetryFileTests {
         #expect(bench.store.statistics.damagedBytes == 0)
     }
 
-    @Test func `while the disk hangs, batches are refused as behind`() async throws {
+    @Test func `while the disk hangs, batches are rejected with the code behind`() async throws {
         let (gate, isWaiting) = (DispatchSemaphore(value: 0), Locked(true))
         var disk = Disk.posix
         disk.write = { file, bytes, offset in
@@ -98,8 +98,8 @@ struct TelemetryFileTests {
         isWaiting.withLock { $0 = false }
         async let first: Void = store.ingest(batch)
         try await eventually { isWaiting.withLock { $0 } }
-        let refusal = await #expect(throws: TelemetryStoreError.self) { try await store.ingest(batch) }
-        #expect(refusal?.code == .behind && store.routes().isEmpty)
+        let rejection = await #expect(throws: TelemetryStoreError.self) { try await store.ingest(batch) }
+        #expect(rejection?.code == .behind && store.routes().isEmpty)
         await store.ingestOrDrop(batch)
         #expect(store.statistics.dropped.map { "\($0.count) \($0.signal) \($0.reason)" } == ["1 logs behind"])
         gate.signal()
@@ -107,7 +107,7 @@ struct TelemetryFileTests {
         #expect(try await bench.messages() == ["first"])
     }
 
-    @Test func `a folder in use and a later format are refused by name`() async throws {
+    @Test func `a directory in use and a later format are rejected with the reason`() async throws {
         let bench = try StoreBench()
         try await bench.write("one")
         let inUse = #expect(throws: TelemetryStoreError.self) {

@@ -1,7 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 
-/// What is sent is written before and after: the channel must order the two.
+/// Each sent value is modified before the send and after the receive, so the channel must order the two writes.
 func stressChannel(_ random: SeededRandom) async throws {
     var random = random
     let channel = Channel<Unguarded<Int>>(capacity: Int.random(in: 0...3, using: &random))
@@ -75,7 +75,7 @@ func stressSelect(_ random: SeededRandom) async throws {
         }
         return number * 2 + 1
     }
-    // What is buffered is taken before the end is heard.
+    // Wait until the buffered elements have been received, before signalling the end.
     while channels.contains(where: { $0.count > 0 }) { await Task.yield() }
     quit.close()
     var all: [Int] = []
@@ -96,7 +96,7 @@ func stressTicker(_ random: SeededRandom) async throws {
     _ = try await end.receive()
     ticker.reset(every: .milliseconds(2))
     ticker.stop()
-    // Whoever runs this may have been held up meanwhile.
+    // Use the measured time, because this task may have been delayed.
     let most = (ContinuousClock.now - begun) / .milliseconds(1)
     try check(Double(try await reader.value + ticker.missed) <= most, "more ticks than time")
 }
@@ -115,7 +115,7 @@ func stressBroadcast(_ random: SeededRandom) async throws {
                     if element % 4 == 0 { await Task.yield() }
                 }
             } catch is SubscriberTooSlow {
-                // It was told.
+                // This is the expected end of a subscriber with the policy `disconnect`.
             }
             return got
         }

@@ -8,7 +8,7 @@ func stressWaitGroup(_ random: SeededRandom) async throws {
     let waiters = (0..<4).map { _ in
         start {
             try await group.wait()
-            afterLooking(at: group.count)
+            synchronize(with: group.count)
             return results.reduce(0) { $0 + $1.value }
         }
     }
@@ -22,7 +22,7 @@ func stressWaitGroup(_ random: SeededRandom) async throws {
     for waiter in waiters {
         if case .success(let sum) = await waiter.result { try check(sum == 190, "a waiter saw \(sum)") }
     }
-    // Not while others may still write.
+    // Do not return while other tasks may still write.
     try await group.wait()
 }
 
@@ -33,8 +33,8 @@ func stressSemaphore(_ random: SeededRandom) async throws {
     let weights = (0..<60).map { _ in Int.random(in: 1...3, using: &random) }
     let done = await runAndCancel(weights, &random) { weight in
         try await semaphore.withPermits(weight) {
-            afterLooking(at: semaphore.available)
-            // All permits: alone.
+            synchronize(with: semaphore.available)
+            // A task that holds all permits has exclusive access.
             if weight == 3 { count.value += 1 }
             await Task.yield()
         }
@@ -42,7 +42,7 @@ func stressSemaphore(_ random: SeededRandom) async throws {
     }
     let expected = done.count { (try? $0.get()) == 3 }
     try await semaphore.acquire(3)
-    afterLooking(at: semaphore.available)
+    synchronize(with: semaphore.available)
     try check(count.value == expected, "counted \(count.value) of \(expected)")
     semaphore.release(3)
 }
@@ -55,14 +55,14 @@ func stressReadWriteLock(_ random: SeededRandom) async throws {
     let done = await runAndCancel(writes, &random) { writes in
         if writes {
             try await lock.withWriteLock {
-                afterLooking(at: lock.waiting)
+                synchronize(with: lock.waiting)
                 count.value += 1
                 await Task.yield()
             }
             return 1
         }
         try await lock.withReadLock {
-            afterLooking(at: lock.waiting)
+            synchronize(with: lock.waiting)
             let before = count.value
             await Task.yield()
             if count.value != before { throw Broken(description: "written while it was read") }
@@ -88,7 +88,7 @@ func stressOnce(_ random: SeededRandom) async throws {
     }
     _ = await runAndCancel(Array(0..<12), &random) { _ in
         let box = try await once.value
-        afterLooking(at: once.waiting)
+        synchronize(with: once.waiting)
         if box.value != 7 { throw Broken(description: "half made") }
     }
     try check(try await once.value.value == 7, "half made")
@@ -106,7 +106,7 @@ func stressSingleFlight(_ random: SeededRandom) async throws {
             box.value = key
             return box
         }
-        afterLooking(at: flights.waiting)
+        synchronize(with: flights.waiting)
         return box.value == key
     }
     try check(done.allSatisfy { (try? $0.get()) != false }, "another key's value")
@@ -134,7 +134,7 @@ func stressSignal(_ random: SeededRandom) async throws {
     let waiters = (0..<8).map { _ in
         start {
             let box = try await signal.value
-            // Settled by now: it answers from under its lock.
+            // The signal is settled by now, and reading its value takes its lock.
             _ = try await signal.value
             return box.value
         }

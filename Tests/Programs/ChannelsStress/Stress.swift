@@ -1,17 +1,17 @@
 import ApusChannels
 import ApusPrimitives
 
-/// Channels and what stands beside them under many tasks at once and random cancellation, for the thread sanitizer.
+/// Stresses channels and the other primitives with many tasks and random cancellation, for the thread sanitizer.
 ///
-///     channels-stress SECONDS [SEED]     all scenarios side by side, with one seed after the other
-///     channels-stress plant-a-race       a race that the sanitizer must find: proof that it looks
+///     channels-stress SECONDS [SEED]     runs all scenarios concurrently, for one seed after another
+///     channels-stress plant-a-race       runs a data race, to prove that the sanitizer finds it
 ///
-/// What is handed from task to task is deliberately unguarded, so a primitive that does not order what it promises to
-/// order is a race that the sanitizer sees. Ends with 1 when an invariant is broken.
+/// The values that pass between tasks are deliberately unguarded. If a primitive does not provide the ordering that
+/// it promises, the sanitizer reports a data race. The program exits with status 1 if an invariant is broken.
 ///
-/// A continuation that is resumed before its task has suspended is ordered by the runtime, but the sanitizer does not see
-/// it (Swift 6.3 on Linux, with nothing but a continuation too). So who was woken looks at the primitive once, which takes
-/// its lock, before it touches what it was handed (`afterLooking`).
+/// The runtime orders a continuation that is resumed before its task has suspended, but the sanitizer does not see
+/// that ordering (Swift 6.3 on Linux, even with a bare continuation). A task that was woken therefore reads the
+/// primitive's state, which takes its lock, before it touches the value that it received (`synchronize(with:)`).
 @main
 struct Stress {
     static let scenarios: [(name: String, run: @Sendable (SeededRandom) async throws -> Void)] = [
@@ -21,7 +21,7 @@ struct Stress {
         ("gather", stressGather), ("signal", stressSignal),
     ]
 
-    /// Where the tasks of this round run; nil for the default executor.
+    /// The executor for the tasks of this round; nil for the default executor.
     @TaskLocal static var executor: ChannelExecutor?
 
     static func main() async throws {
@@ -38,7 +38,7 @@ struct Stress {
         print("\(rounds) rounds of \(scenarios.count) scenarios, side by side")
     }
 
-    /// On the default executor, on the shared one of Channels, or on one that ends with the round.
+    /// Runs a round on the default executor, on the shared `ChannelExecutor`, or on one that ends with the round.
     private static func round(seed: UInt64) async throws {
         if seed.isMultiple(of: 3) { return try await sideBySide(seed: seed) }
         let isShared = seed % 3 == 1
@@ -86,7 +86,7 @@ func check(_ holds: Bool, _ what: @autoclosure () -> String) throws(Broken) {
 }
 
 /// State that only the primitive under test guards.
-// Safe: it is not; the sanitizer watches that it is touched in order.
+// Safe: deliberately unsynchronized, so that the sanitizer checks that the primitive orders the accesses.
 final class Unguarded<Value>: @unchecked Sendable {
     var value: Value
 
@@ -95,8 +95,8 @@ final class Unguarded<Value>: @unchecked Sendable {
     }
 }
 
-/// Takes the lock of a primitive, by asking it for its state.
-func afterLooking(at state: Int) {}
+/// Does nothing itself. Evaluating the argument reads a primitive's state, which takes its lock.
+func synchronize(with state: Int) {}
 
 extension SeededRandom {
     mutating func isOne(in count: UInt64) -> Bool {
@@ -112,7 +112,7 @@ func start<Value: Sendable>(
     Task(executorPreference: Stress.executor, operation: body)
 }
 
-/// Starts a task for each element and cancels some of them at some time; returns what each one came to.
+/// Starts a task for each element, cancels some of them at random times, and returns the result of each.
 func runAndCancel<Input: Sendable, Output: Sendable>(
     _ inputs: [Input], cancelling share: UInt64 = 3, _ random: inout SeededRandom,
     _ body: @escaping @Sendable (Input) async throws -> Output

@@ -25,7 +25,7 @@ struct LockHolder {
         let words = Array(CommandLine.arguments.dropFirst())
         try await EtcdStore.with([words[1]], logger: logger) { store in
             let pauses = words[0] == "old"
-            // The short lease is there to be lost: one that is lost too early only means another attempt.
+            // The old holder is meant to lose its short lease. If it loses the lease too early, it tries again.
             let locks = LockClient(store: store, holder: words[0], leaseTTLSeconds: pauses ? 2 : 3_600, logger: logger)
             do {
                 try await locks.mutex("report").withLock { held in
@@ -33,7 +33,7 @@ struct LockHolder {
                     if pauses { raise(SIGSTOP) }
                     say("held: \(held.isHeld)")
                     let holder = LockHolder(name: words[0], token: held.token)
-                    // In a task of its own, like a write that is under way and cannot be cancelled.
+                    // An unstructured task stands for a write that is in flight and cannot be cancelled.
                     try await Task { try await holder.writeEverywhere(store, words) }.value
                 }
                 say("released")
@@ -55,7 +55,7 @@ struct LockHolder {
         let sqlite = try SQLiteDatabase(path: words[3])
         defer { sqlite.close() }
         try await write(to: sqlite, called: "SQLite")
-        let postgres = try await patiently { try await PostgresDatabase(PostgresAddress(words[4])) }
+        let postgres = try await retrying { try await PostgresDatabase(PostgresAddress(words[4])) }
         defer { postgres.close() }
         try await write(to: postgres, called: "PostgreSQL")
     }
@@ -95,15 +95,15 @@ struct LockHolder {
 
     private func report(_ store: String, write: () async throws -> Void, read: () async throws -> String?) async throws
     {
-        let outcome = try await patiently {
+        let outcome = try await retrying {
             do { try await write() } catch let error where Self.isFenced(error) { return "fenced" }
             return "written"
         }
-        Self.say("\(store): \(outcome), has \(try await patiently(read) ?? "nothing")")
+        Self.say("\(store): \(outcome), has \(try await retrying(read) ?? "nothing")")
     }
 
-    /// A connection may have timed out during the pause.
-    private func patiently<Value>(_ body: () async throws -> Value) async throws -> Value {
+    /// Retries `body`, because a connection may have timed out while the process was stopped.
+    private func retrying<Value>(_ body: () async throws -> Value) async throws -> Value {
         for _ in 1..<Self.attempts {
             do { return try await body() } catch { continue }
         }

@@ -10,15 +10,16 @@ import Foundation
 @main
 struct MessageWorker {
     static func main() async throws {
-        let (role, address, place) = (CommandLine.arguments[1], CommandLine.arguments[2], CommandLine.arguments[3])
+        let (role, address, location) = (CommandLine.arguments[1], CommandLine.arguments[2], CommandLine.arguments[3])
         if role == "broker", let port = Int(address) {
             var limits = EmbeddedBrokerLimits()
             limits.segmentBytes = 100_000
-            return try await BrokerServer(EmbeddedBroker(directory: place, limits: limits), port: port).run()
+            return try await BrokerServer(EmbeddedBroker(directory: location, limits: limits), port: port).run()
         }
         let broker: any MessageBroker = try Int(address).map { RemoteBroker(port: $0) } ?? RabbitMQBroker(url: address)
         let database: any SQLDatabase =
-            try await place.hasPrefix("/") ? SQLiteDatabase(path: place) : PostgresDatabase(PostgresAddress(place))
+            try await location.hasPrefix("/")
+            ? SQLiteDatabase(path: location) : PostgresDatabase(PostgresAddress(location))
         if role == "consumer" { return try await consume(from: broker, into: database) }
         async let _ = OutboxRelay(from: database, to: broker, interval: .milliseconds(10)).run()
         for try await _ in Ticker(every: .milliseconds(10)) { _ = try? await database.transaction(produce) }

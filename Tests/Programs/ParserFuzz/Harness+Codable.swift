@@ -73,8 +73,8 @@
             return try Order.samples.map { try stream(of: $0) } + [stream(of: anything)]
         } run: { input in
             var values: [GobValue] = []
-            try readSplit(input) { (pieces: [ByteBuffer], messages: inout [ByteBuffer]) in
-                values = try gobValues(in: pieces)
+            try readSplit(input) { (chunks: [ByteBuffer], messages: inout [ByteBuffer]) in
+                values = try gobValues(in: chunks)
                 messages = values.map(\.bytes)
             }
             for value in values {
@@ -91,10 +91,10 @@
             return try written { output.append(ByteBuffer(bytes: try GobWriter.encode(value)), to: &$0) }
         }
 
-        private static func gobValues(in pieces: [ByteBuffer]) throws -> [GobValue] {
+        private static func gobValues(in chunks: [ByteBuffer]) throws -> [GobValue] {
             var (input, values) = (GobInput(maxBytes: 1 << 20), [GobValue]())
-            for piece in pieces {
-                input.append(piece)
+            for chunk in chunks {
+                input.append(chunk)
                 while let value = try input.next() { values.append(value) }
             }
             return values

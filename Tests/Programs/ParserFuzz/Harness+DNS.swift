@@ -63,7 +63,7 @@
             var response: ByteBuffer = encoder.message
             precondition(response.readableBytes <= max(512, query.datagramBytes ?? 0))
             guard query.fault == nil else { throw Rejected() }
-            // Without its flags, the reader of queries takes it.
+            // With its flags cleared, the response can be parsed as a query.
             response.setInteger(UInt16(0), at: 2)
             precondition(DNSQuery(response).map { $0.fault == nil && $0.name == query.name } == true)
         }

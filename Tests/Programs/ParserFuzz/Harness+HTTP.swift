@@ -16,11 +16,11 @@
             try readSplit(input, input.starts(with: "HTTP/".utf8) ? readResponses : readRequests)
         }
 
-        private static func readRequests(_ pieces: [ByteBuffer], into messages: inout [ByteBuffer]) throws {
+        private static func readRequests(_ chunks: [ByteBuffer], into messages: inout [ByteBuffer]) throws {
             var reader = RequestReader(maxTargetBytes: 200, maxHeaderBytes: 1000, maxBodyBytes: 1000)
             var message = ByteBuffer()
-            for piece in pieces {
-                reader.append(piece)
+            for chunk in chunks {
+                reader.append(chunk)
                 while let part = try reader.next() {
                     switch part {
                     case .head:
@@ -36,11 +36,11 @@
             }
         }
 
-        private static func readResponses(_ pieces: [ByteBuffer], into messages: inout [ByteBuffer]) throws {
+        private static func readResponses(_ chunks: [ByteBuffer], into messages: inout [ByteBuffer]) throws {
             var (input, scanner, head) = (ByteBuffer(), HeadScanner(), ResponseHead())
             var body: BodyDecoder?
-            for piece in pieces {
-                input.writeImmutableBuffer(piece)
+            for chunk in chunks {
+                input.writeImmutableBuffer(chunk)
                 reading: while true {
                     switch try body?.next(&input) {
                     case .more: break reading

@@ -16,10 +16,10 @@
                 "|1\r\n+a\r\n,1.5e3\r\n%1\r\n=6\r\ntxt:ab\r\n~1\r\n!3\r\nERR\r\n",
             ])
         } run: { input in
-            try readSplit(input) { (pieces: [ByteBuffer], replies: inout [Int]) in
+            try readSplit(input) { (chunks: [ByteBuffer], replies: inout [Int]) in
                 var (decoder, bytes, position) = (RESPDecoder(maxBytes: 1000), [UInt8](), 0)
-                for piece in pieces {
-                    bytes += piece.readableBytesView
+                for chunk in chunks {
+                    bytes += chunk.readableBytesView
                     while let reply = try bytes.withUnsafeBytes({ try decoder.next(in: $0, at: &position) }) {
                         _ = try? reply.value.fields()
                         replies.append(reply.value.hashValue)
@@ -35,12 +35,12 @@
             var content = AMQPContent()
             (content.id, content.body) = ("id", [1, 2, 3])
             content.headers = ["content-type": "a/b", "apus-time-ms": .integer(1), "t": .table(["f": .flag(true)])]
-            let refusal: [AMQPArgument] = [.short(404), .name("gone"), .name("topic")]
+            let notFound: [AMQPArgument] = [.short(404), .name("gone"), .name("topic")]
             let methods: [(AMQPMethod, [AMQPArgument], UInt16)] = [
                 (.start, [.short(9), .table(content.headers), .longText("AMQPLAIN PLAIN")], 0),
-                (.tune, [.short(10), .long(4096), .short(1)], 0), (.blocked, [.name("disk")], 0), (.close, refusal, 0),
-                (.deliver, [.name("c"), .tag(1), .bits(0), .name("topic")], 1), (.returned, refusal, 1),
-                (.ack, [.tag(1), .bits(1)], 1), (.closeChannel, refusal, 1),
+                (.tune, [.short(10), .long(4096), .short(1)], 0), (.blocked, [.name("disk")], 0), (.close, notFound, 0),
+                (.deliver, [.name("c"), .tag(1), .bits(0), .name("topic")], 1), (.returned, notFound, 1),
+                (.ack, [.tag(1), .bits(1)], 1), (.closeChannel, notFound, 1),
             ]
             return methods.map { method, arguments, channel in
                 written { buffer in

@@ -3,7 +3,7 @@
 
     /// Feeds any bytes to one parser, and traps if a property of the result does not hold.
     struct Harness: Sendable {
-        /// An input that a harness turns down, where the parser has no error of its own.
+        /// The error for an input that a harness rejects, where the parser has no error of its own.
         struct Rejected: Error {}
 
         private struct BadSeed: Error {
@@ -46,13 +46,13 @@
         do { return try step() } catch { preconditionFailure("\(error)", file: file, line: line) }
     }
 
-    /// Reads a stream at once and in pieces of 1 to 16 bytes. Both must yield the same messages, and fail or not alike.
+    /// Reads a stream whole, and in chunks of 1 to 16 bytes. Both ways must give the same messages and outcome.
     func readSplit<Message: Equatable>(_ input: [UInt8], _ read: ([ByteBuffer], inout [Message]) throws -> Void) throws
     {
         let size: Int = 1 + input.count % 16
-        let pieces = stride(from: 0, to: input.count, by: size).map { ByteBuffer(bytes: input[$0...].prefix(size)) }
+        let chunks = stride(from: 0, to: input.count, by: size).map { ByteBuffer(bytes: input[$0...].prefix(size)) }
         var (whole, split) = ([Message](), [Message]())
-        let isAccepted: Bool = (try? read(pieces, &split)) != nil
+        let isAccepted: Bool = (try? read(chunks, &split)) != nil
         let result = Result { try read([ByteBuffer(bytes: input)], &whole) }
         precondition(whole == split && isAccepted == ((try? result.get()) != nil), "splitting changes the result")
         try result.get()

@@ -3,7 +3,7 @@ import Testing
 
 @Suite(.tags(.system)) struct LintTests {
     private static let untyped = "def twice(number):\n    return 2 * number\n"
-    /// Only one linter objects to each.
+    /// Faulty scripts, each of which exactly one linter rejects.
     private static let faulty = [
         "Tests/unused.py": "import os\n",
         "scripts/untyped": "#!/usr/bin/env python3\n" + untyped,

@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// A small repository in which everything is as it should be, until a test plants something in it.
+/// A small repository that passes all rules until a test plants a breach in it.
 struct PlantedTree {
     struct Report {
         let status: Int32

@@ -1,4 +1,4 @@
-/// What is planted, one breach each.
+/// The planted files, each with one breach.
 extension TidyTests {
     private static let core = "Sources/Coordination/KV/New.swift"
     static let platform = "Sources/Services/RPC/New.swift"
@@ -86,7 +86,7 @@ extension TidyTests {
         Plant("lock", platform, "let lock = NIOLock()\n"),
         Plant("lock", platform, "let lock = NSLock()\n"),
         Plant("empty-catch", platform, "do { try write() } catch {}\n"),
-        Plant("locked-closure", platform, "let told = Locked<(@Sendable (Int) -> Void)?>(nil)\n"),
+        Plant("locked-closure", platform, "let handler = Locked<(@Sendable (Int) -> Void)?>(nil)\n"),
         Plant("lock", platform, "let box = NIOLockedValueBox(1)\n"),
         Plant("lock", line: 2, platform, "import Synchronization\nlet lock = Mutex<Int>(1)\n"),
         Plant("lock", platform, "queue.sync { f() }\n"),
@@ -122,7 +122,7 @@ extension TidyTests {
         Plant("words", "Makefile", "# See /work/dev\n"),
     ]
 
-    /// What a careless search would find, and tidy does not.
+    /// Code that resembles a breach, and that tidy must accept.
     static let permitted = [
         Plant("replaced", platform, "// Process()\nlet a = \"flock(\".lastIndex(of: \"/\")\nlet b = ChildProcess()\n"),
         Plant("replaced", "Sources/Base/Primitives/HostPort.swift", "a.lastIndex(of: \":\")\n"),

@@ -1,7 +1,7 @@
 import Testing
 
 @Suite struct TidyTests {
-    /// Something that must not be, and what tidy says to it: its line and its rule.
+    /// A file with a breach, and the line and rule that tidy must report for it.
     struct Plant {
         let rule: String
         let line: Int
@@ -16,7 +16,7 @@ import Testing
         }
     }
 
-    /// A clean tree and all of `plants`, and what tidy should say to them. Files called `New` or `A` get a number each.
+    /// Returns a clean tree with all `plants`, and the expected breaches. Files called `New` or `A` are numbered.
     private func tree(with plants: [Plant]) throws -> (tree: PlantedTree, breaches: [String]) {
         let tree = try PlantedTree()
         var breaches: [String] = []
@@ -55,7 +55,7 @@ import Testing
         #expect(report.output == "Sources/Coordination/KV/Bad.swift:1: core-import: a core may not import Foundation\n")
     }
 
-    @Test func whatOnlyLooksLikeABreachPasses() throws {
+    @Test func codeThatOnlyResemblesABreachPasses() throws {
         let report = try tree(with: Self.permitted + Self.portable).tree.tidy()
         #expect(report.output == "")
         #expect(report.status == 0)
@@ -115,7 +115,7 @@ import Testing
         #expect(rules.map(String.init) == Set(Self.breaches.map(\.rule) + ["dependency"]).sorted())
     }
 
-    @Test func aFolderWithoutAPackageIsRefused() throws {
+    @Test func aDirectoryWithoutAPackageIsRejected() throws {
         #expect(try PlantedTree.tidy("/nowhere").status == 2)
     }
 }

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Each bad request gets its status and a problem that says what is wrong.
-@Suite struct RefusalTests {
+@Suite struct RejectionTests {
     struct Line: Codable {
         let product: String
         let quantity: Int

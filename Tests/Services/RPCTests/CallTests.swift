@@ -67,8 +67,8 @@ import Testing
             case "/problem":
                 .problem(409, #","type":"urn:apus:problem:out-of-stock","left":3"#, headers: [("Retry-After", "7")])
             case "/lies": .problem(404, #","status":200"#)
-            case "/bare": .answer(404, body: "no such page")
-            default: .answer(302, headers: [("location", "/elsewhere")])
+            case "/bare": .response(404, body: "no such page")
+            default: .response(302, headers: [("location", "/elsewhere")])
             }
         }
         try await ClientBench.run([server]) { bench in

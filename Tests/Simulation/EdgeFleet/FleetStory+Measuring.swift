@@ -7,8 +7,8 @@ import TestSupport
 
 extension FleetStory {
     /// The time after which a wait counts as failed.
-    private var patience: Duration { .seconds(120) + options.interval * 30 }
-    private var pause: Duration { min(options.interval / 10, .milliseconds(500)) }
+    private var timeout: Duration { .seconds(120) + options.interval * 30 }
+    private var pollInterval: Duration { min(options.interval / 10, .milliseconds(500)) }
 
     var traffic: BadLink.Counts {
         nodes.map(\.link.counts).reduce(into: BadLink.Counts()) { sum, counts in
@@ -35,10 +35,10 @@ extension FleetStory {
     func times(_ what: String, among: [SimulatedNode], _ holds: (SimulatedNode) -> Bool) async throws -> [Duration] {
         var (left, times, start) = (among, [Duration](), ContinuousClock.now)
         while !left.isEmpty {
-            guard .now - start < patience else {
+            guard .now - start < timeout else {
                 throw Broken("\(what): \(left.count) nodes are left, such as \(left[0].name): \(left[0].node.status)")
             }
-            try await TimeSource.continuous.sleep(for: pause)
+            try await TimeSource.continuous.sleep(for: pollInterval)
             left.removeAll(where: holds)
             times += Array(repeating: .now - start, count: among.count - left.count - times.count)
         }
@@ -52,8 +52,8 @@ extension FleetStory {
             // A busy center may reject an operator's request like any other.
             let status = try? await fleet.status()
             if let status, holds(status) { return status }
-            guard .now - start < patience else { throw Broken("waited in vain for \(what): \(status?.finding ?? "")") }
-            try await TimeSource.continuous.sleep(for: pause * 2)
+            guard .now - start < timeout else { throw Broken("waited in vain for \(what): \(status?.finding ?? "")") }
+            try await TimeSource.continuous.sleep(for: pollInterval * 2)
         }
     }
 

@@ -4,7 +4,7 @@ import ApusHealing
 public struct QuietRun {
     public private(set) var incidents = 0
     /// The number of incidents that got a cause, and so notified an operator.
-    public private(set) var told = 0
+    public private(set) var notified = 0
     public private(set) var actions = 0
 
     public init(seconds: Int, seed: UInt64) {
@@ -21,7 +21,7 @@ public struct QuietRun {
             all += machine.ledger.takeFinished()
         }
         all += machine.ledger.incidents
-        (incidents, told) = (all.count, all.count { !$0.causes.isEmpty })
+        (incidents, notified) = (all.count, all.count { !$0.causes.isEmpty })
         actions = all.flatMap(\.events).count { $0.kind == .acted }
     }
 }

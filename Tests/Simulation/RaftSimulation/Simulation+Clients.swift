@@ -30,16 +30,16 @@ extension Simulation {
         guard clients[index].attempt == attempt, let place = clients[index].operation, node.isUp else { return }
         let operation = history[place]
         do {
-            try hand(operation, of: index, to: node)
+            try submitOperation(operation, of: index, to: node)
         } catch {
             note(node, "rejects client \(index): \(error)")
             let leader = error.leader.map { Int($0.rawValue) - 1 }
-            schedule(.refused(client: index, attempt: attempt, leader: leader), after: 20 + clientRandom.below(500))
+            schedule(.rejected(client: index, attempt: attempt, leader: leader), after: 20 + clientRandom.below(500))
         }
         try settle(node)
     }
 
-    private func hand(_ operation: Operation, of index: Int, to node: SimulatedNode) throws(Refusal) {
+    private func submitOperation(_ operation: Operation, of index: Int, to node: SimulatedNode) throws(Refusal) {
         let sequence = clients[index].sequence
         guard operation.input != .read else {
             nextRead += 1
@@ -47,7 +47,7 @@ extension Simulation {
             note(node, "is asked by client \(index) to read \(nextRead)\(isLease ? " by lease" : "")")
             if isLease { statistics.leaseReads += 1 } else { statistics.quorumReads += 1 }
             node.reads[nextRead] = .init(
-                client: index, sequence: sequence, key: operation.key, floor: judge.lastCommitted)
+                client: index, sequence: sequence, key: operation.key, floor: checker.lastCommitted)
             do {
                 try node.raft?.read(ReadID(nextRead), mode: isLease ? .lease : .quorum)
             } catch {
@@ -56,8 +56,8 @@ extension Simulation {
             }
             return
         }
-        if let output = node.store.answer(to: index, sequence) {
-            answer(index, sequence, output, by: node)
+        if let output = node.store.lastOutput(to: index, sequence) {
+            respond(index, sequence, output, by: node)
             return
         }
         let command = Command(
@@ -67,17 +67,17 @@ extension Simulation {
         node.awaited[index] = sequence
     }
 
-    func answerWrite(_ command: Command, _ node: SimulatedNode) {
+    func respondToWrite(_ command: Command, _ node: SimulatedNode) {
         let client = Int(command.client)
-        guard node.awaited[client] == command.sequence, let output = node.store.answer(to: client, command.sequence)
+        guard node.awaited[client] == command.sequence, let output = node.store.lastOutput(to: client, command.sequence)
         else { return }
         node.awaited[client] = nil
-        answer(client, command.sequence, output, by: node)
+        respond(client, command.sequence, output, by: node)
     }
 
-    private func answer(_ client: Int, _ sequence: UInt32, _ output: UInt64, by node: SimulatedNode) {
+    private func respond(_ client: Int, _ sequence: UInt32, _ output: UInt64, by node: SimulatedNode) {
         schedule(
-            .answer(client: client, sequence: sequence, output: output, node: node.index),
+            .response(client: client, sequence: sequence, output: output, node: node.index),
             after: 20 + clientRandom.below(500))
     }
 
@@ -97,7 +97,7 @@ extension Simulation {
         nextRead += 1
         let isLease = clientRandom.chance(perMille: plan.leaseReadPerMille)
         note(node, "is probed by read \(nextRead)\(isLease ? " by lease" : "")")
-        node.reads[nextRead] = .init(client: nil, sequence: 0, key: 0, floor: judge.lastCommitted)
+        node.reads[nextRead] = .init(client: nil, sequence: 0, key: 0, floor: checker.lastCommitted)
         do {
             try node.raft?.read(ReadID(nextRead), mode: isLease ? .lease : .quorum)
         } catch {
@@ -112,7 +112,7 @@ extension Simulation {
                 clients[client].sequence == read.sequence
             else { continue }
             let attempt = clients[client].attempt
-            schedule(.refused(client: client, attempt: attempt, leader: nil), after: 20 + clientRandom.below(500))
+            schedule(.rejected(client: client, attempt: attempt, leader: nil), after: 20 + clientRandom.below(500))
         }
         for answer in ready.reads {
             guard let read = node.reads.removeValue(forKey: answer.id.rawValue) else {
@@ -135,7 +135,7 @@ extension Simulation {
         let applied = node.store.index
         for waiting in node.readsToServe where waiting.index <= applied {
             if let client = waiting.read.client {
-                answer(client, waiting.read.sequence, node.store.value(of: waiting.read.key), by: node)
+                respond(client, waiting.read.sequence, node.store.value(of: waiting.read.key), by: node)
             }
         }
         node.readsToServe.removeAll { $0.index <= applied }
@@ -143,7 +143,7 @@ extension Simulation {
 
     // MARK: Responses to clients
 
-    func answered(_ index: Int, _ sequence: UInt32, _ output: UInt64, by node: Int) {
+    func handleResponse(_ index: Int, _ sequence: UInt32, _ output: UInt64, by node: Int) {
         guard clients[index].sequence == sequence, let place = clients[index].operation else { return }
         history[place].output = output
         history[place].returned = now
@@ -155,7 +155,7 @@ extension Simulation {
         schedule(.begin(client: index), after: clientRandom.below(isHealed ? 20_000 : 60_000))
     }
 
-    func refused(_ index: Int, _ attempt: Int, _ leader: Int?) {
+    func handleRejection(_ index: Int, _ attempt: Int, _ leader: Int?) {
         guard clients[index].attempt == attempt, clients[index].operation != nil else { return }
         clients[index].leader = leader.flatMap { nodes.indices.contains($0) ? $0 : nil }
         // Count a new attempt now, so that the timeout of the rejected one is ignored.

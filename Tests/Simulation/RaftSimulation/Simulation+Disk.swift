@@ -62,7 +62,7 @@ extension Simulation {
         guard node.snapshotUnderWay == nil, node.store.index > last,
             let metadata = node.raft?.snapshotMetadata(at: node.store.index)
         else { return }
-        try judge.check(metadata, of: node)
+        try checker.check(metadata, of: node)
         node.snapshotUnderWay = Snapshot(
             metadata: metadata, source: node.id,
             bytes: node.store.encoded(padding: plan.snapshotPadding, salt: node.id.rawValue))
@@ -112,8 +112,8 @@ extension Simulation {
         else {
             throw Broken(.snapshots, "\(node.id) has a snapshot of \(snapshot.metadata.index) that is not one")
         }
-        try judge.check(snapshot.metadata, of: node)
-        try judge.applied(node.store, by: node.id)
+        try checker.check(snapshot.metadata, of: node)
+        try checker.applied(node.store, by: node.id)
     }
 
     // MARK: State machines
@@ -134,10 +134,10 @@ extension Simulation {
                 note(node, "restores the snapshot of \(snapshot.metadata.index)")
                 try restore(snapshot, on: node)
             case .entry(let entry):
-                try judge.applies(entry, after: node.store.index, by: node.id)
+                try checker.applies(entry, after: node.store.index, by: node.id)
                 let command = node.store.apply(entry)
-                try judge.applied(node.store, by: node.id)
-                if let command { answerWrite(command, node) }
+                try checker.applied(node.store, by: node.id)
+                if let command { respondToWrite(command, node) }
                 if case .write(let value)? = command?.input { happened.insert(value) }
                 if case .mix(let value)? = command?.input { happened.insert(value) }
             }

@@ -3,7 +3,7 @@ import ApusRaft
 
 /// The liveness phase: the faults end, and the cluster must converge and respond to every client.
 extension Simulation {
-    private static let lookTime: UInt64 = 20_000
+    private static let checkInterval: UInt64 = 20_000
 
     func heal() throws(Broken) {
         note(nil, "the faults end")
@@ -35,15 +35,15 @@ extension Simulation {
                 try restart(node)
             }
         }
-        schedule(.look, after: Self.lookTime)
+        schedule(.checkConvergence, after: Self.checkInterval)
     }
 
     /// Checks whether the cluster has converged, and otherwise acts as an operator would.
-    func look() throws(Broken) {
-        schedule(.look, after: Self.lookTime)
+    func checkConvergence() throws(Broken) {
+        schedule(.checkConvergence, after: Self.checkInterval)
         guard let leader = currentLeader, let configuration = leader.configuration else { return }
         if let last = leader.configurations.last, last.index <= leader.seenCommit,
-            configuration == judge.configurations.last?.configuration
+            configuration == checker.configurations.last?.configuration
         {
             if configuration.isJoint {
                 // An explicit joint configuration must be left on request. The leader leaves an automatic one by
@@ -61,17 +61,17 @@ extension Simulation {
             node.isRetired = false
             try restart(node)
         }
-        hasConverged = trouble(leader, configuration) == nil
+        hasConverged = unmetCondition(leader, configuration) == nil
     }
 
     /// Returns the condition for convergence that does not hold yet, if any.
-    private func trouble(_ leader: SimulatedNode, _ configuration: Configuration) -> String? {
+    private func unmetCondition(_ leader: SimulatedNode, _ configuration: Configuration) -> String? {
         if configuration.isJoint { return "the configuration is joint" }
         if let index = clients.firstIndex(where: { $0.operation != nil || $0.left > 0 }) {
             return "client \(index) has no answer"
         }
         let last = leader.log.lastIndex
-        if judge.lastCommitted < last { return "entry \(last) is not committed" }
+        if checker.lastCommitted < last { return "entry \(last) is not committed" }
         for node in nodes where configuration.contains(node.id) {
             guard node.isUp else { return "\(node.id) is down" }
             if node.log.lastIndex != last || node.log.lastTerm != leader.log.lastTerm {
@@ -83,11 +83,11 @@ extension Simulation {
         return nil
     }
 
-    func stuck() -> String {
+    func livenessFailure() -> String {
         let time = Virtual.text(plan.livenessTime)
         guard let leader = currentLeader, let configuration = leader.configuration else {
             return "no leader \(time) after the faults ended"
         }
-        return "\(trouble(leader, configuration) ?? "nothing is missing") \(time) after the faults ended"
+        return "\(unmetCondition(leader, configuration) ?? "nothing is missing") \(time) after the faults ended"
     }
 }

@@ -80,7 +80,7 @@ extension Simulation {
         node.raft?.tick()
         schedule(.tick(node.index, life: life), after: node.tickTime)
         try settle(node)
-        if !node.hasDrainScheduled { try judge.examineProgress(node, nodes: nodes) }
+        if !node.hasDrainScheduled { try checker.examineProgress(node, nodes: nodes) }
     }
 
     func deliver(_ message: Message) throws(Broken) {
@@ -113,11 +113,11 @@ extension Simulation {
                     node, "is \(standing.role) of term \(standing.term), leader \(standing.leader?.description ?? "?")")
                 fingerprint.mix(standing.term.rawValue)
             }
-            let committed = judge.lastCommitted
-            try judge.examine(node, ready, nodes: nodes)
-            if judge.lastCommitted > committed {
-                statistics.committed += judge.lastCommitted - committed
-                note(node, "commits up to \(judge.lastCommitted)")
+            let committed = checker.lastCommitted
+            try checker.examine(node, ready, nodes: nodes)
+            if checker.lastCommitted > committed {
+                statistics.committed += checker.lastCommitted - committed
+                note(node, "commits up to \(checker.lastCommitted)")
                 probeDeposed(by: node)
             }
             try carryOut(ready, node)

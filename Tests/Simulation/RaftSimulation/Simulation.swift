@@ -18,20 +18,20 @@ public final class Simulation {
         case restart(Int)
         case begin(client: Int)
         case request(client: Int, attempt: Int, node: Int)
-        case answer(client: Int, sequence: UInt32, output: UInt64, node: Int)
-        case refused(client: Int, attempt: Int, leader: Int?)
+        case response(client: Int, sequence: UInt32, output: UInt64, node: Int)
+        case rejected(client: Int, attempt: Int, leader: Int?)
         case timeout(client: Int, attempt: Int)
-        case trouble(Trouble)
+        case fault(FaultKind)
         case mend(slot: Int)
         case campaign(Int)
         case roomAgain(Int, life: Int)
         case probe(Int, life: Int)
         case endOfFaults
-        case look
+        case checkConvergence
     }
 
-    enum Trouble: UInt64 {
-        case cut, crash, fullDisk, jump, memberChange, transfer, load, coup
+    enum FaultKind: UInt64 {
+        case partition, crash, fullDisk, jump, memberChange, transfer, load, coup
     }
 
     let seed: UInt64
@@ -40,7 +40,7 @@ public final class Simulation {
     var queue = EventQueue<Event>()
     var nodes: [SimulatedNode] = []
     var network: SimulatedNetwork
-    var judge: Judge
+    var checker: InvariantChecker
     var clients: [SimulatedClient]
     var history: [Operation] = []
     /// The numbers of the writes that some state machine has applied. Each identifies one operation.
@@ -61,7 +61,7 @@ public final class Simulation {
     var diskRandom: SeededRandom
     var crashRandom: SeededRandom
     var clientRandom: SeededRandom
-    var troubleRandom: SeededRandom
+    var faultRandom: SeededRandom
     var clockRandom: SeededRandom
 
     private let keepsTranscript: Bool
@@ -77,11 +77,11 @@ public final class Simulation {
         diskRandom = random.split()
         crashRandom = random.split()
         clientRandom = random.split()
-        troubleRandom = random.split()
+        faultRandom = random.split()
         clockRandom = random.split()
         let ids = (1...plan.voters + plan.learners).map { NodeID(UInt64($0)) }
         let first = Configuration(voters: ids.prefix(plan.voters), learners: ids.dropFirst(plan.voters))
-        judge = Judge(first: first)
+        checker = InvariantChecker(first: first)
         clients = Array(repeating: SimulatedClient(), count: plan.clients)
         for _ in ids { addNode(first: first) }
     }
@@ -106,15 +106,15 @@ public final class Simulation {
     }
 
     private func run() throws(Broken) {
-        note(nil, "seed \(seed): \(judge.configurations[0].configuration.text)")
+        note(nil, "seed \(seed): \(checker.configurations[0].configuration.text)")
         for node in nodes { try start(node) }
         for client in clients.indices { schedule(.begin(client: client), after: clientRandom.below(50_000)) }
-        scheduleTroubles()
+        scheduleFaults()
         schedule(.endOfFaults, after: plan.safetyTime)
         while !hasConverged, let (time, event) = queue.next() {
             now = time
             statistics.events += 1
-            if now > plan.safetyTime + plan.livenessTime { throw Broken(.liveness, stuck()) }
+            if now > plan.safetyTime + plan.livenessTime { throw Broken(.liveness, livenessFailure()) }
             fingerprint.mix(now)
             try handle(event)
         }
@@ -137,16 +137,17 @@ public final class Simulation {
         case .restart(let index): try restart(nodes[index])
         case .begin(let client): begin(client)
         case .request(let client, let attempt, let index): try request(client, attempt, nodes[index])
-        case .answer(let client, let sequence, let output, let index): answered(client, sequence, output, by: index)
-        case .refused(let client, let attempt, let leader): refused(client, attempt, leader)
+        case .response(let client, let sequence, let output, let index):
+            handleResponse(client, sequence, output, by: index)
+        case .rejected(let client, let attempt, let leader): handleRejection(client, attempt, leader)
         case .timeout(let client, let attempt): timedOut(client, attempt)
-        case .trouble(let trouble): try cause(trouble)
+        case .fault(let fault): try cause(fault)
         case .mend(let slot): try mend(cuts.take(slot))
         case .campaign(let index): try campaign(nodes[index])
         case .roomAgain(let index, let life): try roomAgain(nodes[index], life)
         case .probe(let index, let life): try probe(nodes[index], life)
         case .endOfFaults: try heal()
-        case .look: try look()
+        case .checkConvergence: try checkConvergence()
         }
     }
 

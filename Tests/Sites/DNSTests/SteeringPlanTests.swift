@@ -113,7 +113,7 @@ struct SteeringPlanTests {
     }
 
     @Test func `a partitioned site points to those that may have the majority`() {
-        func cut(_ conditions: [SiteCondition], _ answer: SteeredName.CutOffAnswer = .others) -> [Int] {
+        func cut(_ conditions: [SiteCondition], _ answer: SteeredName.PartitionPolicy = .others) -> [Int] {
             percentages(plan(conditions, hasMajority: false) { $0.whenCutOff = answer })
         }
         #expect(cut([.minority, .unknown, .unknown]) == [0, 100, 100])

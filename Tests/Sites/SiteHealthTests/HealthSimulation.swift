@@ -7,7 +7,7 @@ final class HealthSimulation {
     struct Process {
         var site: Int
         /// The index of the process's endpoint; nil for a process that only observes.
-        var door: Int? = 0
+        var endpointIndex: Int? = 0
         var dead: [Range<Double>] = []
         var state = DoorState(isReady: true)
     }
@@ -103,8 +103,8 @@ final class HealthSimulation {
         events.insert(Event(time: time, number: scheduled, work: work))
     }
 
-    private func door(_ process: Int) -> DoorID? {
-        processes[process].door.map { DoorID(site: "s\(processes[process].site)", index: $0) }
+    private func endpointID(_ process: Int) -> DoorID? {
+        processes[process].endpointIndex.map { DoorID(site: "s\(processes[process].site)", index: $0) }
     }
 
     private func life(_ process: Int) -> Life? {
@@ -120,7 +120,7 @@ final class HealthSimulation {
         let seen = Seen(conditions: life.health.view.sites.map(\.condition), hasMajority: life.health.view.hasMajority)
         if traces[process]?.last?.seen != seen { traces[process, default: []].append((now, seen)) }
         for target in processes.indices where target != process {
-            guard let endpoint = door(target) else { continue }
+            guard let endpoint = endpointID(target) else { continue }
             let latency = life.health.latency(of: endpoint)
             for action in life.schedules[target, default: ProbeSchedule()].tick(at: life.clock(now), latency: latency) {
                 switch action {
@@ -136,10 +136,14 @@ final class HealthSimulation {
     private func start(_ process: Int) -> Life {
         let origin = Int64.random(in: -1 << 50...1 << 50, using: &random)
         let time = MonotonicTime(nanoseconds: origin + Int64(now * 1e9))
-        let sites = (0..<siteCount).map { site in ("s\(site)", processes.count { $0.site == site && $0.door != nil }) }
+        let sites = (0..<siteCount).map { site in
+            ("s\(site)", processes.count { $0.site == site && $0.endpointIndex != nil })
+        }
         let life = Life(
             SiteHealth(sites: sites, local: "s\(processes[process].site)", at: time), born: now, origin: origin)
-        if let endpoint = door(process) { life.health.announce(processes[process].state, door: endpoint, at: time) }
+        if let endpoint = endpointID(process) {
+            life.health.announce(processes[process].state, door: endpoint, at: time)
+        }
         lives[process] = life
         return life
     }
@@ -161,7 +165,9 @@ final class HealthSimulation {
             // The time of day of each site is an hour ahead of that of the one before.
             let clock = now + 3600 * Double(ends.1 - ends.0)
             at(arrival(on: connection, 1, ends)) { [self] in
-                guard !connection.isClosed, self.life(process) === life, let endpoint = door(target) else { return }
+                guard !connection.isClosed, self.life(process) === life, let endpoint = endpointID(target) else {
+                    return
+                }
                 guard other != nil else {
                     life.connections.removeValue(forKey: [target, number])?.isClosed = true
                     life.schedules[target]?.failed(connection: number)

@@ -130,7 +130,9 @@ struct SiteHealthTests {
     @Test func `a site is alive while one endpoint is, and a process without one sends no heartbeat`() {
         for seed in Self.seeds {
             let world = HealthSimulation(sites: 3, seed: seed)
-            world.processes += [.init(site: 0, door: 1, dead: [10..<99]), .init(site: 0, door: nil, dead: [0..<2])]
+            world.processes += [
+                .init(site: 0, endpointIndex: 1, dead: [10..<99]), .init(site: 0, endpointIndex: nil, dead: [0..<2]),
+            ]
             world.processes[0].dead = [3..<99]
             world.run(until: 18)
             for process in [1, 2, 4] {

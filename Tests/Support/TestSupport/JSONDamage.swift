@@ -2,7 +2,7 @@ public import ApusPrimitives
 
 /// Generates corrupted JSON.
 public enum JSONDamage {
-    private static let pieces = [
+    private static let fragments = [
         "{", "}", "[", "]", ",", ":", "\"", "\\", "\\u", "null", "-", "1e999", "0.1", "\n", "\u{0}", "é", "\"id\":",
         "\"2.0\"",
     ].map { Array($0.utf8) }
@@ -16,8 +16,8 @@ public enum JSONDamage {
             switch Int.random(in: 0..<5, using: &random) {
             case 0: bytes.removeSubrange(place..<end)
             case 1: bytes.insert(contentsOf: bytes[place..<end], at: place)
-            case 2: bytes.replaceSubrange(place..<end, with: pieces.randomElement(using: &random)!)
-            case 3: bytes.insert(contentsOf: pieces.randomElement(using: &random)!, at: place)
+            case 2: bytes.replaceSubrange(place..<end, with: fragments.randomElement(using: &random)!)
+            case 3: bytes.insert(contentsOf: fragments.randomElement(using: &random)!, at: place)
             default: if place < bytes.count { bytes[place] = .random(in: 0...255, using: &random) }
             }
         }

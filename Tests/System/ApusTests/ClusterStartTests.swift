@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusControlPlane
 
-/// What a member makes of its settings and of its data folder before it serves anybody.
+/// Tests how a member validates its settings and its data directory before it starts to serve.
 @Suite("How a member starts") struct ClusterStartTests {
     private let logger = Logger(label: "test")
 
@@ -18,9 +18,9 @@ import Testing
         return settings
     }
 
-    private func refusal(_ settings: ControlPlaneSettings) async -> String {
+    private func startError(_ settings: ControlPlaneSettings) async -> String {
         do {
-            _ = try await ClusterPlan.make(settings, patience: .zero, logger: logger)
+            _ = try await ClusterPlan.make(settings, timeout: .zero, logger: logger)
             return "it started"
         } catch { return "\(error)" }
     }
@@ -28,7 +28,7 @@ import Testing
     // MARK: Addresses
 
     @Test(
-        "URLs that lead to the same place are the same",
+        "URLs that resolve to the same address are equal",
         arguments: [
             ("http://10.0.0.1:2380", "http://node1:2380", true), ("http://node1:2380", "HTTP://NODE1:2380", true),
             ("http://node1:2380", "http://node1.:2380", true), ("http://localhost:2380", "http://127.0.0.1:2380", true),
@@ -41,7 +41,7 @@ import Testing
         ])
     func addresses(one: String, other: String, areSame: Bool) async throws {
         let names = ["node1": "10.0.0.1", "alias": "10.0.0.1"]
-        let addresses = PeerAddresses(patience: .zero, logger: logger) { name in
+        let addresses = PeerAddresses(timeout: .zero, logger: logger) { name in
             try names[name].map { [$0, "fe80::1"] } ?? { throw PeerAddresses.Unknown(description: name) }()
         }
         for (one, other) in [(one, other), (other, one)] {
@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test(
-        "A server listens where a program in Go does",
+        "A server binds the same address as a Go program",
         arguments: [
             ("http://localhost:1", "127.0.0.1:1"), ("http://LOCALHOST:1", "127.0.0.1:1"),
             ("http://127.0.0.1:1", "127.0.0.1:1"), ("http://[::1]:1", "[::1]:1"), ("unix:///run/a", "/run/a"),
@@ -61,23 +61,23 @@ import Testing
         #expect(try ServiceURL(url).listeningAuthority() == bound)
     }
 
-    @Test("0.0.0.0 is all addresses, unless another URL has those of IPv6")
+    @Test("0.0.0.0 means all addresses, unless another URL covers IPv6")
     func allAddresses() throws {
         let all = try ServiceURL("http://0.0.0.0:1")
         #expect(["[::]:1", "0.0.0.0:1"].contains(all.listeningAuthority(beside: [all])))
         #expect(try all.listeningAuthority(beside: [all, ServiceURL("http://[::]:1")]) == "0.0.0.0:1")
     }
 
-    @Test("A name server that is away for a moment is waited for; one that never answers is named")
+    @Test("A brief outage of the name server is tolerated, and a lasting one is reported")
     func nameServer() async throws {
         let asked = NameServer(silentFor: 2)
-        let patient = PeerAddresses(patience: .seconds(60), logger: logger) { try await asked.addresses($0) }
+        let patient = PeerAddresses(timeout: .seconds(60), logger: logger) { try await asked.addresses($0) }
         #expect(try await patient.position(of: ["http://10.0.0.1:1"], in: [["http://node1:1"]]) == 0)
         #expect(await asked.questions == 3)
-        let hasty = PeerAddresses(patience: .zero, logger: logger) { _ in
+        let hasty = PeerAddresses(timeout: .zero, logger: logger) { _ in
             throw PeerAddresses.Unknown(description: "away")
         }
-        // Nobody has to be asked for what is written alike.
+        // URLs with the same spelling need no lookup.
         #expect(try await hasty.position(of: ["http://node1:1"], in: [["http://node1:1"]]) == 0)
         let error = await #expect(throws: ControlPlaneError.self) {
             _ = try await hasty.position(of: ["http://10.0.0.1:1"], in: [["http://node1:1"]])
@@ -98,35 +98,35 @@ import Testing
         }
     }
 
-    @Test("The system knows this machine's own name, as etcd's flags often have it")
+    @Test("The system resolves localhost, which etcd's flags often contain")
     func lookUp() async throws {
         #expect(try await PeerAddresses.lookUp("localhost").contains("127.0.0.1"))
         await #expect(throws: PeerAddresses.Unknown.self) { _ = try await PeerAddresses.lookUp("") }
     }
 
-    @Test("A member has to be where the list of members says that it is")
+    @Test("A member must advertise the URL that the member list has for it")
     func membership() async throws {
         let folder = try TemporaryDirectory()
         let one = "http://127.0.0.1:2380"
         #expect(
-            await refusal(settings(folder, ["http://127.0.0.1:1"], at: [one]))
+            await startError(settings(folder, ["http://127.0.0.1:1"], at: [one]))
                 == "--initial-advertise-peer-urls: \(one) does not match \"default\" in --initial-cluster: http://127.0.0.1:1"
         )
         #expect(
-            await refusal(settings(folder, [one, "http://localhost:2380"], at: [one]))
+            await startError(settings(folder, [one, "http://localhost:2380"], at: [one]))
                 == "--initial-cluster: http://localhost:2380 is given for both 'default' and 'n1'")
         var stranger = settings(folder, [one], at: [one])
         stranger.name = "b"
         #expect(
-            await refusal(stranger)
+            await startError(stranger)
                 == "--initial-cluster: couldn't find local name \"b\" in the initial cluster configuration (default): "
                 + "--name must be one of them")
         var alone = settings(folder, [one], at: [one])
         alone.isNew = false
-        #expect(await refusal(alone).hasSuffix("is a disk not mounted? To create an empty store, set it to new"))
-        #expect(await refusal(settings(folder, ["http://LOCALHOST:2380"], at: [one])) == "it started")
-        // The folder has a member now, and the flags mean nothing any more.
-        #expect(await refusal(stranger) == "it started")
+        #expect(await startError(alone).hasSuffix("is a disk not mounted? To create an empty store, set it to new"))
+        #expect(await startError(settings(folder, ["http://LOCALHOST:2380"], at: [one])) == "it started")
+        // The directory now has a member's data, so the flags for the initial cluster are ignored.
+        #expect(await startError(stranger) == "it started")
     }
 
     // MARK: Data
@@ -141,11 +141,11 @@ import Testing
     }
 
     @Test(
-        "Data that a new member would pass over keep it from starting",
+        "Existing data that a new member would ignore prevent its start",
         arguments: [
             (["data/member/snap/db", "data/member/wal/0.wal"], "has the data of etcd"),
             (["data/member/snap/db", "wal/0.wal"], "wal has the data of etcd"),
-            // Some of it is on a disk that is not mounted.
+            // Part of the data is on a disk that is not mounted.
             (["data/member/wal/0.wal"], "has part of the data of etcd, but the database"),
             (["wal/0.wal"], "wal has part of the data of etcd"),
             (["data/member/snap/0.snap"], "/member/snap/db, is missing"),
@@ -154,7 +154,7 @@ import Testing
             (["data/default/member/snap/db"], "data/default has: use that as --data-dir"),
             (["data/default/identity", "data/default/member/log-1"], "data/default has: use that as --data-dir"),
             (["member/snap/db"], " has: use that as --data-dir"),
-            // Whoever moved the data away, and not yet restored them.
+            // The operator has moved the data aside, but has not restored them yet.
             (["data.etcd/member/snap/db"], "with etcd stopped: apus ctl snapshot restore "),
         ])
     func foreignData(files: [String], words: String) async throws {
@@ -162,47 +162,47 @@ import Testing
         try make(files, in: folder)
         var settings = ControlPlaneSettings(dataFolder: folder.file("data"))
         settings.formerLogFolder = folder.file("wal")
-        let refusal = await refusal(settings)
-        #expect(refusal.contains(words), "\(refusal)")
-        #expect(!refusal.contains("\n"))
+        let message = await startError(settings)
+        #expect(message.contains(words), "\(message)")
+        #expect(!message.contains("\n"))
         settings.isNew = false
-        #expect(await self.refusal(settings) == refusal, "it does not join either")
+        #expect(await self.startError(settings) == message, "it does not join either")
         #expect(!FileManager.default.fileExists(atPath: folder.file("data/identity")))
     }
 
-    @Test("Folders that have no data of anybody are taken, through a link too")
-    func freeFolders() async throws {
+    @Test("Directories without existing data are accepted, also through a link")
+    func unusedDirectories() async throws {
         let folder = try TemporaryDirectory()
         try make(["data/lost+found/.keep", "data/.touch", "disk/.keep"], in: folder)
         try FileManager.default.removeItem(atPath: folder.file("disk/.keep"))
         try FileManager.default.createSymbolicLink(
             atPath: folder.file("data/member"), withDestinationPath: folder.file("disk"))
-        #expect(await refusal(ControlPlaneSettings(dataFolder: folder.file("data"))) == "it started")
+        #expect(await startError(ControlPlaneSettings(dataFolder: folder.file("data"))) == "it started")
         #expect(FileManager.default.fileExists(atPath: folder.file("disk/snap")), "the guard against etcd")
 
-        // The disk is away at the next start.
+        // The disk is missing at the next start.
         try FileManager.default.removeItem(atPath: folder.file("disk"))
-        let away = await refusal(ControlPlaneSettings(dataFolder: folder.file("data")))
-        #expect(away.contains("data/member"), "\(away)")
+        let missing = await startError(ControlPlaneSettings(dataFolder: folder.file("data")))
+        #expect(missing.contains("data/member"), "\(missing)")
         try FileManager.default.createDirectory(atPath: folder.file("disk"), withIntermediateDirectories: false)
-        let empty = await refusal(ControlPlaneSettings(dataFolder: folder.file("data")))
+        let empty = await startError(ControlPlaneSettings(dataFolder: folder.file("data")))
         #expect(empty.contains("data/member, is missing: is a disk not mounted?"), "\(empty)")
     }
 
-    @Test("Data that were carried over before are not taken for newer ones")
+    @Test("Data from an earlier migration are not mistaken for newer ones")
     func secondMove() async throws {
         let folder = try TemporaryDirectory()
         try make(["data/member/snap/db", "data.etcd/member/snap/db"], in: folder)
         let (path, settings) = (folder.file("data"), ControlPlaneSettings(dataFolder: folder.file("data")))
-        let advice = await refusal(settings)
+        let advice = await startError(settings)
         #expect(advice.contains("mv \(path) \(path).etcd2 && apus ctl snapshot restore \(path).etcd2/member/snap/db "))
-        // Half of it is done.
+        // Only the first of the advised steps is done.
         try FileManager.default.moveItem(atPath: path, toPath: "\(path).etcd2")
-        #expect(await refusal(settings).contains(": apus ctl snapshot restore \(path).etcd2/member/snap/db "))
+        #expect(await startError(settings).contains(": apus ctl snapshot restore \(path).etcd2/member/snap/db "))
     }
 
     @Test(
-        "A disk that is not mounted is missed, at the folder or above it",
+        "An unmounted disk is detected, at the directory or above it",
         arguments: [
             ("UUID=1 /var/lib/etcd ext4 nofail 0 2", "/var/lib/etcd"),
             ("/dev/sdb\t/var/lib/\tauto\tnoauto", "/var/lib"),
@@ -221,7 +221,7 @@ import Testing
                 == (line.contains("srv") ? "/srv/my data" : nil))
     }
 
-    @Test("A disk is missed where a link leads to it")
+    @Test("An unmounted disk is detected behind a symbolic link")
     func linkedDisk() throws {
         let folder = try TemporaryDirectory()
         try make(["disk/.keep"], in: folder)
@@ -234,20 +234,20 @@ import Testing
         }
     }
 
-    @Test("What carries the data over has the member's own flags, quoted for a shell")
+    @Test("The migration command has the member's own flags, quoted for a shell")
     func advice() async throws {
         let folder = try TemporaryDirectory()
         try make(["my data/member/snap/db"], in: folder)
         var settings = settings(folder, ["http://10.0.0.1:2380", "http://10.0.0.2:2380"], at: ["http://10.0.0.1:2380"])
         settings.dataFolder = folder.file("my data") + "/"
-        let refusal = await refusal(settings)
+        let message = await startError(settings)
         let path = folder.file("my data")
-        #expect(refusal.contains("To migrate them, using the same database for all members, with etcd stopped: mv "))
+        #expect(message.contains("To migrate them, using the same database for all members, with etcd stopped: mv "))
         #expect(
-            refusal.hasSuffix(
+            message.hasSuffix(
                 "mv '\(path)' '\(path).etcd' && apus ctl snapshot restore '\(path).etcd/member/snap/db' --skip-hash-check "
                     + "--data-dir '\(path)' --name default --initial-cluster "
                     + "default=http://10.0.0.1:2380,n1=http://10.0.0.2:2380 --initial-advertise-peer-urls "
-                    + "http://10.0.0.1:2380"), "\(refusal)")
+                    + "http://10.0.0.1:2380"), "\(message)")
     }
 }

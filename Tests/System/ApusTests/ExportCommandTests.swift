@@ -50,21 +50,21 @@ import Testing
         }
     }
 
-    @Test func `a foreign file stays, and so does the old one after a failed check`() async throws {
+    @Test func `a foreign file is not overwritten, and neither is the old one after a failed check`() async throws {
         let file = server.folder.file("upstreams.conf")
         let exported = try await ForeignProgram(ctl(["export", "nginx", "cart"])).run()
-        for (text, complaint) in [
+        for (text, message) in [
             ("events {}\n", "was not written by this command"), (exported, "'exit 3' ended with status 3"),
         ] {
             try text.write(toFile: file, atomically: true, encoding: .utf8)
             let words = ["export", "nginx", "order", "--output", file, "--check", "exit 3", "--reload", "rm \(file)"]
             let (status, output) = try await ForeignProgram(ctl(words)).outcome()
-            #expect(status == 1 && output.contains(complaint), "\(output)")
+            #expect(status == 1 && output.contains(message), "\(output)")
             #expect(try String(contentsOfFile: file, encoding: .utf8) == text)
         }
     }
 
-    @Test func `at the start, a service that the registry lacks gets time, even if others are there`() async throws {
+    @Test func `at the start, the export waits for a missing service, even if others are registered`() async throws {
         try await register(port: 1)
         let file = server.folder.file("upstreams.conf")
         let exported = try await ForeignProgram(ctl(["export", "nginx", "idle", "order"])).run()

@@ -10,7 +10,7 @@ import Testing
         return try await ForeignProgram([program, "learn"] + words.split(separator: " ").map(String.init)).outcome()
     }
 
-    /// Also shows that another process makes the same run.
+    /// Also checks that a run is deterministic across processes.
     @Test func `the diagrams of the page are what the command prints`() async throws {
         let blocks = try PageSamples.blocks(of: "docs/guides/control-plane/agreement.md", from: "```console", to: "```")
         #expect(blocks.count == 2)
@@ -39,7 +39,7 @@ import Testing
         ("raft --partition n1/n2", "A majority is unavailable"),
         ("raft --partition n1/n2 --heal 90 --pre-vote", "Agreed"),
     ])
-    func `a run ends with what came of it`(words: String, expected: String) async throws {
+    func `a run ends with its outcome`(words: String, expected: String) async throws {
         let (status, output) = try await learn(words)
         #expect(status == 0 && output.replacing("\n", with: " ").contains(expected), "\(output)")
     }

@@ -15,7 +15,7 @@ struct MeshIdentityCommandTests {
         let (keys, store) = ("--dir \(files.file("keys"))", ["--endpoints", url, "--command-timeout", "60s"])
         func words(_ line: String) -> [String] { [apus, "mesh"] + line.split(separator: " ").map(String.init) + store }
         func mesh(_ line: String) async throws -> String { try await ForeignProgram(words(line)).run() }
-        func refusal(_ line: String) async throws -> String {
+        func errorOutput(_ line: String) async throws -> String {
             let (status, output) = try await ForeignProgram(words(line)).outcome()
             return status == 0 ? "" : output
         }
@@ -27,7 +27,7 @@ struct MeshIdentityCommandTests {
             return identity.certificate?.id.principal
         }
 
-        try await eventually { try await refusal("token shop/order").contains("run `apus mesh init`") }
+        try await eventually { try await errorOutput("token shop/order").contains("run `apus mesh init`") }
         #expect(try await mesh("init --trust-domain example.org \(keys)").hasPrefix("Created"))
         let authority = try BackgroundProgram(
             words("authority --listen 127.0.0.1:0 --socket \(files.file("a.sock")) \(keys)"))
@@ -39,11 +39,11 @@ struct MeshIdentityCommandTests {
         #expect(try await mesh("rotate root \(keys)").contains("1 of 2"))
         #expect(try await join("unix:\(files.file("a.sock"))", .unixUser) == "example.org/ns/default/sa/cart")
         #expect(try await mesh("roots --pem").ranges(of: "BEGIN CERTIFICATE").count == 2)
-        #expect(try await refusal("token shop/order --ttl soon").contains("not a duration"))
+        #expect(try await errorOutput("token shop/order --ttl soon").contains("not a duration"))
         #expect(try await authority.end() == 0)
         _ = try await mesh("destroy \(keys)")
         #expect(try FileManager.default.contentsOfDirectory(atPath: files.file("keys")).isEmpty)
-        #expect(try await refusal("roots").contains("no trust domain"))
+        #expect(try await errorOutput("roots").contains("no trust domain"))
         try await server.end()
     }
 }

@@ -34,7 +34,7 @@ struct MeshPolicyCommandTests {
         #expect(try await mesh("delete", "-", input: text).output.contains("nothing was deleted"))
     }
 
-    @Test func `strict refuses while somebody calls in clear, and permissive undoes it`() async throws {
+    @Test func `strict is rejected while a caller uses plaintext, and permissive undoes it`() async throws {
         try await EtcdStore.with(server.endpoints, logger: quiet) { store in
             let policy = PolicyGuard(workload: MeshWorkload(name: "cart"), source: .store(store), logger: quiet)
             let task = Task { try await policy.run() }
@@ -43,10 +43,10 @@ struct MeshPolicyCommandTests {
             #expect(try await mesh("check").status == 0)
             _ = policy.check(MeshRequest(principal: nil, sourceAddress: "10.0.0.7", port: 80))
             try await eventually { try await mesh("check").status == 1 }
-            let refused = try await mesh("strict")
+            let rejected = try await mesh("strict")
             #expect(
-                refused.status == 1 && refused.output.contains("10.0.0.7 calls default/cart:80 in plaintext"),
-                "\(refused)")
+                rejected.status == 1 && rejected.output.contains("10.0.0.7 calls default/cart:80 in plaintext"),
+                "\(rejected)")
             #expect(try await mesh("get") == (0, ""))
             #expect(try await mesh("strict", "--force").status == 0)
             try await eventually { !policy.acceptsClear(port: 80) }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import apus
 
-/// Certificates and keys as openssl makes them, and as they look after years in people's hands.
+/// Reads certificates and keys as openssl writes them, and as they look after manual editing.
 @Suite(.tags(.system)) struct PEMFileTests {
     private let folder: TemporaryDirectory
 
@@ -41,18 +41,18 @@ import Testing
         try open()
     }
 
-    @Test func `files are read as people have them`() async throws {
+    @Test func `combined, annotated and indented files are read`() async throws {
         try await openssl("genpkey -algorithm ed25519 -out k.pem")
         try await openssl("genpkey -algorithm ed25519 -out other.pem")
         try await openssl("req -x509 -new -key k.pem -subj /CN=a -days 2 -out c.pem")
         try await openssl("req -x509 -new -key other.pem -subj /CN=b -days 2 -out b.pem")
         let (certificate, key, other) = (try text("c.pem"), try text("k.pem"), try text("b.pem"))
 
-        // All in one, with what was written beside it in another encoding.
+        // One file has both certificates and the key, after a comment in another encoding.
         try write(Array("# Schl".utf8) + [0xFC] + Array("ssel\r\n\(certificate)\(other)\(key)".utf8), to: "all.pem")
         try open("all.pem", "all.pem")
         #expect(try PEMFile(folder.file("all.pem")).certificates().count == 2)
-        // Indented as in a manifest, by a system that ends lines in its own way and marks its files.
+        // This file is indented as in a manifest, and has CRLF line ends and a byte order mark.
         let indented = certificate.split(separator: "\n").map { "    \($0) \r\n" }.joined()
         try write([0xEF, 0xBB, 0xBF] + Array(indented.utf8), to: "w.pem")
         try open("w.pem")
@@ -61,38 +61,40 @@ import Testing
         try open("c.pem", "wide.pem")
     }
 
-    private func flaw(_ certificate: String, _ key: String, authorities: String = "") -> String {
+    private func errorMessage(_ certificate: String, _ key: String, authorities: String = "") -> String {
         var options = ServerOptions.TLSFiles(certificate: folder.file(certificate), key: folder.file(key))
         if !authorities.isEmpty { options.authorities = folder.file(authorities) }
         do {
             var words = ["--listen-client-urls=https://127.0.0.1:0", "--cert-file=\(options.certificate)"]
             words += ["--key-file=\(options.key)", "--trusted-ca-file=\(options.authorities)"]
             _ = try ServerOptions(ServerArguments(words), environment: [:]).settings()
-            return "no flaw"
+            return "no error"
         } catch { return error.description.replacing(folder.path, with: "/") }
     }
 
-    @Test func `what cannot be used is named, with what to do`() async throws {
+    @Test func `an unusable file is reported with advice`() async throws {
         try await openssl("genpkey -algorithm ed25519 -out k.pem")
         try await openssl("genpkey -algorithm RSA -aes256 -pass pass:secret -out locked.pem")
         try await openssl("genrsa -traditional -aes256 -passout pass:secret -out old.pem 2048")
         try await openssl("genpkey -algorithm ed25519 -out other.pem")
         try await openssl("req -x509 -new -key k.pem -subj /CN=a -days 2 -out c.pem")
         try await openssl("x509 -in c.pem -outform der -out der.pem")
-        #expect(flaw("c.pem", "k.pem") == "no flaw")
+        #expect(errorMessage("c.pem", "k.pem") == "no error")
         for name in ["locked.pem", "old.pem"] {
-            let flaw = flaw("c.pem", name)
-            #expect(flaw.hasPrefix("--key-file: the key in '/\(name)' has a passphrase, which is not supported"))
-            #expect(flaw.contains("openssl pkey -in"))
+            let message = errorMessage("c.pem", name)
+            #expect(message.hasPrefix("--key-file: the key in '/\(name)' has a passphrase, which is not supported"))
+            #expect(message.contains("openssl pkey -in"))
         }
-        #expect(flaw("k.pem", "c.pem") == "--cert-file: '/k.pem' has no certificate: it has PRIVATE KEY")
-        #expect(flaw("c.pem", "c.pem") == "--key-file: '/c.pem' has no private key: it has CERTIFICATE")
+        #expect(errorMessage("k.pem", "c.pem") == "--cert-file: '/k.pem' has no certificate: it has PRIVATE KEY")
+        #expect(errorMessage("c.pem", "c.pem") == "--key-file: '/c.pem' has no private key: it has CERTIFICATE")
         #expect(
-            flaw("der.pem", "k.pem").hasPrefix("--cert-file: '/der.pem' has no certificate: it is not in PEM format"))
+            errorMessage("der.pem", "k.pem").hasPrefix(
+                "--cert-file: '/der.pem' has no certificate: it is not in PEM format"))
         #expect(
-            flaw("c.pem", "other.pem").hasPrefix("--key-file: '/other.pem' does not match the first certificate in"))
+            errorMessage("c.pem", "other.pem").hasPrefix(
+                "--key-file: '/other.pem' does not match the first certificate in"))
         #expect(
-            flaw("c.pem", "k.pem", authorities: "none.pem")
+            errorMessage("c.pem", "k.pem", authorities: "none.pem")
                 == "--trusted-ca-file: '/none.pem' cannot be read by \(NSUserName()): No such file or directory")
     }
 }

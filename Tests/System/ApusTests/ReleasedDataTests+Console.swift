@@ -23,7 +23,7 @@ extension ReleasedDataTests {
             "Zoë's parcel is too heavy")
         try await expect(query("parcels_waiting", on: port), "depot", "\"42\"")
         try await expect("curl -sf \(url)/alerts", "Always", "ManyParcels", "firing", "silenced")
-        // The page also lists resolved alerts, and this does not.
+        // Unlike the page, this route omits resolved alerts.
         try await expect("curl -sf \(url)/api/v1/alerts", "Always", "ManyParcels")
         try await expect("curl -sf \(url)/alerts/silences", "known since Monday")
     }

@@ -9,7 +9,7 @@ extension ReleasedDataTests {
         private let clientPort: Int
 
         /// - Parameter dialectsPort: the port of the sample's Nacos instance, so that the server probes only itself. A
-        ///   server without dialects needs none.
+        ///   server without compatibility APIs needs no port.
         init(dialectsPort: Int = 0) async throws {
             self.dialectsPort = dialectsPort
             clientPort = try await freePorts(1)[0]

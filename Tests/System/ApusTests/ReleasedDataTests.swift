@@ -5,7 +5,7 @@ import Testing
 
 /// Opens the data of earlier releases, in Tests/System/Released.
 ///
-/// A sample of format 1 or 2 gets its record at the first start, so it is started twice.
+/// The first start on a sample of format 1 or 2 writes its installation record, so such a sample is started twice.
 @Suite(.tags(.system), .timeLimit(.minutes(5))) struct ReleasedDataTests {
     let sample: SampleDirectory
     let apus: URL
@@ -34,7 +34,7 @@ import Testing
 
     @Test func `a cluster of format 1 has its keys, its lease and its users`() async throws {
         try await sample.unpack("format-1/control-plane")
-        // The peer ports are in the data. They are below those that the system hands out.
+        // The peer ports are stored in the data. They are below the range of ephemeral ports.
         let peers = [("a", 31380), ("b", 31480), ("c", 31580)]
         let ports = try await freePorts(3)
         let ctl = "apus ctl --endpoints 127.0.0.1:\(ports[0]) --user"

@@ -7,12 +7,12 @@ import Testing
 @testable import apus
 
 @Suite struct ServerConfigFileTests {
-    private func parse(_ text: String) throws(ServerFlaw) -> GivenValues {
+    private func parse(_ text: String) throws(CommandError) -> GivenValues {
         try ServerConfigFile.parse(text, path: "e.yml")
     }
 
-    /// The keys of the sample that comes with etcd, with values filled in.
-    @Test func `a file as etcd's is read`() throws {
+    /// Uses the keys of etcd's sample file, with values filled in.
+    @Test func `a file in etcd's format is read`() throws {
         let given = try parse(
             """
             # This is the configuration file for the etcd server.
@@ -93,7 +93,7 @@ import Testing
     }
 
     /// The settings of etcd's `etcd.conf.yml.sample`, unchanged.
-    @Test func `what the sample of etcd leaves empty gets its default`() throws {
+    @Test func `settings that etcd's sample leaves empty get their defaults`() throws {
         let text = """
             name: 'default'
             data-dir:
@@ -153,8 +153,9 @@ import Testing
         #expect(options.listenClientURLs.map(\.port) == [2379])
     }
 
-    /// Keys that later releases renamed or dropped, and two that never did anything where they stand.
-    @Test func `the samples of etcd 3 since its beginning are read`() throws {
+    /// The samples have keys that later releases renamed or dropped, and two keys that never had an effect in their
+    /// section.
+    @Test func `the samples of all releases of etcd 3 are read`() throws {
         let text = """
             name: 'default'
             data-dir:
@@ -225,18 +226,18 @@ import Testing
         #expect(given.flags.count == 4)
     }
 
-    @Test func `what is no text is said with its line`() throws {
+    @Test func `invalid UTF-8 is reported with its line`() throws {
         let folder = try TemporaryDirectory()
         try Data(Array("name: a\n# f".utf8) + [0xFC] + Array("r\n".utf8)).write(to: URL(filePath: folder.file("e.yml")))
         #expect(
-            throws: ServerFlaw(
+            throws: CommandError(
                 "--config-file: '\(folder.file("e.yml"))': line 2 has the byte 0xFC, which is not UTF-8; save the text as UTF-8"
             )
         ) { _ = try ServerConfigFile.read(folder.file("e.yml")) }
     }
 
-    /// Etcd demands the advertised URLs of command lines only.
-    @Test func `a file may leave out where clients find the node`() throws {
+    /// Etcd requires the advertised URLs only on the command line.
+    @Test func `a file may omit the advertised client URLs`() throws {
         let options = try ServerOptions(
             parse(
                 "listen-client-urls: http://10.0.0.1:2379,https://127.0.0.1:2378\nclient-transport-security: {cert-file: c, key-file: k}"
@@ -256,10 +257,10 @@ import Testing
             ("- name", "--config-file: 'e.yml' has no keys; write lines such as `name: infra0`"),
             ("name: {a: b}", "name in e.yml must be a single value"),
         ] as [(String, String?)])
-    func `what is wrong in it is named`(text: String, line: String?) {
+    func `an error in the file is reported`(text: String, line: String?) {
         do {
             _ = try parse(text)
-            Issue.record("no flaw")
+            Issue.record("no error")
         } catch {
             if let line { #expect(error.description == line) }
             #expect(error.description.contains("e.yml"))
@@ -267,26 +268,26 @@ import Testing
         }
     }
 
-    @Test func `a file says everything, and what else was said is remarked on`() throws {
+    @Test func `a file replaces flags and variables, and a remark names the ignored flags`() throws {
         let options = try ServerOptions(
             ServerArguments(["--config-file", "e.yml", "--name", "x"]), environment: ["ETCD_NAME": "y"],
-            readFile: { path throws(ServerFlaw) in try ServerConfigFile.parse("name: z", path: path) })
+            readFile: { path throws(CommandError) in try ServerConfigFile.parse("name: z", path: path) })
         #expect(options.member.name == "z")
         #expect(options.remarks == ["--name ignored: --config-file is given"])
         let quoted = try ServerOptions(
             ServerArguments([]), environment: ["ETCD_CONFIG_FILE": "\"/etc/e.yml\" "],
-            readFile: { path throws(ServerFlaw) in try ServerConfigFile.parse("name: \(path)", path: path) })
+            readFile: { path throws(CommandError) in try ServerConfigFile.parse("name: \(path)", path: path) })
         #expect(quoted.member.name == "/etc/e.yml")
     }
 
     @Test func `a wrong value in a file is named with its key`() {
         #expect(
-            throws: ServerFlaw("heartbeat-interval in e.yml: 'x' is not a whole number of milliseconds, such as 100")
+            throws: CommandError("heartbeat-interval in e.yml: 'x' is not a whole number of milliseconds, such as 100")
         ) {
             _ = try ServerOptions(parse("heartbeat-interval: x"))
         }
-        #expect(throws: ServerFlaw.self) { _ = try ServerConfigFile.read("/nowhere/e.yml") }
-        #expect(throws: ServerFlaw.self) { _ = try ServerConfigFile.read("/dev/null") }
+        #expect(throws: CommandError.self) { _ = try ServerConfigFile.read("/nowhere/e.yml") }
+        #expect(throws: CommandError.self) { _ = try ServerConfigFile.read("/dev/null") }
     }
 
     @Test func `durations are read as Go reads them`() {

@@ -9,10 +9,10 @@ import Testing
         try ServerOptions(ServerArguments(words), environment: environment)
     }
 
-    private func flaw(_ words: String..., environment: [String: String] = [:]) -> String {
+    private func errorMessage(_ words: String..., environment: [String: String] = [:]) -> String {
         do {
             _ = try ServerOptions(ServerArguments(words), environment: environment)
-            return "no flaw"
+            return "no error"
         } catch { return error.description }
     }
 
@@ -42,7 +42,7 @@ import Testing
         #expect(try options("--compact-hash-check-time=5s").member.corruptCheckTime == .zero)
     }
 
-    @Test func `the version and the flags are those of a late etcd`() throws {
+    @Test func `the version and the flags are those of a recent etcd`() throws {
         #expect(try DelCommand.parse(CtlArguments.normalized(["a", "b", "--range=true"])).words == ["a", "b"])
         #expect(ServerHelp.version.hasPrefix("etcd Version: 3.5.24\n"))
     }
@@ -58,13 +58,13 @@ import Testing
         #expect(options.client.asksForCertificates)
         #expect(try self.options("--name=a", "--name=b").member.name == "b")
         #expect(try self.options("--client-cert-auth=false").client.asksForCertificates == false)
-        #expect(flaw("--name") == "--name needs a value: --name=…")
-        #expect(flaw("--client-cert-auth", "true").hasPrefix("'true' is not a flag"))
-        #expect(flaw("run").hasPrefix("'run' is not a flag"))
+        #expect(errorMessage("--name") == "--name needs a value: --name=…")
+        #expect(errorMessage("--client-cert-auth", "true").hasPrefix("'true' is not a flag"))
+        #expect(errorMessage("run").hasPrefix("'run' is not a flag"))
         #expect(try self.options("--name", "x", "--").member.name == "x")
     }
 
-    @Test func `whatever scripts give to etcd is understood`() throws {
+    @Test func `the arguments that scripts pass to etcd are understood`() throws {
         #expect(try options("--quota-backend-bytes=0x40000000").member.quotaBytes == 1 << 30)
         #expect(try options("--quota-backend-bytes=8_589_934_592").member.quotaBytes == 8 << 30)
         #expect(try options("--ca-file=ca", "--cert-file=c", "--key-file=k").client.authorities == "ca")
@@ -82,7 +82,7 @@ import Testing
             "--trusted-ca-file=ca")
         #expect(names.peerNames.common == ["a", "b"])
         #expect(names.clientNames.hosts == ["c", "d"])
-        // The list of members still has its default in files that only change the name.
+        // Some files change only the name, and leave the member list at its default.
         let renamed = try options(environment: [
             "ETCD_NAME": "n", "ETCD_INITIAL_CLUSTER": "default=http://localhost:2380",
         ])
@@ -90,7 +90,7 @@ import Testing
         let old = try options("-v", "-name", "a", "-snapshot=true", "-cluster-active-size=9")
         #expect(old.member.name == "a")
         #expect(old.withoutEffect.count == 3)
-        #expect(flaw("--config=/etc/etcd.yml").contains("did you mean --config-file?"))
+        #expect(errorMessage("--config=/etc/etcd.yml").contains("did you mean --config-file?"))
         let twice = "http://127.0.0.1:2379,http://127.0.0.1:2379,http://127.0.0.1:4001"
         #expect(
             try options("--listen-client-urls=\(twice)", "--advertise-client-urls=http://a:1").listenClientURLs.map(
@@ -101,11 +101,11 @@ import Testing
             "--listen-metrics-urls=http://127.0.0.1:1,", "--initial-cluster=default=http://a:1,")
         #expect(templated.listenMetricsURLs.count == 1)
         #expect(templated.member.initialCluster.count == 1)
-        #expect(flaw("gateway", "start").hasPrefix("'gateway' is not supported; use etcd's own program for it"))
-        #expect(flaw("--proxy=on").contains("would respond from an empty store"))
+        #expect(errorMessage("gateway", "start").hasPrefix("'gateway' is not supported; use etcd's own program for it"))
+        #expect(errorMessage("--proxy=on").contains("would respond from an empty store"))
     }
 
-    /// Files of variables for containers keep quotes, and so do lists of arguments in manifests.
+    /// Environment files of containers and argument lists in manifests pass quotes on to the program.
     @Test func `values are read as people write them`() throws {
         let options = try options(
             "\u{2014}name", "\"n1\"", "\u{2013}initial-cluster=' n1 = http://10.0.0.1:2380/, n2=http://10.0.0.2:2380 '",
@@ -126,14 +126,14 @@ import Testing
         #expect(options.withoutEffect.contains("ETCD_LOGGER (the log is always JSON)"))
     }
 
-    @Test func `a certificate that nobody is shown is remarked on`() throws {
+    @Test func `an unused certificate gets a remark`() throws {
         #expect(
             try options("--cert-file=c", "--key-file=k").remarks == [
                 "c is not used: no URL in --listen-client-urls is https, so traffic is not encrypted"
             ])
     }
 
-    /// Those that the help of etcd 3.0 to 3.6 names.
+    /// Lists the flags in the help of etcd 3.0 to 3.6.
     @Test func `every flag that etcd had or has is known`() {
         let names = """
             advertise-client-urls auth-token auth-token-ttl auto-compaction-mode auto-compaction-retention
@@ -182,10 +182,10 @@ import Testing
         }
     }
 
-    @Test func `an unknown flag is answered with the nearest`() {
-        #expect(flaw("--listen-client-url=http://127.0.0.1:1").contains("did you mean --listen-client-urls?"))
-        #expect(flaw("--naem", "x").contains("did you mean --name?"))
-        #expect(flaw("--zzzzzzzzzzzzzzzz").hasPrefix("--zzzzzzzzzzzzzzzz is not a flag of apus server (`apus"))
+    @Test func `an unknown flag gets the nearest known one as a suggestion`() {
+        #expect(errorMessage("--listen-client-url=http://127.0.0.1:1").contains("did you mean --listen-client-urls?"))
+        #expect(errorMessage("--naem", "x").contains("did you mean --name?"))
+        #expect(errorMessage("--zzzzzzzzzzzzzzzz").hasPrefix("--zzzzzzzzzzzzzzzz is not a flag of apus server (`apus"))
     }
 
     @Test(
@@ -278,10 +278,10 @@ import Testing
                 "--grpc-keepalive-timeout: '5' is not a duration such as 5s, 100ms or 1h30m"
             ),
         ] as [([String], String)])
-    func `a wrong value is answered in one line with the flag and the value`(words: [String], line: String) {
+    func `a wrong value is reported in one line with the flag and the value`(words: [String], line: String) {
         do {
             _ = try ServerOptions(ServerArguments(words), environment: [:])
-            Issue.record("no flaw in \(words)")
+            Issue.record("no error in \(words)")
         } catch {
             #expect(error.description == line)
             #expect(!line.contains("\n"))
@@ -297,15 +297,15 @@ import Testing
                 == .revision(1_000))
     }
 
-    @Test func `a free port needs no advertised one`() throws {
+    @Test func `port 0 needs no advertised URL`() throws {
         let options = try options("--listen-client-urls=http://127.0.0.1:0", "--listen-peer-urls=http://127.0.0.1:0")
         #expect(options.advertiseClientURLs.map(\.port) == [0])
     }
 
-    @Test func `the environment gives what flags do not`() throws {
+    @Test func `environment variables apply where no flag is given`() throws {
         let environment = [
             "ETCD_NAME": "e", "ETCD_HEARTBEAT_INTERVAL": "50", "ETCD_VER": "v3.5.1", "PATH": "/bin",
-            // As Kubernetes sets them for a service called `etcd`, and for one called `etcd-name`.
+            // Kubernetes sets these variables for services called `etcd` and `etcd-name`.
             "ETCD_PORT": "tcp://10.96.0.12:2379", "ETCD_PORT_2379_TCP_ADDR": "10.96.0.12",
             "ETCD_SERVICE_HOST": "10.96.0.12", "ETCD_SERVICE_PORT_CLIENT": "2379",
             "ETCD_NAME_PORT": "tcp://10.96.0.13:2379", "ETCD_NAME_SERVICE_HOST": "10.96.0.13",
@@ -318,11 +318,11 @@ import Testing
                 "ETCD_NAME has no effect: --name is set too", "ETCD_VER is set in the environment, but is not a flag",
             ])
         #expect(
-            flaw(environment: ["ETCD_SNAPSHOT_COUNT": "many"])
+            errorMessage(environment: ["ETCD_SNAPSHOT_COUNT": "many"])
                 == "ETCD_SNAPSHOT_COUNT: 'many' is not a whole number of entries, such as 100000")
     }
 
-    @Test func `what changes nothing is named with its reason`() throws {
+    @Test func `a flag without effect is reported with the reason`() throws {
         let options = try options("--max-wals=7", "--pre-vote=true", "--enable-pprof", "--unsafe-no-fsync=0")
         #expect(
             options.withoutEffect == [
@@ -331,7 +331,7 @@ import Testing
             ])
     }
 
-    /// As kubeadm 1.28 writes it.
+    /// Uses the arguments that kubeadm 1.28 writes.
     @Test func `a manifest of Kubernetes is understood`() throws {
         let options = try options(
             "--advertise-client-urls=https://10.0.0.1:2379", "--cert-file=/pki/server.crt", "--client-cert-auth=true",
@@ -353,9 +353,9 @@ import Testing
         for line in ServerHelp.text.split(separator: "\n") { #expect(line.count <= 200, "\(line)") }
     }
 
-    @Test func `every default is a value of its flag`() {
+    @Test func `every default is a valid value of its flag`() {
         for flag in ServerFlag.all where !flag.standard.isEmpty {
-            #expect(flag.complaint(flag.standard) == nil, "\(flag.name)")
+            #expect(flag.validationError(flag.standard) == nil, "\(flag.name)")
         }
     }
 }

@@ -6,9 +6,9 @@ import SwiftProtobuf
 import TestSupport
 import Testing
 
-/// The built program, as an operator starts it.
+/// Tests the built program as an operator starts it.
 @Suite(.timeLimit(.minutes(2))) struct ServerProcessTests {
-    /// A process that ends with this value.
+    /// A process that is stopped when this object is released.
     private final class Running {
         let process = Process()
         let output = Pipe()
@@ -23,7 +23,7 @@ import Testing
             try process.start()
         }
 
-        /// Its status, and its lines on standard error.
+        /// Waits for the exit, and returns the status and the lines on standard error.
         func end() -> (status: Int32, lines: [String]) {
             let text = String(decoding: errors.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
             process.waitUntilExit()
@@ -42,7 +42,7 @@ import Testing
         ]
     }
 
-    @Test func `it says where it listens, serves, and ends with 0 after SIGTERM`() async throws {
+    @Test func `the server logs its addresses, serves, and exits with 0 after SIGTERM`() async throws {
         let folder = try TemporaryDirectory()
         let server = try Running(ports(in: folder) + ["--max-wals", "9", "--log-outputs", folder.file("log")])
         let line = String(decoding: server.output.fileHandleForReading.availableData, as: UTF8.self)
@@ -89,7 +89,7 @@ import Testing
         #expect(certificates[0] == certificates[1])
     }
 
-    @Test func `what keeps it from starting is one line and a status`() throws {
+    @Test func `a failed start prints one line and sets the exit status`() throws {
         let folder = try TemporaryDirectory()
         let wrong = try Running(["--naem", "x"]).end()
         #expect(wrong.status == 64)
@@ -110,7 +110,7 @@ import Testing
         #expect(unwritable.lines.count == 1)
     }
 
-    @Test func `it listens on all of its URLs, for clients and for peers`() async throws {
+    @Test func `the server listens on all of its URLs, for clients and for peers`() async throws {
         let folder = try TemporaryDirectory()
         let ports = try await freePorts(4)
         let urls = ports.map { "http://127.0.0.1:\($0)" }
@@ -138,7 +138,7 @@ import Testing
         #expect(server.end().status == 0)
     }
 
-    @Test func `it listens on all addresses, and leaves the JSON gateway out`() async throws {
+    @Test func `the server listens on all addresses, and can omit the JSON gateway`() async throws {
         let folder = try TemporaryDirectory()
         let server = try Running([
             "--data-dir", folder.file("data"), "--listen-client-urls", "http://0.0.0.0:0", "--listen-peer-urls",
@@ -171,7 +171,7 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: folder.file("other")))
     }
 
-    @Test func `a data folder that cannot be made is named, also by a single letter`() async throws {
+    @Test func `a data directory that cannot be created is reported, even with a one-letter name`() async throws {
         let (program, any) = (try BuiltProgram.url("apus").path, "http://127.0.0.1:0")
         let words = [program, "server", "--data-dir", "x", "--listen-client-urls", any, "--listen-peer-urls", any]
         let (status, output) = try await ForeignProgram(words, in: URL(filePath: "/proc")).outcome()

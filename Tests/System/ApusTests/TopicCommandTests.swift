@@ -10,7 +10,7 @@ import Testing
 
     init() throws { (folder, apus) = (try TemporaryDirectory(), try BuiltProgram.url("apus").path) }
 
-    /// Each step is what follows `apus ctl topic` in a shell, its exit status, and a part of its output.
+    /// Runs each step, which consists of the words after `apus ctl topic`, the exit status, and a part of the output.
     private func run(on broker: String, _ steps: [(words: String, status: Int32, output: String)]) async throws {
         for step in steps {
             let words = ["APUSCTL_BROKER=\(broker)", "sh", "-c", "\"$0\" ctl topic \(step.words)", apus]
@@ -19,7 +19,7 @@ import Testing
         }
     }
 
-    @Test(.tags(.system)) func `what a served log has taken is in its folder after a kill`() async throws {
+    @Test(.tags(.system)) func `messages that a served log has acknowledged survive a kill`() async throws {
         let (log, port) = (folder.file("log"), try await freePorts(1)[0])
         let address = "127.0.0.1:\(port)"
         let server = try BackgroundProgram([apus, "broker", "--data-dir", log, "--listen", address])
@@ -71,7 +71,7 @@ import Testing
             ])
     }
 
-    @Test func `a mistake is named, and makes no folder`() async throws {
+    @Test func `a mistake is reported, and creates no directory`() async throws {
         try await run(
             on: "./log",
             [

@@ -5,32 +5,33 @@ import ApusResilience
 import ArgumentParser
 import Foundation
 
-/// Attacks a cluster of real processes, and judges what it answered.
+/// Injects faults into a cluster of real processes, and checks the history of its responses.
 @main
 struct Attack: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Attacks a control plane of real processes in network namespaces, and checks every answer.",
+        abstract: "Attacks a control plane of real processes in network namespaces, and checks every response.",
         discussion: """
-            Starts the members with etcd's flags, each in a network and on a disk of its own; clients write and read a few keys at \
-            all of them, watchers follow and leases are held, while members are killed, paused, cut off and replaced, their \
-            disks fill and their clocks jump. Then everything is healed, and the history judged: strict serializability, no \
-            acknowledged write lost, none applied twice, each watcher saw every change once and in order, no lease ended \
-            early or never, and all members have the same. Needs root.
+            Starts the members with etcd's flags, each with its own network and disk. Clients write and read a few \
+            keys at all members, watch them and hold leases. Meanwhile members are killed, paused, partitioned and \
+            replaced, their disks fill up and their clocks jump. Then all faults are healed and the history is \
+            checked: it is strictly serializable, no acknowledged write is lost or applied twice, each watcher saw \
+            every change once and in order, every lease expired and none too early, and all members have the same \
+            data. Needs root.
             """)
 
     @Option(help: "The program under attack, with its arguments: 'path/to/apus server', or 'etcd'.")
     var program: String
 
-    @Option(help: "How long.")
+    @Option(help: "The duration of the attack.")
     var seconds = 60
 
-    @Option(help: "What the faults and the clients' choices are drawn from.")
+    @Option(help: "The seed for the faults and the clients' choices.")
     var seed: UInt64 = 1
 
-    @Option(help: "Members: 3 or 5.")
+    @Option(help: "The number of members: 3 or 5.")
     var members = 3
 
-    @Option(help: "Clients.")
+    @Option(help: "The number of clients.")
     var clients = 8
 
     @Option(help: "Milliseconds between two operations of a client.")
@@ -39,7 +40,7 @@ struct Attack: AsyncParsableCommand {
     @Option(help: "Only these faults, separated by commas: \(Fault.allCases.map(\.rawValue).joined(separator: ", ")).")
     var faults = Fault.allCases.map(\.rawValue).joined(separator: ",")
 
-    @Option(help: "Where the members' logs and the history of a failure are left.")
+    @Option(help: "The directory for the members' logs and the history of a failed run.")
     var folder = "/tmp/apus-attack"
 
     func run() async throws {
@@ -61,18 +62,19 @@ struct Attack: AsyncParsableCommand {
             chosen.removeAll { $0 == .clock }
         }
         let holders = LeaseHolders(endpoints: cluster.endpoints, seed: seed)
-        let workload = Workload(endpoints: cluster.endpoints, seed: seed, pause: .milliseconds(pause))
+        let workload = Workload(endpoints: cluster.endpoints, seed: seed, interval: .milliseconds(pause))
         let (attacker, log) = try await attack(cluster, workload, holders, chosen)
         let begun = ContinuousClock.now
-        let complaints =
+        let violations =
             HistoryChecker.check(operations: workload.history, log: log, watched: workload.seen)
             + LeaseTerm.check(holders.history)
-        report(workload, holders, attacker, log, complaints)
-        print("judged in \(ContinuousClock.now - begun)")
-        guard complaints.isEmpty else { throw ExitCode.failure }
+        report(workload, holders, attacker, log, violations)
+        print("checked in \(ContinuousClock.now - begun)")
+        guard violations.isEmpty else { throw ExitCode.failure }
     }
 
-    /// Starts this program again, in namespaces of its own: nothing that it makes outlives it. Foundation wants the loopback.
+    /// Starts this program again in new namespaces, so that nothing it creates outlives it. The loopback interface is
+    /// brought up because Foundation needs it.
     private func enter() throws {
         let own = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         let process = Process()
@@ -93,10 +95,10 @@ struct Attack: AsyncParsableCommand {
         let begun = ContinuousClock.now
         var attacker = Attacker(cluster, faults: chosen, seed: seed) { text in
             print("\(begun.duration(to: .now).formatted(.units(allowed: [.seconds], width: .narrow))) \(text)")
-            // Also into a file: an hour is long.
+            // Flush, so that a long run also shows its progress when the output is a file.
             fflush(nil)
         }
-        // Known when the clients have ended: what watchers must see.
+        // The last revision that watchers must see. It is set when the clients have finished.
         let last = Locked<Int64?>(nil)
         return try await withThrowingTaskGroup(of: Void.self) { group in
             for client in 1...clients { group.addTask { await workload.runClient(client) } }
@@ -124,13 +126,13 @@ struct Attack: AsyncParsableCommand {
         }
     }
 
-    /// All changes, as each member tells them, which must be the same.
+    /// Returns all changes, and checks that every member reports the same ones.
     private func finalLog(_ cluster: Cluster) async throws -> [Change] {
         let revision = try await cluster.endpoints[0].range(Workload.prefix, serializable: false).header.revision
         var logs: [[Change]] = []
         var hashes: Set<UInt32> = []
         for endpoint in cluster.endpoints {
-            // Makes sure that the member has come so far.
+            // A linearizable read makes sure that the member has reached the revision.
             _ = try await endpoint.range(Workload.prefix, serializable: false)
             logs.append(try await self.log(of: endpoint, upTo: revision))
             hashes.insert(try await endpoint.hash(at: revision).hash)
@@ -143,7 +145,7 @@ struct Attack: AsyncParsableCommand {
         return logs[0]
     }
 
-    /// A watch of everything tells it; the history of an hour takes several.
+    /// Reads the changes of all keys by a watch. A long history takes several watches, because each has a time limit.
     private func log(of endpoint: Endpoint, upTo revision: Int64) async throws -> [Change] {
         var log: [Change] = []
         var known: Int64 = 1
@@ -164,24 +166,24 @@ struct Attack: AsyncParsableCommand {
     }
 
     private func report(
-        _ workload: Workload, _ holders: LeaseHolders, _ attacker: Attacker, _ log: [Change], _ complaints: [String]
+        _ workload: Workload, _ holders: LeaseHolders, _ attacker: Attacker, _ log: [Change], _ violations: [String]
     ) {
         let counts = workload.counts
         let leases = holders.history
         let done = attacker.done.sorted { $0.key.rawValue < $1.key.rawValue }
         print(
             """
-            seed \(seed), \(seconds) s, \(members) members: \(counts.answered) operations answered, \(counts.unknown) without \
-            an answer, \(log.count) changes, \(workload.seen.map(\.changes.count).reduce(0, +)) events watched, \
+            seed \(seed), \(seconds) s, \(members) members: \(counts.completed) operations completed, \(counts.unknown) without \
+            a response, \(log.count) changes, \(workload.seen.map(\.changes.count).reduce(0, +)) events watched, \
             \(leases.count) leases with \(leases.map(\.keepAlives).reduce(0, +)) keep-alives
             faults: \(done.map { "\($0.value) × \($0.key.rawValue)" }.joined(separator: ", "))
             """)
-        if complaints.isEmpty {
+        if violations.isEmpty {
             print(
                 "strictly serializable, nothing lost, nothing twice, every watcher saw everything once and in order, "
                     + "no lease ended early")
         } else {
-            print("BROKEN:\n" + complaints.joined(separator: "\n"))
+            print("BROKEN:\n" + violations.joined(separator: "\n"))
         }
     }
 }

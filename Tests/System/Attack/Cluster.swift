@@ -4,7 +4,7 @@ import ApusPrimitives
 import ApusResilience
 import Foundation
 
-/// The members under attack, and what is known of them.
+/// The members under attack, with their network and their client endpoints.
 final class Cluster: Sendable {
     let lab: Lab
     let size: Int
@@ -33,7 +33,7 @@ final class Cluster: Sendable {
 
     subscript(number: Int) -> Server? { servers.withLock { $0[number] } }
 
-    /// The member that leads, by what any of them says.
+    /// Returns the number of the leader, according to any member that knows one.
     func leader() async -> Int? {
         for endpoint in endpoints {
             guard let status = try? await endpoint.status(), status.leader != 0 else { continue }
@@ -46,9 +46,9 @@ final class Cluster: Sendable {
         return nil
     }
 
-    /// Waits until every member answers reads that are up to date.
+    /// Waits until every member serves linearizable reads.
     ///
-    /// - Throws: `Shell.Failure` when one does not within `limit`.
+    /// - Throws: `Shell.Failure` if a member does not do so within `limit`.
     func waitUntilHealthy(within limit: Duration) async throws {
         let end = ContinuousClock.now + limit
         for endpoint in endpoints {
@@ -58,7 +58,7 @@ final class Cluster: Sendable {
                     throw Shell.Failure(
                         description: """
                             member \(endpoint.number) serves no reads \(limit) after everything was healed; \
-                            \(server?.hasEnded == true ? "it has ended" : "it runs"):\n\(server?.lastWords ?? "")
+                            \(server?.hasEnded == true ? "it has ended" : "it runs"):\n\(server?.logTail ?? "")
                             """)
                 }
                 try await TimeSource.continuous.sleep(for: .milliseconds(100))
@@ -66,12 +66,13 @@ final class Cluster: Sendable {
         }
     }
 
-    /// Removes a member for ever, and lets another one join in its place, with an empty disk.
+    /// Removes a member permanently, and adds a replacement with an empty disk.
     func replace(_ number: Int) async throws {
         let others = endpoints.filter { $0.number != number }
         guard let helper = others.first, let old = self[number] else { return }
-        // Members that have just come back make a change wait, and an answer may be lost: what is there decides.
-        let gone: UInt64? = try await insist {
+        // Membership changes are rejected for a while after a restart, and a response may be lost. Each attempt
+        // therefore starts from the current member list.
+        let gone: UInt64? = try await retrying {
             let members = try await helper.members()
             guard let member = members.first(where: { $0.peerUrls.contains(Server.peerURL(number)) }) else {
                 return nil
@@ -80,7 +81,7 @@ final class Cluster: Sendable {
             return member.id
         }
         old.discard()
-        let members = try await insist {
+        let members = try await retrying {
             let members = try await helper.members()
             let isAdded = members.contains { $0.peerUrls.contains(Server.peerURL(number)) && $0.id != gone }
             return isAdded ? members : try await helper.addMember(at: Server.peerURL(number)).members
@@ -100,19 +101,19 @@ final class Cluster: Sendable {
         try server.start()
     }
 
-    /// Asks again while the cluster says that it is not the moment.
-    private func insist<Value>(_ body: () async throws -> Value) async throws -> Value {
+    /// Retries `body` for up to a minute while it fails with a transient error.
+    private func retrying<Value>(_ body: () async throws -> Value) async throws -> Value {
         let end = ContinuousClock.now + .seconds(60)
         while true {
             do {
                 return try await body()
-            } catch let error as GRPCError where error.code.isPassing && ContinuousClock.now < end {
+            } catch let error as GRPCError where error.code.isTransient && ContinuousClock.now < end {
                 try await TimeSource.continuous.sleep(for: .milliseconds(200))
             }
         }
     }
 
-    /// Whether the program sees the time of day that we choose.
+    /// Returns whether the program's wall clock can be shifted.
     func canMoveClocks() throws -> Bool {
         guard let server = self[1] else { return false }
         try server.moveClock(to: 3_600)
@@ -126,6 +127,6 @@ final class Cluster: Sendable {
 }
 
 extension GRPCCode {
-    /// What a cluster under attack may say for a while.
-    fileprivate var isPassing: Bool { self == .unavailable || self == .deadlineExceeded || self == .notFound }
+    /// Whether a cluster under attack may return this code temporarily.
+    fileprivate var isTransient: Bool { self == .unavailable || self == .deadlineExceeded || self == .notFound }
 }

@@ -5,7 +5,7 @@ import ApusPrimitives
 import Foundation
 import SwiftProtobuf
 
-/// The etcd API of one member, as clients call it.
+/// A client of the etcd API of one member.
 final class Endpoint: Sendable {
     let number: Int
     let client: GRPCClient
@@ -15,7 +15,7 @@ final class Endpoint: Sendable {
         var settings = GRPCClientSettings()
         settings.backoff = ConnectionBackoff(
             initial: .milliseconds(50), maximum: .milliseconds(500), minimumConnectTimeout: .seconds(2))
-        // A paused member's connections have to be noticed.
+        // Keepalives detect the connections to a paused member.
         settings.keepaliveInterval = .seconds(10)
         client = try GRPCClient([.host(Lab.address(number), port: 2379)], settings: settings)
     }
@@ -37,7 +37,7 @@ final class Endpoint: Sendable {
         return try await client.unary("\(EtcdService.kv)/Range", request, options: Self.options)
     }
 
-    /// Writes when the last change of the key was at `since`, and reads otherwise.
+    /// Writes the key if its last change was at revision `since`, and otherwise reads it.
     func swap(_ key: String, _ value: String, since: Int64) async throws -> EtcdTxnResponse {
         let transaction = TxnRequest(
             compares: [.unchanged(Bytes(key), since: Revision(since))],
@@ -53,7 +53,7 @@ final class Endpoint: Sendable {
         return response.id
     }
 
-    /// - Returns: the seconds that the lease has now; 0 when there is no such lease.
+    /// - Returns: the lease's new TTL in seconds, or 0 if there is no such lease.
     func keepAlive(_ id: Int64) async throws -> Int64 {
         try await client.bidirectional(
             "\(EtcdService.lease)/LeaseKeepAlive", request: EtcdLeaseKeepAliveRequest.self,
@@ -110,7 +110,7 @@ final class Endpoint: Sendable {
             options: GRPCCallOptions(timeout: .seconds(10)))
     }
 
-    /// Follows the changes of keys from a revision on, for ten seconds at most, until it fails or `body` says that it is enough.
+    /// Watches keys from a revision on. Ends after ten seconds, on an error, or when `body` asks to stop.
     func watch(
         _ keys: KeyRange = .prefix(Bytes(Workload.prefix)), from revision: Int64,
         _ body: (EtcdWatchResponse) throws -> Bool

@@ -3,31 +3,31 @@ import ApusPrimitives
 import ApusResilience
 import Foundation
 
-/// What is done to a cluster, for a while.
+/// A temporary fault that is injected into the cluster.
 enum Fault: String, CaseIterable, Sendable {
-    /// `kill -9` of one member, started again after.
+    /// Kills one member with SIGKILL, and restarts it.
     case kill
-    /// Of all at once.
+    /// Kills all members simultaneously, and restarts them.
     case killAll = "kill-all"
-    /// SIGSTOP, then SIGCONT: to the member every clock has jumped.
+    /// Sends SIGSTOP and later SIGCONT. To the member, every clock seems to jump.
     case pause
-    /// The time of day of one member jumps by up to twelve hours, ahead or back, and perhaps back again.
+    /// Shifts the wall clock of one member by up to twelve hours in either direction, and sometimes resets it.
     case clock
-    /// One member and the others don't hear each other.
+    /// Drops all packets between one member and the others.
     case partition
-    /// The others don't hear one member, but it hears them.
+    /// Drops the packets that one member sends to the others.
     case mute
-    /// One member doesn't hear the others, but they hear it.
+    /// Drops the packets that the others send to one member.
     case deafen
-    /// One member's disk has no room.
+    /// Fills the disk of one member.
     case disk
-    /// Leadership is moved to another member.
+    /// Transfers leadership to another member.
     case transfer
-    /// A member is removed, and a new one added in its place.
+    /// Removes a member, and adds a new one.
     case replace
 }
 
-/// Does one fault after the other, until it is cancelled; then everything is healed.
+/// Injects one fault after another until a deadline, and leaves the cluster healed.
 struct Attacker {
     let cluster: Cluster
     let faults: [Fault]
@@ -47,7 +47,7 @@ struct Attacker {
             try await rest(500...3_000)
             guard let fault = faults.randomElement(using: &random) else { return }
             let leader = await cluster.leader()
-            // Every second fault hits the leader.
+            // Half of the faults are aimed at the leader.
             var victim = Int.random(in: 1...cluster.size, using: &random)
             if Bool.random(using: &random), let leader { victim = leader }
             say("\(fault.rawValue) \(victim)\(victim == leader ? ", who leads" : "")")
@@ -79,16 +79,16 @@ struct Attacker {
             let offset = Int64.random(in: 60...43_200, using: &random)
             try cluster[victim]?.moveClock(to: Bool.random(using: &random) ? offset : -offset)
             try await rest(500...5_000)
-            // Every second time it stays where it is.
+            // In half of the cases the clock stays shifted.
             if Bool.random(using: &random) { try cluster[victim]?.moveClock(to: 0) }
-        case .partition: try await cut(others.flatMap { [(victim, $0), ($0, victim)] })
-        case .mute: try await cut(others.map { (victim, $0) })
-        case .deafen: try await cut(others.map { ($0, victim) })
+        case .partition: try await dropPackets(others.flatMap { [(victim, $0), ($0, victim)] })
+        case .mute: try await dropPackets(others.map { (victim, $0) })
+        case .deafen: try await dropPackets(others.map { ($0, victim) })
         case .disk:
             try cluster[victim]?.fillDisk()
             try await rest(1_000...4_000)
             try cluster[victim]?.emptyDisk()
-            // A member that could not go on without its disk is started again, as a supervisor would.
+            // Restart a member that exited because of the full disk, as a supervisor would.
             if cluster[victim]?.hasEnded == true { try cluster[victim]?.start() }
         case .transfer:
             guard let leader, let target = (1...cluster.size).filter({ $0 != leader }).randomElement(using: &random)
@@ -108,8 +108,8 @@ struct Attacker {
         }
     }
 
-    private mutating func cut(_ links: [(Int, Int)]) async throws {
-        for (from, to) in links { try cluster.lab.cut(from: from, to: to) }
+    private mutating func dropPackets(_ links: [(Int, Int)]) async throws {
+        for (from, to) in links { try cluster.lab.dropPackets(from: from, to: to) }
         try await rest(1_000...6_000)
         for (from, to) in links { try cluster.lab.heal(from: from, to: to) }
     }

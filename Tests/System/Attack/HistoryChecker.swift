@@ -1,28 +1,29 @@
-/// Judges a history by the log that the cluster has at its end.
+/// Checks a history of operations against the cluster's final log.
 ///
-/// Each answer says at which revision it was given, so the order in which operations took effect need not be searched for: the
-/// cluster claims one. It is checked that this order fits every answer and the real time, which is strict serializability;
-/// that nothing acknowledged is missing; that nothing happened twice; and that each watcher saw its part of it, once and in
-/// order. Operations without an answer may have happened at any time after they were asked for, once.
+/// Each response has a revision, so the order in which operations took effect need not be searched for. The checker
+/// verifies that this order is consistent with every response and with real time, which is strict serializability. It
+/// also verifies that no acknowledged write is missing, that no write was applied twice, and that each watcher saw its
+/// changes once and in order. An operation without a response may have taken effect once, at any time after its
+/// invocation.
 struct HistoryChecker {
     let operations: [Operation]
     /// Every change from the first revision on.
     let log: [Change]
     let watched: [Watched]
-    /// At most so many complaints.
+    /// The maximum number of violations that are recorded.
     static let limit = 20
 
-    private(set) var complaints: [String] = []
-    /// Of each key, its changes in order.
+    private(set) var violations: [String] = []
+    /// The changes of each key, in order.
     private var versions: [String: [Change]] = [:]
 
     static func check(operations: [Operation], log: [Change], watched: [Watched]) -> [String] {
         var checker = HistoryChecker(operations: operations, log: log, watched: watched)
         checker.checkLog()
-        checker.checkAnswers()
+        checker.checkResponses()
         checker.checkRealTime()
         checker.checkWatchers()
-        return checker.complaints
+        return checker.violations
     }
 
     private init(operations: [Operation], log: [Change], watched: [Watched]) {
@@ -32,13 +33,13 @@ struct HistoryChecker {
         for change in log { versions[change.key, default: []].append(change) }
     }
 
-    private mutating func complain(_ text: String) {
-        if complaints.count < Self.limit { complaints.append(text) }
+    private mutating func addViolation(_ text: String) {
+        if violations.count < Self.limit { violations.append(text) }
     }
 
     private mutating func checkLog() {
         for (before, after) in zip(log, log.dropFirst()) where after.revision <= before.revision {
-            complain("the log goes from revision \(before.revision) to \(after.revision)")
+            addViolation("the log goes from revision \(before.revision) to \(after.revision)")
         }
         var writers: [String: Operation] = [:]
         for operation in operations {
@@ -48,16 +49,16 @@ struct HistoryChecker {
         for change in log {
             guard let value = change.value else { continue }
             if let first = seen.updateValue(change.revision, forKey: value) {
-                complain("'\(value)' was written twice, at \(first) and \(change.revision)")
+                addViolation("'\(value)' was written twice, at \(first) and \(change.revision)")
             }
             guard let writer = writers[value], writer.key == change.key else {
-                complain("'\(value)' of \(change.key) at \(change.revision) was written by nobody")
+                addViolation("'\(value)' of \(change.key) at \(change.revision) was written by nobody")
                 continue
             }
         }
     }
 
-    /// The last change of a key up to a revision.
+    /// Returns the last change of a key at or before a revision.
     private func state(of key: String, at revision: Int64) -> Change? {
         guard let changes = versions[key] else { return nil }
         var (low, high) = (0, changes.count)
@@ -68,44 +69,44 @@ struct HistoryChecker {
         return low == 0 ? nil : changes[low - 1]
     }
 
-    private mutating func checkAnswers() {
+    private mutating func checkResponses() {
         for operation in operations {
             switch operation.outcome {
             case .unknown: continue
             case .written(let revision):
                 let change = state(of: operation.key, at: revision)
                 if change?.revision != revision || change?.value != operation.kind.written {
-                    complain("lost: \(operation), but the log has \(change.map { "\($0)" } ?? "nothing")")
+                    addViolation("lost: \(operation), but the log has \(change.map { "\($0)" } ?? "nothing")")
                 }
                 if case .swap(_, let since) = operation.kind {
                     let before = state(of: operation.key, at: revision - 1)
                     let last = before?.value == nil ? 0 : before?.revision ?? 0
-                    if last != since { complain("a swap went through at \(last): \(operation)") }
+                    if last != since { addViolation("a swap went through at \(last): \(operation)") }
                 }
             case .deleted(let revision, let count):
                 let change = state(of: operation.key, at: revision)
                 if count > 0, change?.revision != revision || change?.value != nil {
-                    complain("a lost deletion: \(operation)")
+                    addViolation("a lost deletion: \(operation)")
                 }
-                if count == 0, change?.value != nil { complain("nothing to delete, but \(change!): \(operation)") }
+                if count == 0, change?.value != nil { addViolation("nothing to delete, but \(change!): \(operation)") }
             case .read(let revision, let seen):
                 let change = state(of: operation.key, at: revision)
                 let expected = change.flatMap { change in
                     change.value.map { Operation.Seen(value: $0, modRevision: change.revision) }
                 }
                 if seen != expected {
-                    complain("a wrong read: \(operation), but \(change.map { "\($0)" } ?? "nothing")")
+                    addViolation("a wrong read: \(operation), but \(change.map { "\($0)" } ?? "nothing")")
                 }
                 if case .swap(_, let since) = operation.kind, since == expected?.modRevision ?? 0 {
-                    complain("a swap was refused for nothing: \(operation)")
+                    addViolation("a swap was rejected without cause: \(operation)")
                 }
             }
         }
     }
 
-    /// What ended before another began must not come after it.
+    /// Checks that an operation is ordered after all operations that returned before it was invoked.
     private mutating func checkRealTime() {
-        // The highest revision that somebody was told of before a moment.
+        // `known` tracks the highest revision that any client had received before the operation was invoked.
         let ended =
             operations
             .filter { !$0.isSerializable && $0.revision != nil }
@@ -121,7 +122,7 @@ struct HistoryChecker {
                 known = max(known, ended[next].revision ?? 0)
                 next += 1
             }
-            // One without an answer may still be in the log.
+            // A write without a response may still be in the log.
             let revision = operation.revision ?? operation.kind.written.flatMap { written[$0] }
             guard let revision else { continue }
             let isWrite: Bool =
@@ -131,7 +132,7 @@ struct HistoryChecker {
                 case .read: false
                 }
             if isWrite ? revision <= known : revision < known {
-                complain("stale: \(operation) at \(revision), although \(known) was known before it began")
+                addViolation("stale: \(operation) at \(revision), although \(known) was known before it began")
             }
         }
     }
@@ -141,11 +142,12 @@ struct HistoryChecker {
             guard let last = watcher.changes.last?.revision else { continue }
             let expected = log.filter { $0.revision >= watcher.start && $0.revision <= last }
             guard watcher.changes != expected else { continue }
-            let place = zip(watcher.changes, expected).enumerated().first { $1.0 != $1.1 }
-            let index = place?.offset ?? min(watcher.changes.count, expected.count)
+            let mismatch = zip(watcher.changes, expected).enumerated().first { $1.0 != $1.1 }
+            let index = mismatch?.offset ?? min(watcher.changes.count, expected.count)
             let got = index < watcher.changes.count ? "\(watcher.changes[index])" : "nothing"
             let wanted = index < expected.count ? "\(expected[index])" : "nothing"
-            complain("\(watcher.name) saw \(got) where the log has \(wanted) (event \(index) from \(watcher.start))")
+            addViolation(
+                "\(watcher.name) saw \(got) where the log has \(wanted) (event \(index) from \(watcher.start))")
         }
     }
 }
@@ -155,7 +157,7 @@ extension Operation {
 }
 
 extension Operation.Kind {
-    /// The value that it writes, if it happens.
+    /// The value that the operation writes if it takes effect.
     var written: String? {
         switch self {
         case .put(let value), .swap(let value, _): value

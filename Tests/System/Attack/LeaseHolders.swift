@@ -2,14 +2,15 @@ import ApusEtcdAPI
 import ApusPrimitives
 import ApusResilience
 
-/// Clients that hold leases: each keeps one alive for a while at all members in turn, leaves it to itself, and sees when it ends.
+/// Clients that hold leases. Each renews its lease at random members for a while, stops, and records when it expires.
 final class LeaseHolders: Sendable {
     private let endpoints: [Endpoint]
     private let seed: UInt64
     private let terms = Locked<[LeaseTerm]>([])
     private let isOver = Locked(false)
-    /// How long a lease may outlive its time when nothing is broken any more: a new leader begins it anew, and ends it late.
-    private static let patience = Duration.seconds(60)
+    /// How long a lease may outlive its TTL after the last fault. A new leader restarts the TTL, which delays the
+    /// expiry.
+    private static let expiryTimeout = Duration.seconds(60)
 
     init(endpoints: [Endpoint], seed: UInt64) {
         self.endpoints = endpoints
@@ -22,7 +23,7 @@ final class LeaseHolders: Sendable {
 
     private static var now: Int64 { TimeSource.continuous.now().nanoseconds }
 
-    /// One lease after the other, until `finish`.
+    /// Holds one lease after another until `finish` is called.
     func run(_ holder: Int) async {
         var random = SeededRandom(seed: seed &+ UInt64(holder) &* 0x51ED)
         var count = 0
@@ -39,7 +40,7 @@ final class LeaseHolders: Sendable {
                 let result = term
                 terms.withLock { $0.append(result) }
             } catch {
-                // Nobody knows whether there is a lease, or a key.
+                // It is unknown whether the lease or its key was created.
                 try? await TimeSource.continuous.sleep(for: .milliseconds(200))
             }
         }
@@ -66,7 +67,7 @@ final class LeaseHolders: Sendable {
         var limit: ContinuousClock.Instant?
         while term.gone == nil, !Task.isCancelled {
             if await isGone(term, &random) { return term.gone = Self.now }
-            if limit == nil, isOver.withLock({ $0 }) { limit = .now + Self.patience }
+            if limit == nil, isOver.withLock({ $0 }) { limit = .now + Self.expiryTimeout }
             if let limit, limit < .now { return }
             try? await TimeSource.continuous.sleep(for: .milliseconds(300))
         }

@@ -1,15 +1,15 @@
-/// What became of one lease.
+/// The observed lifetime of one lease.
 struct LeaseTerm: Sendable {
     let key: String
     let seconds: Int64
-    /// When the last grant or keep-alive that was confirmed had been asked for, in nanoseconds of the clients' clock.
+    /// The time at which the last confirmed grant or keep-alive was sent, in nanoseconds of the clients' clock.
     var confirmed: Int64
-    /// When it was first seen that the lease is over.
+    /// The time at which the lease was first seen to have expired.
     var gone: Int64?
     var keepAlives = 0
 
-    /// A lease must not end before its time, counted from when its holder asked for what was confirmed; and one that nobody keeps
-    /// alive must end.
+    /// Returns the violations of two rules: a lease lasts at least its TTL from `confirmed`, and a lease that is not
+    /// renewed expires.
     static func check(_ terms: [LeaseTerm]) -> [String] {
         terms.compactMap { term in
             guard let gone = term.gone else { return "the lease of \(term.key) never ended" }

@@ -1,40 +1,40 @@
-/// What a client asked for, and what it was told: one line of the history that is checked.
+/// A client's request and its outcome, as one entry of the checked history.
 struct Operation: Sendable {
     enum Kind: Sendable {
         case put(value: String)
         case delete
-        /// Writes `value` when the key's last change is `since`; reads it otherwise.
+        /// Writes `value` if the key's last change is at revision `since`, and otherwise reads the key.
         case swap(value: String, since: Int64)
         case read
-        /// Whatever the member has; it may be behind.
+        /// Reads the member's local state, which may be stale.
         case serializableRead
     }
 
-    /// What a key was, by an answer.
+    /// The state of a key in a response.
     struct Seen: Hashable, Sendable {
         let value: String
         let modRevision: Int64
     }
 
     enum Outcome: Sendable {
-        /// A put, or a swap that happened.
+        /// A put, or a successful swap.
         case written(revision: Int64)
         case deleted(revision: Int64, count: Int64)
-        /// A read, or a swap that found something else. Nil: there was no such key.
+        /// A read, or a swap whose comparison failed. Nil means that the key did not exist.
         case read(revision: Int64, Seen?)
-        /// Nobody knows: it may have happened, or happen yet.
+        /// The operation may have taken effect, or may still do so.
         case unknown(String)
     }
 
     let client: Int
     let key: String
     let kind: Kind
-    /// Nanoseconds of one clock for all clients.
+    /// The start of the operation, in nanoseconds of a clock that all clients share.
     let invoked: Int64
     let returned: Int64
     let outcome: Outcome
 
-    /// The revision that its answer was given at.
+    /// The revision in the response, or nil if the outcome is unknown.
     var revision: Int64? {
         switch outcome {
         case .written(let revision), .deleted(let revision, _), .read(let revision, _): revision
@@ -43,15 +43,15 @@ struct Operation: Sendable {
     }
 }
 
-/// A change, as a watch tells it.
+/// A change that a watch reported.
 struct Change: Hashable, Sendable {
     let revision: Int64
     let key: String
-    /// Nil: a deletion.
+    /// The new value, or nil for a deletion.
     let value: String?
 }
 
-/// What one watcher saw, through all its reconnections.
+/// The changes that one watcher saw, across all its reconnections.
 struct Watched: Sendable {
     let name: String
     let start: Int64

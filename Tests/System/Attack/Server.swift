@@ -1,18 +1,18 @@
 import ApusPrimitives
 import Foundation
 
-/// A member of the cluster: its process, which comes and goes, and its disk, which stays.
+/// A member of the cluster. Its process can be killed and restarted on the same disk.
 final class Server: Sendable {
     let number: Int
     let name: String
     private let command: [String]
     private let log: URL
     private let process = Locked<Process?>(nil)
-    /// Where its data are: a file system of its own, that can be full.
+    /// The data directory. It is a separate file system, so that it can be filled.
     let folder: URL
     private let clock: ServerClock
 
-    /// - Parameter generation: counts those that had this number before, and were removed.
+    /// - Parameter generation: the number of removed members that had this number before.
     init(_ number: Int, generation: Int, program: [String], cluster: String, isNew: Bool, lab: Lab, work: URL) throws {
         self.number = number
         name = Self.name(number, generation)
@@ -23,7 +23,7 @@ final class Server: Sendable {
         clock = try ServerClock(file: work.appending(path: "\(name).clock"))
         let client = "http://\(Lab.address(number)):2379"
         command =
-            lab.entrance(number) + clock.environment + program + [
+            lab.commandPrefix(number) + clock.environment + program + [
                 "--name", name, "--data-dir", folder.appending(path: "data").path, "--listen-client-urls", client,
                 "--advertise-client-urls", client, "--listen-peer-urls", Self.peerURL(number),
                 "--initial-advertise-peer-urls", Self.peerURL(number), "--initial-cluster", cluster,
@@ -49,23 +49,23 @@ final class Server: Sendable {
         process.withLock { if let process = $0, process.isRunning { _ = kill(process.processIdentifier, signal) } }
     }
 
-    /// `kill -9`, and waits until it is gone.
+    /// Sends SIGKILL, and waits until the process has exited.
     func destroy() {
         signal(SIGKILL)
         process.withLock { $0 }?.waitUntilExit()
     }
 
-    /// Kills it for ever: what it had is gone.
+    /// Kills the member permanently, and deletes its data.
     func discard() {
         destroy()
-        // Lazily: one whose last breath is slow would keep its disk, and with it our memory.
+        // Unmount lazily: a process that is slow to exit would otherwise keep the disk mounted, and its memory in use.
         _ = try? Shell.run("umount", "--lazy", folder.path)
     }
 
-    /// Moves the time of day that it sees to so many seconds from everybody's.
+    /// Sets the offset of the member's wall clock from the real one.
     func moveClock(to seconds: Int64) throws { try clock.move(to: seconds) }
 
-    /// The seconds between the time of day that it tells and ours, or nil when it does not tell.
+    /// Returns the offset in seconds of the member's reported wall clock from ours, or nil if it reports none.
     func clockOffset() -> Int64? {
         guard
             let page = try? Shell.run(
@@ -78,7 +78,7 @@ final class Server: Sendable {
         return format.date(from: String(line.dropFirst(6))).map { Int64($0.timeIntervalSinceNow.rounded()) }
     }
 
-    /// Takes all the room that the disk has.
+    /// Uses up all free space on the disk.
     func fillDisk() throws {
         let filler = folder.appending(path: "filler")
         _ = try? Shell.run("dd", "if=/dev/zero", "of=\(filler.path)", "bs=1M")
@@ -88,8 +88,8 @@ final class Server: Sendable {
         try? FileManager.default.removeItem(at: folder.appending(path: "filler"))
     }
 
-    /// The end of what it said.
-    var lastWords: String {
+    /// The last lines of the member's log.
+    var logTail: String {
         let text = (try? String(contentsOf: log, encoding: .utf8)) ?? ""
         return text.split(separator: "\n").suffix(15).joined(separator: "\n")
     }

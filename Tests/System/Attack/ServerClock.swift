@@ -1,9 +1,9 @@
 import Foundation
 
-/// Moves the time of day that one process sees, and nobody else's: the library `AttackClock`, loaded into it, adds what it finds
-/// in a file.
+/// Shifts the wall clock of a single process. The preloaded library `AttackClock` adds an offset that it reads from a
+/// file.
 ///
-/// Only those are fooled that ask libc for the time, as ours does: Go's programs ask the kernel.
+/// This affects only programs that get the time from libc, as Apus does. Go programs ask the kernel directly.
 struct ServerClock {
     private let file: URL
 
@@ -13,18 +13,18 @@ struct ServerClock {
         try Data(count: MemoryLayout<Int64>.size).write(to: file)
     }
 
-    /// What the process is started with.
+    /// The prefix that starts a command with the library.
     var environment: [String] {
         ["env", "LD_PRELOAD=\(Self.library.path)", "APUS_CLOCK_FILE=\(file.path)"]
     }
 
-    /// It was built beside this program.
+    /// The library, which is built in the same directory as this program.
     private static var library: URL {
         let own = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
         return URL(filePath: own).deletingLastPathComponent().appending(path: "libAttackClock.so")
     }
 
-    /// At once: the process has the file mapped.
+    /// Sets the offset. It takes effect immediately, because the process has the file mapped.
     func move(to seconds: Int64) throws {
         let handle = try FileHandle(forUpdating: file)
         try handle.write(contentsOf: withUnsafeBytes(of: seconds) { Data($0) })

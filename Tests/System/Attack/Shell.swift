@@ -1,6 +1,6 @@
 import Foundation
 
-/// Runs programs of the system.
+/// Runs external programs.
 enum Shell {
     struct Failure: Error, CustomStringConvertible {
         let description: String
@@ -8,7 +8,7 @@ enum Shell {
 
     /// Runs a command and waits for it; returns what it printed.
     ///
-    /// - Throws: `Failure` with what it said, when it ends otherwise than well.
+    /// - Throws: `Failure` with the output if the exit status is not 0.
     @discardableResult
     static func run(_ command: String...) throws -> String {
         let process = try start(command, output: nil)
@@ -22,9 +22,9 @@ enum Shell {
         return text
     }
 
-    /// Starts a command that goes on.
+    /// Starts a command without waiting for it.
     ///
-    /// - Parameter output: the file that what it says is added to; nil for a pipe.
+    /// - Parameter output: the file to which the output is appended, or nil for a pipe.
     static func start(_ command: [String], output: URL?) throws -> Process {
         let process = Process()
         process.executableURL = URL(filePath: "/usr/bin/env")

@@ -3,7 +3,7 @@ import ApusGRPC
 import ApusPrimitives
 import ApusResilience
 
-/// Clients that write and read a few keys at all members, and write down what they were told.
+/// Clients that write and read a few keys at all members, and record the responses.
 final class Workload: Sendable {
     static let prefix = "attack/"
     private static let keys = (0..<6).map { "\(prefix)\($0)" }
@@ -13,13 +13,13 @@ final class Workload: Sendable {
     private let watched = Locked<[Watched]>([])
     private let isOver = Locked(false)
     private let seed: UInt64
-    /// Between two operations of a client.
-    private let pause: Duration
+    /// The interval between two operations of a client.
+    private let interval: Duration
 
-    init(endpoints: [Endpoint], seed: UInt64, pause: Duration) {
+    init(endpoints: [Endpoint], seed: UInt64, interval: Duration) {
         self.endpoints = endpoints
         self.seed = seed
-        self.pause = pause
+        self.interval = interval
     }
 
     var history: [Operation] { operations.withLock { $0 } }
@@ -27,16 +27,16 @@ final class Workload: Sendable {
 
     func finish() { isOver.withLock { $0 = true } }
 
-    /// Operations that were answered, and those of which nobody knows.
-    var counts: (answered: Int, unknown: Int) {
+    /// The numbers of operations with a response and with an unknown outcome.
+    var counts: (completed: Int, unknown: Int) {
         let all = history
-        let answered = all.count { $0.revision != nil }
-        return (answered, all.count - answered)
+        let completed = all.count { $0.revision != nil }
+        return (completed, all.count - completed)
     }
 
     // MARK: Clients
 
-    /// One operation after the other, until `finish`.
+    /// Performs one operation after another until `finish` is called.
     func runClient(_ client: Int) async {
         var random = SeededRandom(seed: seed &+ UInt64(client) &* 0x9E37)
         var count = 0
@@ -57,7 +57,7 @@ final class Workload: Sendable {
             if Int.random(in: 0..<50, using: &random) == 0 {
                 endpoint = endpoints.randomElement(using: &random) ?? endpoint
             }
-            try? await TimeSource.continuous.sleep(for: pause)
+            try? await TimeSource.continuous.sleep(for: interval)
         }
     }
 
@@ -111,15 +111,16 @@ final class Workload: Sendable {
 
     // MARK: Watchers
 
-    /// Watches at one member after the other, each time from where it was, until `finish` and all up to `last` was seen.
+    /// Watches at each member in turn, and resumes after the last event. Returns when `finish` has been called and all
+    /// changes up to `last` were seen.
     func runWatcher(_ number: Int, start: Int64, until last: @Sendable () -> Int64?) async {
         var watcher = Watched(name: "watcher \(number)", start: start)
-        var turn = number
+        var attempt = number
         while !Task.isCancelled {
             let next = watcher.changes.last.map { $0.revision + 1 } ?? start
             if let last = last(), next > last { break }
-            let endpoint = endpoints[turn % endpoints.count]
-            turn += 1
+            let endpoint = endpoints[attempt % endpoints.count]
+            attempt += 1
             do {
                 try await endpoint.watch(from: next) { response in
                     watcher.changes += response.events.map(Change.init)

@@ -3,7 +3,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// Three members of the control plane as real processes, under attack.
+/// Injects faults into three members of the control plane that run as real processes.
 @Suite(.tags(.prove, .heavy)) struct ClusterAttackTests {
     /// `APUS_ATTACK_SECONDS` and `APUS_SEED` (or `APUS_ATTACK_SEED`) choose another attack.
     @Test(.timeLimit(.minutes(15)))
@@ -13,7 +13,7 @@ import Testing
         let process = Process()
         process.executableURL = try BuiltProgram.url("attack")
         let seconds = environment["APUS_ATTACK_SECONDS"] ?? "\(Search.count(30, of: 300))"
-        // Its first 30 seconds have eight of the ten faults, most of them at the leader.
+        // The first 30 seconds of this seed have eight of the ten faults, most of them at the leader.
         let seed = Search.seed(5441)
         process.arguments = [
             "--program", "\(try BuiltProgram.url("apus").path) server", "--folder", folder.file("members"),

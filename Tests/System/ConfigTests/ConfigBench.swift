@@ -8,7 +8,7 @@ import Logging
 import ServiceLifecycle
 import Testing
 
-/// A config center on a store of its own, and what it logs.
+/// A config center on its own store, with a record of its log.
 struct ConfigBench {
     let store: any CoordinationStore
     let keyring: ConfigKeyring
@@ -42,7 +42,7 @@ struct ConfigBench {
 }
 
 extension EtcdClientSettings {
-    /// For a busy machine.
+    /// Settings with long timeouts, for a busy machine.
     static var patient: Self {
         var settings = Self()
         (settings.callTimeout, settings.dialTimeout, settings.keepaliveTimeout) = (
@@ -70,7 +70,7 @@ func running(_ services: [any Service], _ body: () async throws -> Void) async t
     }
 }
 
-func refusal<Value>(
+func configError<Value>(
     sourceLocation: SourceLocation = #_sourceLocation, _ body: () async throws -> Value
 ) async -> ConfigRefusal? {
     await #expect(throws: ConfigRefusal.self, sourceLocation: sourceLocation) { _ = try await body() }

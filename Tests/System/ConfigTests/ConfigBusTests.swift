@@ -72,7 +72,7 @@ import Testing
     @Test func `our change refreshes Spring's services, and Spring's event refreshes ours`() async throws {
         let bench = try await ConfigBench()
         let broker = try RabbitMQBroker(url: url, logger: bench.logger)
-        // It does not run, so only the event can make it read the store.
+        // The center is not started, so only the event can make it read the store.
         let center = bench.center(.production, .init(audience: .init(instance: "7")))
         let relay = ConfigBusRelay(bench.manager, broker: broker, logger: bench.logger)
         try await running([broker, relay, ConfigBusListener(center, broker: broker, logger: bench.logger)]) {

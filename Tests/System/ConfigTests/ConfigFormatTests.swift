@@ -61,8 +61,8 @@ import Testing
         (.json, "[\nNaN]", "line 2: JSON has no NaN"),
         (.properties, "home=C:\\users", "line 1: home: \\u needs"),
     ])
-    func `a bad file is refused with line, key and reason`(format: ConfigFormat, text: String, message: String) async {
-        #expect(await refusal { try format.items(in: text) }?.description.contains(message) == true)
+    func `a bad file is rejected with line, key and reason`(format: ConfigFormat, text: String, message: String) async {
+        #expect(await configError { try format.items(in: text) }?.description.contains(message) == true)
     }
 
     @Test func `a repeated key takes its later value, and a list has Spring's shorthand`() throws {
@@ -91,24 +91,24 @@ import Testing
             [0x7A, 0xB3, 0x6F], [0x35, 0x80], [0xC3, 0xA9, 0x20, 0xE9],
         ] as [[UInt8]])
     func `another legacy encoding is rejected with its line, unless it is in a comment`(bytes: [UInt8]) async throws {
-        let error = await refusal { try ConfigFormat.properties.text(of: Array("a=1\r\nb=".utf8) + bytes) }
+        let error = await configError { try ConfigFormat.properties.text(of: Array("a=1\r\nb=".utf8) + bytes) }
         #expect(error?.line == 2 && error?.message.contains("neither UTF-8 nor ISO 8859-1") == true)
         #expect(try pairs(.properties, ConfigFormat.properties.text(of: Array("a=1\n# ".utf8) + bytes)) == ["a=1"])
     }
 
     @Test func `size, depth and the expansion of aliases are bounded`() async {
         let doubling = (1..<40).reduce("a0: &a0 x\n") { $0 + "a\($1): &a\($1) [*a\($1 - 1), *a\($1 - 1)]\n" }
-        #expect(await refusal { try pairs(.yaml, doubling) }?.message.contains("expand") == true)
+        #expect(await configError { try pairs(.yaml, doubling) }?.message.contains("expand") == true)
         for format in [ConfigFormat.yaml, .json] {
-            #expect(await refusal { try pairs(format, String(repeating: "[", count: 100_000)) }?.line == 1)
+            #expect(await configError { try pairs(format, String(repeating: "[", count: 100_000)) }?.line == 1)
         }
         #expect(
-            await refusal { try pairs(.text, String(repeating: "a", count: ConfigFormat.maximumBytes + 1)) }?.code
+            await configError { try pairs(.text, String(repeating: "a", count: ConfigFormat.maximumBytes + 1)) }?.code
                 == .invalid)
     }
 
     @Test(arguments: [ConfigFormat.yaml, .json, .properties])
-    func `rendered items read back the same, and damaged files are read or refused`(format: ConfigFormat) throws {
+    func `rendered items read back the same, and damaged files are read or rejected`(format: ConfigFormat) throws {
         var random = SeededRandom(seed: Search.seed(1))
         let steps = [".a", ".b c", "[0]", "[1]", "[x.y]", ".no", ".é:=", ".<<"]
         let values = ["", " x ", "yes", "1", "a\r\nb", "\\\"#", "😀\u{85}", "- a: b"]

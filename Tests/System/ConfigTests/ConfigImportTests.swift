@@ -16,7 +16,7 @@ import Testing
         try text.data(using: encoding)?.write(to: url)
     }
 
-    @Test func `a folder is imported as people have it, and its export imports unchanged`() async throws {
+    @Test func `a directory of mixed files is imported, and its export imports unchanged`() async throws {
         try write("in/order-service.yml", "\u{FEFF}name: Zoë\r\n")
         try write("in/order-service-prod.properties", "name\t= Zoë", .isoLatin1)
         try write("in/cart/eu/db.JSON", "{\n\t\"name\": \"Zoë\"}", .utf16)
@@ -42,7 +42,8 @@ import Testing
         try await bench.admin.set("limit", to: "3", in: .properties)
         #expect(try bench.admin.settings(of: .order).map(\.value) == ["3"])
         try write("order.yml", "")
-        #expect(await refusal { try await ConfigImport(folder: folder.path).run(as: bench.admin) }?.code == .invalid)
+        #expect(
+            await configError { try await ConfigImport(folder: folder.path).run(as: bench.admin) }?.code == .invalid)
     }
 
     @Test func `a binary file survives an export and a rollback, and guesses and omissions are reported`() async throws
@@ -70,7 +71,8 @@ import Testing
         try write("a.yml", "a: 1")
         try write("b.properties", "a=1\n=2")
         try write("c.yml", "name: Zoë", .isoLatin1)
-        let message = await refusal { try await ConfigImport(folder: folder.path).run(as: bench.admin) }?.message ?? ""
+        let message =
+            await configError { try await ConfigImport(folder: folder.path).run(as: bench.admin) }?.message ?? ""
         #expect(
             message.contains("b.properties: line 2: the key is empty")
                 && message.contains("c.yml: line 1 has the byte 0xEB"))

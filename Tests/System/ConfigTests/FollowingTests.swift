@@ -36,7 +36,7 @@ import Testing
         #expect(try admin.settings(of: .production).map(\.value) == ["c,d", "4"])
     }
 
-    @Test func `a gray release reaches its tags, instances or share, and is promoted or taken back`() async throws {
+    @Test func `a canary release reaches its tags, instances or share, and is promoted or aborted`() async throws {
         let centers = (0..<100).map {
             bench.center(.order, .init(audience: .init(instance: "order-\($0)", tags: $0 < 2 ? ["canary"] : [])))
         }

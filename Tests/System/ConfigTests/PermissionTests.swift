@@ -18,12 +18,13 @@ import Testing
     @Test func `one edits, another publishes, and a third only reads`() async throws {
         let (reader, editor, publisher) = try await (access(.read), access(.edit), access(.publish))
         #expect(
-            await refusal { try await reader.saveDraft("a: 1", of: .yaml) }?.message
+            await configError { try await reader.saveDraft("a: 1", of: .yaml) }?.message
                 == "reader has no permission to edit in namespace default")
         try await editor.saveDraft("a: 1", of: .yaml)
-        #expect(await refusal { try await editor.publishDraft(of: .yaml) }?.code == .denied)
-        #expect(await refusal { try await publisher.publish("a: 2", to: .yaml) }?.code == .denied)
-        #expect(await refusal { try await publisher.grant([.edit], in: "default", to: "publisher") }?.code == .denied)
+        #expect(await configError { try await editor.publishDraft(of: .yaml) }?.code == .denied)
+        #expect(await configError { try await publisher.publish("a: 2", to: .yaml) }?.code == .denied)
+        #expect(
+            await configError { try await publisher.grant([.edit], in: "default", to: "publisher") }?.code == .denied)
         try await publisher.publishDraft(of: .yaml)
         #expect(try await reader.history(of: .yaml).map(\.author) == ["publisher"])
     }
@@ -34,7 +35,7 @@ import Testing
         let token = try #require(try await admin.grant([.read], in: "default", to: "bob"))
         #expect(try await !bench.everythingStored().contains(token))
         try await admin.revoke("bob", in: "default")
-        #expect(await refusal { try bench.manager.access(token: token).file(.yaml) }?.code == .unauthenticated)
+        #expect(await configError { try bench.manager.access(token: token).file(.yaml) }?.code == .unauthenticated)
         #expect(try anybody.list().isEmpty && anybody.may(.edit, in: "other"))
         try await admin.open(namespace: "default")
         #expect(try anybody.scopes() == [.order])
@@ -59,11 +60,12 @@ import Testing
         let shown: [String] = try await [
             bench.everythingStored(), bench.log, String(contentsOfFile: folder.file("order.json"), encoding: .utf8),
             "\(admin.diff(.yaml, from: 2, to: 3))", "\(admin.files(in: .order))",
-            "\([refusal { try await admin.publish("name: \"hunter-4", to: .yaml) }])",
+            "\([configError { try await admin.publish("name: \"hunter-4", to: .yaml) }])",
         ]
         #expect(!shown.joined().contains("hunter-"))
-        #expect(await refusal { try bench.manager.access(token: nil).file(.yaml) }?.code == .unauthenticated)
-        #expect(await refusal { try await bench.manager.access(token: nil).delete(.yaml) }?.code == .unauthenticated)
+        #expect(await configError { try bench.manager.access(token: nil).file(.yaml) }?.code == .unauthenticated)
+        #expect(
+            await configError { try await bench.manager.access(token: nil).delete(.yaml) }?.code == .unauthenticated)
     }
 
     @Test func `after a rotation the old key still decrypts, and the new one encrypts`() async throws {
@@ -75,7 +77,7 @@ import Testing
             return manager.administrator("ada")
         }
         try await admin(old).publish("a: 1", to: .yaml, secret: true)
-        #expect(await refusal { try await admin(new).file(.yaml) }?.code == .noKey)
+        #expect(await configError { try await admin(new).file(.yaml) }?.code == .noKey)
         try await admin(new, old).rollback(.yaml, to: 1)
         #expect(try await admin(new).file(.yaml)?.text == "a: 1")
     }

@@ -20,9 +20,9 @@ import Testing
         try await admin.saveDraft("limit: 3", of: .yaml)
         try await admin.publish("limit: 4", to: .yaml)
         try await admin.saveDraft("limit: 5", of: .yaml)
-        #expect(await refusal { try await admin.publishDraft(of: .yaml) }?.code == .conflict)
+        #expect(await configError { try await admin.publishDraft(of: .yaml) }?.code == .conflict)
         for write in [ConfigWrite(expecting: 1), ConfigWrite(expecting: 0), ConfigWrite(expectingMD5: "00")] {
-            #expect(await refusal { try await admin.publish("limit: 6", to: .yaml, write) }?.code == .conflict)
+            #expect(await configError { try await admin.publish("limit: 6", to: .yaml, write) }?.code == .conflict)
         }
         #expect(try admin.file(.yaml)?.text == "limit: 4")
     }
@@ -44,7 +44,7 @@ import Testing
 
     @Test func `versions and audit records are kept up to their bounds`() async throws {
         for version in 1...102 { try await admin.publish("limit: \(version)", to: .yaml) }
-        #expect(await refusal { try await admin.rollback(.yaml, to: 2) }?.code == .notFound)
+        #expect(await configError { try await admin.rollback(.yaml, to: 2) }?.code == .notFound)
         for batch in 0..<99 {
             let puts = (0..<100).map {
                 Operation.put(PutRequest(key: Bytes("apus/config-audit/default/0-\(batch)-\($0)"), value: ""))
@@ -75,25 +75,27 @@ import Testing
         ("apus.port: 1", "apus.port: a host has no such setting"),
         (#"apus.policy: '{"bulkhed": true}'"#, "apus.policy: "),
     ])
-    func `what does not fit the schema is refused before anything is stored`(line: String, message: String) async throws
+    func `a value that violates the schema is rejected before anything is stored`(line: String, message: String)
+        async throws
     {
         try await admin.setSchema(
             ConfigSchema("limit: int 1..100\nwait: duration ..30s\nmode: one of a, b\nflags.*: bool\nhosts: list"),
             of: .order)
         try await admin.publish("limit: 100\nwait: 30s\nmode: b\nflags: {x: on}", to: .yaml)
         let before = try await bench.everythingStored()
-        let refused = await refusal {
+        let error = await configError {
             try await admin.publish("hosts: [a]\n" + line, to: ConfigPath(.production, "a.yml"))
         }
-        #expect(refused?.description.hasPrefix("line 2: \(message)") == true)
+        #expect(error?.description.hasPrefix("line 2: \(message)") == true)
         #expect(try await bench.everythingStored() == before)
     }
 
     @Test func `a schema must have known types, and fit what is published`() async throws {
-        #expect(await refusal { try ConfigSchema("a: int\nb: int 9..1") }?.line == 2)
+        #expect(await configError { try ConfigSchema("a: int\nb: int 9..1") }?.line == 2)
         try await admin.publish("limit: many", to: .yaml)
         #expect(
-            await refusal { try await admin.setSchema(ConfigSchema(defaults: ConfigBench.defaults), of: .order) }?.key
+            await configError { try await admin.setSchema(ConfigSchema(defaults: ConfigBench.defaults), of: .order) }?
+                .key
                 == "limit")
     }
 
@@ -119,14 +121,14 @@ import Testing
         #expect(found?.version == 1 && missing == nil)
     }
 
-    @Test func `a paused lock holder comes back, and its writes are refused`() async throws {
-        // Its clock stands still, as that of a frozen process does.
+    @Test func `a paused lock holder resumes, and its writes are rejected`() async throws {
+        // The clock of this client stands still, like that of a frozen process.
         let paused = LockClient(store: bench.store, holder: "paused", time: ManualTime().source, logger: bench.logger)
         let next = LockClient(store: bench.store, holder: "next", time: ManualTime().source, logger: bench.logger)
         let center = bench.center()
         let codes = Locked<[CoordinationError.Code]>([])
         try? await paused.mutex("tuner").withLock { stale in
-            // A task of its own does not hear that the lock is lost.
+            // An unstructured task is not cancelled when the lock is lost.
             try await Task {
                 try await admin.publish("limit: 2", to: .yaml, ConfigWrite(fence: stale.token))
                 for claim in try await bench.store.locks().flatMap(\.holders) {
@@ -154,7 +156,7 @@ import Testing
         try await admin.publish("a=1\n" + profile, to: .properties)
         try await admin.set("b", to: "3", in: .properties)
         for key in ["a=5", "a ", ""] {
-            #expect(await refusal { try await admin.set(key, to: "", in: .properties) }?.code == .invalid)
+            #expect(await configError { try await admin.set(key, to: "", in: .properties) }?.code == .invalid)
         }
         #expect(try admin.file(.properties)?.text == "a=1\nb=3\n" + profile)
     }

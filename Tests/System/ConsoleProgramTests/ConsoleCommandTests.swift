@@ -3,7 +3,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// `apus console` and the commands that ask it, as processes.
+/// Runs `apus console` and the commands that query it as processes.
 @Suite(.tags(.system)) struct ConsoleCommandTests {
     let apus: String
     let folder: TemporaryDirectory
@@ -24,12 +24,12 @@ import Testing
             "severityNumber":9,"body":{"stringValue":"\(message)"}}]}]}]}
             """
         let head = "POST /v1/logs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
-        let answer = try await RawConnection.exchange(
+        let reply = try await RawConnection.exchange(
             "\(head)Content-Length: \(json.utf8.count)\r\n\r\n\(json)", port: port, within: .seconds(120))
-        try #require(answer.status == 200)
+        try #require(reply.status == 200)
     }
 
-    @Test func `logs -f goes on over a kill of the console, which has kept what it acknowledged`() async throws {
+    @Test func `logs -f continues after a kill of the console, which keeps all acknowledged records`() async throws {
         let port = try await freePorts(1)[0]
         let first = try await start(port)
         try await log("one", of: "order", to: port)
@@ -50,8 +50,8 @@ import Testing
         let port = try await freePorts(1)[0]
         let console = try await start(port, "--console-names", "console.test")
         let top = [apus, "top", "--console", "\(port)"]
-        let refused = try await ForeignProgram(top).outcome()
-        #expect(refused.status == 1 && refused.output.contains("needs its token"))
+        let rejected = try await ForeignProgram(top).outcome()
+        #expect(rejected.status == 1 && rejected.output.contains("needs its token"))
         #expect(try await ForeignProgram(top + ["--token-file", folder.file("token")]).run().hasPrefix("Processes:"))
         #expect(
             try FileManager.default.attributesOfItem(atPath: folder.file("token"))[.posixPermissions] as? Int == 0o600)

@@ -4,7 +4,7 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.prove, .heavy)) struct IncidentTests {
-    /// The built-in `SlowCalls`, in seconds where that takes minutes.
+    /// The built-in rule `SlowCalls`, with its durations shortened from minutes to seconds.
     private static let rules = """
         groups:
         - name: bank
@@ -28,12 +28,12 @@ import Testing
             "--port", "0", "--console", "0", "--data", folder.file("data"),
         ])
         try await shop.wait(for: "Ctrl-C")
-        let places = try [/console is at http:\S+:(\d+):/, /open at (http:\S+)/, /dashboard-1 +(http:\S+)/].map {
+        let addresses = try [/console is at http:\S+:(\d+):/, /open at (http:\S+)/, /dashboard-1 +(http:\S+)/].map {
             String(try #require(shop.output.firstMatch(of: $0)).1)
         }
 
         let script = ForeignProgram.tests.appending(path: "System/Peers/Dialects/console_incident.py").path
-        let browser = try BackgroundProgram(["python3", "-B", script] + places)
+        let browser = try BackgroundProgram(["python3", "-B", script] + addresses)
         try await eventually(within: .seconds(900)) { !browser.isRunning }
         #expect(browser.output.contains("finished"), "\(browser.output)")
         #expect(try await shop.end() == 0)

@@ -8,7 +8,7 @@ import Testing
         /// `PORT` and `PEER` are free ports, and `STORE` the address of a control plane.
         let command: String
         let ready: String
-        /// Its name in the log, and the file that the test damages.
+        /// The name of the configuration in the log, and the file that the test damages.
         var config: (name: String, file: String)?
         /// Commands that run first. The file `output` gets what the last one prints.
         var setup: [String] = []

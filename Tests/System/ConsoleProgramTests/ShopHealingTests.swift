@@ -5,11 +5,11 @@ import Testing
 
 @Suite(.tags(.system)) struct ShopHealingTests {
     @Test(.tags(.prove))
-    func `a setting that breaks payments is rolled back, and the console tells the story in order`() async throws {
+    func `a setting that breaks payments is rolled back, and the console shows the events in order`() async throws {
         let folder = try TemporaryDirectory()
         let receivers = """
             route: {receiver: people, group_by: [incident, event], group_wait: 0s}
-            receivers: [{name: people, command_configs: [{command: [tee, -a, '\(folder.file("told"))']}]}]
+            receivers: [{name: people, command_configs: [{command: [tee, -a, '\(folder.file("notifications"))']}]}]
             """
         try Data(receivers.utf8).write(to: URL(filePath: folder.file("receivers.yml")))
         let shop = try BackgroundProgram([
@@ -55,7 +55,8 @@ import Testing
         #expect(changes.contains("reverts change 1"))
         #expect(try await !curl("\(dashboard)/internal/settings").contains("deadlineMilliseconds"))
         try await eventually {
-            (try? String(contentsOfFile: folder.file("told"), encoding: .utf8))?.contains("payment is healthy") == true
+            (try? String(contentsOfFile: folder.file("notifications"), encoding: .utf8))?.contains("payment is healthy")
+                == true
         }
         // A shell keeps the blocked SIGTERM that it inherits from a test's thread.
         try await buyer.end(9)

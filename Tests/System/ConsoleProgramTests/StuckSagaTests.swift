@@ -12,12 +12,14 @@ import Testing
             "--data", data,
         ])
         try await shop.wait(for: "Ctrl-C")
-        let places: [String] = try [/console is at http:\S+:(\d+):/, /open at (http:\S+)/, /dashboard-1 +(http:\S+)/]
-            .map {
-                String(try #require(shop.output.firstMatch(of: $0)).1)
-            }
+        let addresses: [String] = try [
+            /console is at http:\S+:(\d+):/, /open at (http:\S+)/, /dashboard-1 +(http:\S+)/,
+        ]
+        .map {
+            String(try #require(shop.output.firstMatch(of: $0)).1)
+        }
         try await ForeignProgram.python(
-            "stuck_saga.py", places + [data], packages: "axe", in: "System/Peers/Storefront"
+            "stuck_saga.py", addresses + [data], packages: "axe", in: "System/Peers/Storefront"
         )
         .run()
         #expect(try await shop.end() == 0)

@@ -3,12 +3,12 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Each fault bites, spares the other instance, and is gone afterwards.
+/// Checks that each fault takes effect, spares the other instance, and leaves no trace.
 struct ChaosFaultTests {
     private static let modes = ["threads", "epoll"]
-    /// Longer than any test waits.
+    /// A duration that is longer than any test waits.
     private let long = Duration.seconds(600)
-    /// For an answer that must not come.
+    /// The time to wait for a response that must not arrive.
     private let short = Duration.milliseconds(400)
 
     private func withWeb(_ mode: String = "threads", _ body: (RunningStack) async throws -> Void) async throws {
@@ -39,7 +39,7 @@ struct ChaosFaultTests {
     @Test(
         arguments: [ChaosFault.pause, .cut(.both), .cut(.inbound), .cut(.outbound), .delay(.seconds(60)), .loss(1)],
         modes)
-    func `an instance does not answer, and catches up afterwards`(fault: ChaosFault, mode: String) async throws {
+    func `an instance does not respond, and catches up afterwards`(fault: ChaosFault, mode: String) async throws {
         try await withWeb(mode) { stack in
             let address = try #require(stack.instance().address)
             let (patient, wasAsked) = try await stack.client.withFault(fault, on: ["web-1"], for: long) {
@@ -58,7 +58,7 @@ struct ChaosFaultTests {
         }
     }
 
-    @Test func `an outbound cut holds the calls of the instance too`() async throws {
+    @Test func `an outbound partition also blocks the calls of the instance`() async throws {
         try await withWeb { stack in
             try await stack.client.withFault(.cut(.outbound), on: ["web-1"], for: long) {
                 try await eventually {
@@ -71,7 +71,7 @@ struct ChaosFaultTests {
         }
     }
 
-    @Test(arguments: modes) func `a delay holds a request, and the answer to a call`(mode: String) async throws {
+    @Test(arguments: modes) func `a delay holds a request, and the response to a call`(mode: String) async throws {
         try await withWeb(mode) { stack in
             try await stack.client.withFault(.delay(.milliseconds(200)), on: ["web-1"], for: long) { () async throws in
                 #expect(try await duration { try await stack.failure("/") } >= .milliseconds(200))
@@ -135,7 +135,7 @@ struct ChaosFaultTests {
         }
     }
 
-    @Test func `memory is taken in the process, and given back`() async throws {
+    @Test func `memory is allocated in the process, and released`() async throws {
         try await withWeb { stack in
             let process = try #require(stack.instance().process)
             func mebibytes() throws -> Int {
@@ -152,7 +152,7 @@ struct ChaosFaultTests {
     @Test func `threads spin in the process, and end`() async throws {
         try await RunningStack.run("web: {command: [sleep, 600]}", chaos: true) { stack in
             let process = try #require(stack.instance().process)
-            // One sleeps, and one is the library's.
+            // The process has two threads: the one that sleeps, and that of the preloaded library.
             try await eventually { statistic(20, of: process) == "2" }
             try await stack.client.withFault(.cpu(threads: 2), on: ["web-1"], for: long) {
                 try await eventually {
@@ -163,7 +163,7 @@ struct ChaosFaultTests {
         }
     }
 
-    @Test(arguments: [ChaosFault.pause, .cut(.both)]) func `a fault ends at its time, though nobody ends it`(
+    @Test(arguments: [ChaosFault.pause, .cut(.both)]) func `a fault expires even if nobody ends it`(
         fault: ChaosFault
     ) async throws {
         try await withWeb { stack in
@@ -174,7 +174,7 @@ struct ChaosFaultTests {
         }
     }
 
-    @Test func `a fault that cannot be had on every instance is had on none`() async throws {
+    @Test func `a fault that cannot be injected into every instance is injected into none`() async throws {
         try await RunningStack.run(
             RunningStack.web(), "bare: {command: [env, -u, LD_PRELOAD, sleep, 600]}", chaos: true
         ) { stack in
@@ -203,7 +203,7 @@ struct ChaosFaultTests {
         }
     }
 
-    @Test func `a supervisor that does not allow chaos refuses every fault, and preloads nothing`() async throws {
+    @Test func `a supervisor that does not allow chaos rejects every fault, and preloads nothing`() async throws {
         try await RunningStack.run(RunningStack.web(replicas: "1")) { stack async throws in
             await expectFailure(.permissionDenied, "--chaos") {
                 try await stack.client.withFault(.kill, on: ["web-1"], for: long) {}

@@ -4,7 +4,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// `apus up`, the commands that reach it, and `apus chaos`, as processes.
+/// Runs `apus up`, the commands that control it, and `apus chaos` as processes.
 struct CommandTests {
     private let folder: TemporaryDirectory
     private let program: String
@@ -64,7 +64,7 @@ struct CommandTests {
         let child = try #require(Int32(folder.read("child").dropLast()))
         try await client.withFault(.pause, on: ["web-1"], for: .seconds(600)) { _ = try await up.end(SIGKILL) }
         try await eventually { !isAlive(parent) && !isAlive(child) }
-        // Its socket is still there.
+        // A new supervisor starts although the socket of the killed one still exists.
         #expect(try await self.up("web: {command: sleep 600}").end() == 0)
     }
 
@@ -95,7 +95,7 @@ struct CommandTests {
         try await eventually { await probe.failure(within: .milliseconds(200)) != nil }
         #expect(try await apus("ps").contains("Chaos: \(fault) on web-1"))
         try await chaos.end(SIGKILL)
-        #expect(await probe.failure(within: RunningStack.patience) == nil)
+        #expect(await probe.failure(within: RunningStack.waitTimeout) == nil)
         #expect(try await client.faults() == [])
         try await up.end()
     }

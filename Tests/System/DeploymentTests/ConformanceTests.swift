@@ -5,14 +5,14 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// What holds for every `Deployment`. Each has `web`, with 2 of 1 to 4 instances, and `db`, with exactly one.
+/// Tests that every `Deployment` must pass. Each has `web`, with 2 of 1 to 4 instances, and `db`, with exactly one.
 @Suite(.tags(.system), KubernetesCluster()) struct ConformanceTests {
     enum Engine: CaseIterable {
         case supervisor, client, kubernetes, statefulSets
 
         var isKubernetes: Bool { self == .kubernetes || self == .statefulSets }
 
-        /// `crash` kills an instance behind the engine's back.
+        /// Runs `body` with a new deployment. Its `crash` kills an instance without going through the engine.
         func run(_ body: (any Deployment, _ crash: (DeployedInstance) async throws -> Void) async throws -> Void)
             async throws
         {
@@ -69,7 +69,9 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases) func `a service that is stopped starts with as many as it had`(engine: Engine)
+    @Test(arguments: Engine.allCases) func `a stopped service starts with its previous number of instances`(
+        engine: Engine
+    )
         async throws
     {
         try await engine.run { deployment, _ in
@@ -128,7 +130,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases) func `what is unknown or out of range is refused, and changes nothing`(
+    @Test(arguments: Engine.allCases) func `an unknown name or a number out of range is rejected, and changes nothing`(
         engine: Engine
     ) async throws {
         try await engine.run { deployment, _ in
@@ -154,6 +156,6 @@ import Testing
 extension Deployment {
     @discardableResult
     func settled(_ name: String) async throws -> DeployedService {
-        try await settled(name, within: RunningStack.patience)
+        try await settled(name, within: RunningStack.waitTimeout)
     }
 }

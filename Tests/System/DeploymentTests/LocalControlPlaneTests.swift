@@ -20,7 +20,7 @@ struct LocalControlPlaneTests {
         let apus = ProcessCommand(try BuiltProgram.url("apus").path, environment: [:])
         let cluster = LocalControlPlane("test", apus: apus, directory: directory.path, ports: ports)
         let supervisor = try LocalSupervisor([cluster.plan], folder: temporary.file("data"))
-        let opening = supervisor.whenReady(within: RunningStack.patience) { throw Ready(names: $0.map(\.name)) }
+        let opening = supervisor.whenReady(within: RunningStack.waitTimeout) { throw Ready(names: $0.map(\.name)) }
         await #expect(throws: Ready(names: ["node-1"])) {
             try await ServiceGroup(services: [supervisor, opening], logger: Logger(label: "test")).run()
         }

@@ -31,7 +31,7 @@ struct LocalSupervisorTests {
         }
     }
 
-    @Test func `what ignores SIGTERM is killed after its grace period, with its children`() async throws {
+    @Test func `a process that ignores SIGTERM is killed after its grace period, with its children`() async throws {
         try await RunningStack.run("web: {command: \"trap '' TERM; sleep 600 & echo $! >child; wait\", grace: 100ms}") {
             stack in
             try await eventually { stack.folder.read("child").hasSuffix("\n") }
@@ -62,26 +62,26 @@ struct LocalSupervisorTests {
     func `a service that cannot start says why`(command: String, message: String) async throws {
         try await RunningStack.run("web: {command: \(command), ready: {command: 'false'}}", waits: false) { stack in
             await expectFailure(.failed, message) {
-                try await stack.supervisor.waitUntilReady(within: RunningStack.patience)
+                try await stack.supervisor.waitUntilReady(within: RunningStack.waitTimeout)
             }
         }
     }
 
-    @Test func `a port that another listens on is not taken for readiness`() async throws {
+    @Test func `another process that listens on the port does not count as readiness`() async throws {
         try await RunningStack.run(RunningStack.web(replicas: "1")) { first in
             let port = try #require(first.instance().address?.split(separator: ":").last)
             try await RunningStack.run(
                 "web: {command: sleep 600, ports: {http: \(port)}, ready: {tcp: http}}", waits: false
             ) { second in
                 await expectFailure(.failed, "port \(port) is in use") {
-                    try await second.supervisor.waitUntilReady(within: RunningStack.patience)
+                    try await second.supervisor.waitUntilReady(within: RunningStack.waitTimeout)
                 }
             }
         }
     }
 
     @Test(arguments: ["data", String(repeating: "long", count: 40)])
-    func `only its user can reach the socket, and a folder has one supervisor`(data: String) async throws {
+    func `only its user can reach the socket, and a directory has one supervisor`(data: String) async throws {
         try await RunningStack.run("web: {command: sleep 600}", data: data, waits: false) { stack in
             let attributes = try FileManager.default.attributesOfItem(
                 atPath: stack.folder.file(data + "/supervisor.sock"))
@@ -101,7 +101,7 @@ struct LocalSupervisorTests {
         let plan = ServicePlan("web") { _ in ProcessPlan(ProcessCommand("sleep", ["600"], environment: [:])) }
         let supervisor = try LocalSupervisor([plan], folder: folder.path)
         let task = Task { try await supervisor.run() }
-        let process = try #require(await supervisor.waitUntilReady(within: RunningStack.patience)[0].process)
+        let process = try #require(await supervisor.waitUntilReady(within: RunningStack.waitTimeout)[0].process)
         task.cancel()
         try await task.value
         #expect(!isAlive(process) && !FileManager.default.fileExists(atPath: folder.file("supervisor.sock")))

@@ -8,14 +8,14 @@ import Testing
 /// A supervisor in this process that runs a stack file, and a client of it.
 struct RunningStack {
     static let programs = ForeignProgram.tests.appending(path: "System/DeploymentTests/Programs").path
-    static let patience = Duration.seconds(60)
+    static let waitTimeout = Duration.seconds(60)
 
     let folder: TemporaryDirectory
     let supervisor: LocalSupervisor
     let client: SupervisorClient
     let group: ServiceGroup
 
-    /// Two instances of `service.py`, as a line under `services`.
+    /// Returns a line for `services` that runs `service.py`, by default in two instances.
     static func web(_ mode: String = "threads", replicas: String = "{count: 2, most: 4}") -> String {
         "web: {command: [python3, -S, \(programs)/service.py, \(mode)], replicas: \(replicas), ports: {http: free}, "
             + "ready: {http: /readyz, every: 100ms, timeout: 30s}}"
@@ -25,7 +25,7 @@ struct RunningStack {
         try folder.write("services:\n" + services.map { "  \($0)\n" }.joined(), to: "stack.yaml")
     }
 
-    /// Runs `body` when all are ready, unless `waits` is false; then shuts down.
+    /// Starts the stack, runs `body` and shuts down. Waits for all instances to be ready unless `waits` is false.
     static func run(
         _ services: String..., chaos: Bool = false, data: String = "data", waits: Bool = true,
         body: (RunningStack) async throws -> Void
@@ -38,7 +38,7 @@ struct RunningStack {
             tasks.addTask { try await group.run() }
             let client = SupervisorClient(folder: folder.file(data))
             try await eventually { (try? await client.services()) != nil }
-            if waits { try await supervisor.waitUntilReady(within: patience) }
+            if waits { try await supervisor.waitUntilReady(within: waitTimeout) }
             try await body(RunningStack(folder: folder, supervisor: supervisor, client: client, group: group))
             await group.triggerGracefulShutdown()
             try await tasks.waitForAll()
@@ -54,7 +54,7 @@ struct RunningStack {
         (try? String(contentsOfFile: supervisor.log(of: name), encoding: .utf8)) ?? ""
     }
 
-    /// Why a GET does not succeed; nil if it does.
+    /// Returns the reason why a GET fails, or nil if it succeeds.
     func failure(
         _ path: String, of name: String = "web-1", contains text: String? = nil, within limit: Duration = .seconds(30)
     )
@@ -65,7 +65,7 @@ struct RunningStack {
 }
 
 extension TemporaryDirectory {
-    /// - Returns: its path.
+    /// - Returns: the path of the file.
     @discardableResult
     func write(_ text: String, to name: String) throws -> String {
         try text.write(toFile: file(name), atomically: true, encoding: .utf8)
@@ -75,7 +75,7 @@ extension TemporaryDirectory {
     func read(_ name: String) -> String { (try? String(contentsOfFile: file(name), encoding: .utf8)) ?? "" }
 }
 
-/// A field of `/proc/ID/stat`, numbered as in proc(5); nil if there is no such process.
+/// Returns a field of `/proc/ID/stat`, numbered as in proc(5), or nil if there is no such process.
 func statistic(_ field: Int, of process: Int32) -> String? {
     guard let bytes = try? FileHandle(forReadingAtPath: "/proc/\(process)/stat")?.readToEnd() else { return nil }
     return String(decoding: bytes, as: UTF8.self).split(separator: ")").last.map {

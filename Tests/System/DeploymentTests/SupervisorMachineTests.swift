@@ -6,7 +6,7 @@ import Testing
 @testable import ApusDeployment
 
 struct SupervisorMachineTests {
-    /// A machine whose processes start at once.
+    /// Drives a `SupervisorMachine` whose processes start immediately.
     private struct World {
         var machine: SupervisorMachine
         var now = MonotonicTime.zero
@@ -21,8 +21,8 @@ struct SupervisorMachineTests {
         }
 
         @discardableResult
-        mutating func step(after pause: Duration = .zero) -> [String] {
-            now = now + pause
+        mutating func step(after delay: Duration = .zero) -> [String] {
+            now = now + delay
             let actions = machine.step(at: now)
             for case .start(let id) in actions { machine.started(id, process: 1, at: now, date: .now) }
             return actions.map { "\($0)" }
@@ -35,7 +35,7 @@ struct SupervisorMachineTests {
         mutating func end(_ name: String) throws { machine.ended(try machine.id(of: name), how: "ended", at: now) }
     }
 
-    @Test func `a service starts when those before it are ready, and ends before them`() throws {
+    @Test func `a service starts when its dependencies are ready, and stops before them`() throws {
         var world = World(("web", 1, ["db"]), ("db", 2, []))
         #expect(world.step() == ["start(db-1)", "start(db-2)"])
         try world.probe("db-1")
@@ -50,15 +50,15 @@ struct SupervisorMachineTests {
         #expect(world.step() == ["terminate(db-1)", "terminate(db-2)"])
     }
 
-    @Test func `the pause before a restart doubles up to its bound, and is forgotten after a calm time`() throws {
+    @Test func `the restart backoff doubles up to its limit, and is reset after a stable period`() throws {
         var world = World(("web", 1, []))
         world.step()
-        for (lifetime, pause) in [
+        for (lifetime, backoff) in [
             (0, 100), (0, 200), (9, 400), (0, 800), (0, 1600), (0, 3200), (0, 5000), (0, 5000), (10, 100),
         ] {
             world.step(after: .seconds(lifetime))
             try world.end("web-1")
-            #expect(world.step(after: .milliseconds(pause - 1)) == [])
+            #expect(world.step(after: .milliseconds(backoff - 1)) == [])
             #expect(world.step(after: .milliseconds(1)) == ["start(web-1)"])
         }
     }
@@ -92,9 +92,9 @@ struct SupervisorMachineTests {
             var random = SeededRandom(seed: seed)
             var machine = World(("web", 2, ["db"]), ("db", 1, [])).machine
             var processes: [(id: SupervisorMachine.ID, hasStarted: Bool, isDoomed: Bool)] = []
-            for turn in 0..<300 {
-                let (now, isCalm) = (MonotonicTime.zero + .seconds(turn), turn >= 100)
-                if turn == 250 {
+            for tick in 0..<300 {
+                let (now, isCalm) = (MonotonicTime.zero + .seconds(tick), tick >= 100)
+                if tick == 250 {
                     #expect(
                         machine.view.allSatisfy { $0.isSettled }
                             && processes.count == machine.view.map(\.replicas).reduce(0, +), "seed \(seed)")

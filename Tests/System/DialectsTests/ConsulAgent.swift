@@ -1,6 +1,6 @@
 import TestSupport
 
-/// A real Consul agent in development mode, whose node has the name of ours. It ends with this value.
+/// A real Consul agent in development mode, with the same node name as ours. It stops when this value is released.
 struct ConsulAgent {
     /// Gossip and DNS need their UDP ports, which `freePorts` holds on 127.0.0.1.
     static let udpHost = "127.0.0.2"

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusDialects
 
-/// Real programs that use Consul, and the real Consul beside ours.
+/// Runs real programs that use Consul, and compares our API with a real agent.
 @Suite struct ConsulClientTests {
     private struct Peer: DialectClient {
         let port: Int
@@ -98,8 +98,8 @@ import Testing
             ])
             try await program.wait(for: "Vault server started")
             let vault = Peer(port: ports[0])
-            let answer = try await vault.put("/v1/sys/init", ["secret_shares": 1, "secret_threshold": 1])
-            let keys = try JSONValue(parsing: Array(answer.utf8))
+            let reply = try await vault.put("/v1/sys/init", ["secret_shares": 1, "secret_threshold": 1])
+            let keys = try JSONValue(parsing: Array(reply.utf8))
             try await vault.put("/v1/sys/unseal", ["key": keys["keys"].elements.first ?? .null])
             try await eventually(within: .seconds(120)) {
                 try await bench.json("/v1/health/service/vault?passing&tag=active").elements.count == 1

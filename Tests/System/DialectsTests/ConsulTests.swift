@@ -29,14 +29,14 @@ import Testing
         }
     }
 
-    @Test func `of contenders at two servers, one gets the lock`() async throws {
+    @Test func `only one of the contenders at two servers gets the lock`() async throws {
         try await DialectBench.run { first in
             try await DialectBench.run(sharing: first.store) { second in
                 let winners = Locked<[String]>([])
                 try await (0..<20).concurrently { number in
                     let id = try await session(first, [:])
-                    let answer = try await [first, second][number % 2].put("/v1/kv/lock?acquire=\(id)")
-                    if answer == "true" { winners.withLock { $0.append(id) } }
+                    let reply = try await [first, second][number % 2].put("/v1/kv/lock?acquire=\(id)")
+                    if reply == "true" { winners.withLock { $0.append(id) } }
                 }
                 let holders = try await second.json("/v1/kv/lock").elements.compactMap { $0["Session"].stringValue }
                 #expect(holders.count == 1 && winners.withLock { $0 } == holders)
@@ -58,12 +58,12 @@ import Testing
     @Test func `a blocking query waits for its own service, and not with an index from the future`() async throws {
         try await DialectBench.run { bench in
             let index = try await bench.consulIndex(of: "/v1/health/service/web")
-            async let answer = bench.passing("&index=\(index)")
+            async let reply = bench.passing("&index=\(index)")
             try await eventually { bench.catalog.waiters.count == 1 }
             try await bench.put("/v1/agent/service/register", ["Name": "other"])
             #expect(try await bench.consulIndex(of: "/v1/health/service/web?wait=1ms&index=\(index)") == index)
             try await bench.registerWithConsul("a")
-            #expect(try await answer == ["a"])
+            #expect(try await reply == ["a"])
             #expect(try await bench.passing("&index=18446744073709551615") == ["a"])
             let missing = try await bench.send("GET", "/v1/kv/none?raw&index=99999")
             #expect(missing.status == 404 && missing.body.isEmpty)
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    @Test func `bad requests are refused with the reason, and register nothing`() async throws {
+    @Test func `bad requests are rejected with the reason, and register nothing`() async throws {
         let register = "PUT /v1/agent/service/register"
         let checks = Array(repeating: #"{"TTL":"1s"}"#, count: Registration.maximumChecks + 1).joined(separator: ",")
         let cases: [(request: String, body: String, status: Int, reason: String)] = [
@@ -127,12 +127,12 @@ import Testing
     @Test(arguments: [
         "Port", "Port ==", "(Port == 1", "Port == \"1", "a == 1 b", String(repeating: "not ", count: 40) + "a == 1",
     ])
-    func `a malformed filter is refused`(text: String) {
+    func `a malformed filter is rejected`(text: String) {
         #expect(throws: Problem.self) { try ConsulFilter(text) }
     }
 
     private func session(_ bench: DialectBench, _ definition: JSONValue) async throws -> String {
-        let answer = try await bench.put("/v1/session/create", definition)
-        return try #require(try JSONValue(parsing: Array(answer.utf8))["ID"].stringValue)
+        let reply = try await bench.put("/v1/session/create", definition)
+        return try #require(try JSONValue(parsing: Array(reply.utf8))["ID"].stringValue)
     }
 }

@@ -31,7 +31,7 @@ import Testing
         }
     }
 
-    @Test func `a cut query is a format error, and a damaged one gets a bounded answer`() async throws {
+    @Test func `a truncated query is a format error, and a damaged one gets a bounded answer`() async throws {
         try await DialectBench.run { bench in
             let zone = self.zone(bench.catalog, of: bench)
             for length in 0..<Self.query.count {

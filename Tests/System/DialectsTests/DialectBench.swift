@@ -9,7 +9,8 @@ import Testing
 
 @testable import ApusDialects
 
-/// A dialect server on the loopback, with a store in memory and the directory of a native service.
+/// A server of the compatibility APIs on the loopback interface, with an in-memory store and the directory of a native
+/// service.
 struct DialectBench: DialectClient {
     static let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
@@ -55,7 +56,7 @@ struct DialectBench: DialectClient {
     }
 }
 
-/// Sends requests to a port of the loopback.
+/// Sends requests to a loopback port.
 protocol DialectClient: Sendable {
     var port: Int { get }
 }
@@ -72,7 +73,7 @@ extension DialectClient {
         return try await RawConnection.exchange(head + fields + "\r\n" + body, port: port, within: .seconds(120))
     }
 
-    /// The body of a GET that must succeed.
+    /// Sends a GET that must succeed, and returns its body.
     func json(_ target: String) async throws -> JSONValue {
         let response = try await send("GET", target, headers: ["Accept": "application/json"])
         try #require(response.status == 200, "\(target): \(response)")

@@ -8,7 +8,7 @@ import Testing
 @testable import ApusDialects
 
 extension DialectClient {
-    /// A PUT that must succeed.
+    /// Sends a PUT that must succeed, and returns its body.
     @discardableResult
     func put(_ target: String, _ body: JSONValue = .null) async throws -> String {
         let response = try await send("PUT", target, body: body == .null ? "" : body.text)
@@ -31,7 +31,7 @@ extension DialectClient {
         try #require(response.status == 204, "\(response)")
     }
 
-    /// The IDs of the instances of "web" that Consul's clients would call.
+    /// Returns the IDs of the instances of "web" that Consul's clients would call.
     func passing(_ query: String = "") async throws -> [String] {
         try await json("/v1/health/service/web?passing\(query)").elements.compactMap { $0["Service"]["ID"].stringValue }
     }
@@ -42,7 +42,7 @@ extension DialectClient {
 }
 
 extension ManualTime {
-    /// Lets time pass in steps until `condition` holds.
+    /// Advances the clock in steps until `condition` holds.
     func pass(until condition: () async throws -> Bool) async throws {
         try await eventually(within: .seconds(120)) {
             advance(by: .milliseconds(250))

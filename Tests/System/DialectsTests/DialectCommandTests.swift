@@ -21,7 +21,7 @@ import Testing
         apus = try BuiltProgram.url("apus").path
     }
 
-    @Test func `apus server serves dialects and console, and keeps their state over a kill`() async throws {
+    @Test func `apus server serves the compatibility APIs and the console, whose state survives a kill`() async throws {
         let ports = try await freePorts(2)
         let (client, console) = (Client(port: ports[0]), Client(port: ports[1]))
         let server = try await EtcdServer(
@@ -62,7 +62,8 @@ import Testing
         #expect(!dialects.output.contains(token))
     }
 
-    @Test(.tags(.system)) func `apus dialects outlasts etcd, and registers everybody again after a restore`()
+    @Test(.tags(.system))
+    func `apus dialects survives an outage of etcd, and registers all instances again after a restore`()
         async throws
     {
         let etcd = try await EtcdServer(.etcd(isDurable: true))
@@ -108,7 +109,7 @@ import Testing
         #expect(status == 64 && output.contains(reason), "\(output)")
     }
 
-    /// They sleep for fixed times, which a busy machine misses.
+    /// These tests sleep for fixed times, so they can fail on a busy machine.
     @Test(.tags(.prove), .enabled(if: Search.isWhole)) func `the tests of py-consul's repository pass`() async throws {
         try await ForeignProgram([
             ForeignProgram.tests.appending(path: "System/Peers/Dialects/consul_suite.sh").path, apus,

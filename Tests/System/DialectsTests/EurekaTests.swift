@@ -55,10 +55,10 @@ import Testing
         }
     }
 
-    @Test func `malformed, cut and deep XML is refused, as are document types`() {
+    @Test func `malformed, truncated and deep XML is rejected, as are document types`() {
         let deep = String(repeating: "<a>", count: 17) + String(repeating: "</a>", count: 17)
-        let cut = (0..<Self.xml.count).map { String(Self.xml.prefix($0)) }
-        for text in cut + [
+        let truncated = (0..<Self.xml.count).map { String(Self.xml.prefix($0)) }
+        for text in truncated + [
             deep, "<!DOCTYPE a><a/>", "<a>&b;</a>", "<a>&#xD800;</a>", "<a></b>", "<a/><b/>", "<a b=c/>",
         ] {
             #expect(throws: Problem.self, "\(text)") { try EurekaXMLReader.read(Array(text.utf8)) }

@@ -16,9 +16,9 @@ import Testing
     private let time = ManualTime()
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
-    /// Takes a host through its life, and compares what the registry shows of it.
+    /// Takes a host through its lifecycle, and checks its entry in the registry at each stage.
     ///
-    /// - Parameter state: status, address, port and zone; nil while it is not registered.
+    /// - Parameter state: returns the status, address, port and zone, or nil while the host is not registered.
     private func check(
         _ registry: ExternalRegistry, up: String, down: String, forget: () async throws -> Void,
         state: () async throws -> [JSONValue]?
@@ -38,7 +38,7 @@ import Testing
             }
         }
         try await expect(up)
-        // A renewal that never worked would be hidden by the registration that follows it.
+        // Renew directly, because the host would hide a broken renewal by registering again.
         let instance = ServiceInstance(service: host.name, id: host.id, host: "127.0.0.1", port: port)
         try await eventually { (try? await registry.client.renew(instance)) != nil }
         host.health.register("database") { .down("away") }
@@ -94,7 +94,7 @@ import Testing
     }
 
     @Test(arguments: ["", "127.0.0.1:8761", "ftp://me:secret@127.0.0.1", "http://127.0.0.1:99999", "http://127.0.0.1,"])
-    func `an invalid URL is refused without being quoted`(_ url: String) {
+    func `an invalid URL is rejected without being quoted`(_ url: String) {
         let error = #expect(throws: CoordinationError.self) { try ExternalRegistry.eureka(url) }
         #expect(error?.code == .invalidRequest && error?.description.contains("secret") == false)
     }

@@ -56,7 +56,7 @@ import Testing
         }
     }
 
-    @Test func `a TTL runs out although the server that took the registration has died`() async throws {
+    @Test func `a TTL expires although the server that accepted the registration has died`() async throws {
         let time = ManualTime()
         try await DialectBench.run(time: time) { bench in
             try await DialectBench.run(time: time, sharing: bench.store) {

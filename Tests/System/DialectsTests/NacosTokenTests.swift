@@ -33,11 +33,11 @@ import Testing
                 .instance, .batchInstance, .persistentInstance, .serviceQuery, .serviceList, .subscribe,
             ]
             for kind in kinds {
-                let problem = await #expect(throws: Problem.self) { try await connection.answer(kind, request) }
+                let problem = await #expect(throws: Problem.self) { try await connection.respond(kind, request) }
                 #expect(problem?.status == 403)
             }
             request.metadata?.headers["accessToken"] = token
-            _ = try await connection.answer(.instance, request)
+            _ = try await connection.respond(.instance, request)
             #expect(bench.catalog.services == ["web"])
         }
     }

@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    @Test func `a token file may come from any editor, and a bad one is refused without being quoted`() throws {
+    @Test func `a token file may come from any editor, and a bad one is rejected without being quoted`() throws {
         let folder = try TemporaryDirectory()
         func read(_ text: String, as encoding: String.Encoding = .utf8) throws -> RegistryTokens {
             try text.write(toFile: folder.file("tokens"), atomically: false, encoding: encoding)

@@ -9,7 +9,7 @@ import Testing
 @testable import ApusDialects
 
 @Suite struct ServiceCatalogTests {
-    @Test func `each dialect and native services find the instances of the others, and drain them`() async throws {
+    @Test func `each API and native services find the instances of the others, and drain them`() async throws {
         try await DialectBench.run(time: ManualTime()) { bench in
             let registry = ServiceRegistry(store: bench.store, leaseTTLSeconds: 3600, logger: DialectBench.logger)
             let native = ServiceInstance(service: "web", id: "n", host: "127.0.0.1", port: 80)
@@ -37,7 +37,7 @@ import Testing
         }
     }
 
-    @Test func `a copy that cannot catch up says so`() async throws {
+    @Test func `a replica that cannot catch up reports an error`() async throws {
         try await DialectBench.run { bench in
             try await bench.registerWithConsul("a")
             let stuck = ServiceCatalog(store: bench.store, time: bench.catalog.time, logger: DialectBench.logger)
@@ -57,7 +57,7 @@ import Testing
         replica.apply(.registration(known.key, nil), at: Revision(15), now: .zero)
         #expect(replica.table.count == 0 && replica.doubts.isEmpty)
 
-        // As after a restore that bumps the revision.
+        // The revision jumps, as after a restore that bumps it.
         restored.list([.writeCount(4)], at: Revision(1_000_000), lostHistory: false, now: .zero)
         #expect(restored.doubts[known.key]?.isLost == true)
     }
@@ -71,13 +71,13 @@ import Testing
                 try await bench.catalog.register(Registration(instance, dialect: "test", checks: [check]))
             }
             let index = try await bench.consulIndex(of: "/v1/health/service/web")
-            async let answered: Void = (0..<watchers).concurrently(width: watchers) { _ in
+            async let notified: Void = (0..<watchers).concurrently(width: watchers) { _ in
                 let found = try await bench.passing("&index=\(index)")
                 #expect(found == ["a"])
             }
             try await eventually { bench.catalog.waiters.count == watchers }
             try await bench.registerWithConsul("a")
-            try await answered
+            try await notified
             #expect(
                 try await bench.json("/v1/catalog/services").members.count { $0.key.hasPrefix("s") } == instances / 10)
         }

@@ -3,9 +3,9 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// Clients of other languages, unchanged, doing everything that they offer.
+/// Exercises all features of unmodified clients in other languages.
 @Suite(.tags(.system), .serialized) struct ClientTests {
-    /// Debian's clientv3 3.4: no module is downloaded.
+    /// The test program. It uses Debian's clientv3 3.4, so no module is downloaded.
     private static let goProgram = Result {
         try ForeignProgram.go(
             "System/EtcdCompatibilityTests/Clients/go",
@@ -13,7 +13,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(8)), arguments: Contender.nodes)
-    func `the official Go client does what it offers`(count: Int) async throws {
+    func `all features of the official Go client work`(count: Int) async throws {
         let program = try Self.goProgram.get()
         let server = try await Contender.server(count: count)
         let words = ["timeout", "180", program, server.endpointList] + Contender.goCases
@@ -21,7 +21,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(3)), arguments: ["grpc_client.py", "gateway_client.py"])
-    func `two Python clients do what they offer`(script: String) async throws {
+    func `all features of two Python clients work`(script: String) async throws {
         let server = try await Contender.server()
         let path = ForeignProgram.tests.appending(path: "System/EtcdCompatibilityTests/Clients/python/\(script)").path
         let words = ["timeout", "120", "python3", path, "\(server.members[0].clientPort)"] + Contender.pythonCases

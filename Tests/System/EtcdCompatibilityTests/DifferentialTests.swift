@@ -5,10 +5,10 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// The same random requests to etcd 3.5.1 and to `apus server`, one by one: every field of every answer, every status and
-/// its text, and every event of every watch must be the same.
+/// Sends the same random requests to etcd 3.5.1 and to `apus server`, one at a time. Every field of every response,
+/// every status and its text, and every watch event must be equal.
 @Suite(.tags(.system)) struct DifferentialTests {
-    /// How many steps each seed makes; the whole search asks over 20,000 requests.
+    /// The number of steps for each seed. The full search sends over 20,000 requests.
     static let steps = Search.count(400, of: 2600)
     static let seeds = Search.seeds(2, of: 1...8)
 
@@ -17,9 +17,9 @@ import Testing
             Set(text.split(separator: ",").compactMap { TraceGenerator.Part(rawValue: String($0)) })
         } ?? Set(TraceGenerator.Part.allCases)
 
-    /// Odd seeds are about keys, leases, locks and watches; even ones about users too.
+    /// Odd seeds test keys, leases, locks and watches, and even seeds also test users.
     @Test(.timeLimit(.minutes(10)), arguments: seeds)
-    func `etcd and ours answer the same`(seed: UInt64) async throws {
+    func `etcd and Apus give the same responses`(seed: UInt64) async throws {
         let etcd = try await EtcdServer(.etcd(), flags: Contender.flags)
         let ours = try await Contender.server()
         try await GRPCClient.with("127.0.0.1:\(etcd.members[0].clientPort)") { etcdClient in

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusEtcd
 
-/// What every store must do, over a real etcd and over `apus server`, one member and three.
+/// Runs the conformance checks of stores against a real etcd and `apus server`, with one member and with three.
 @Suite(.tags(.system)) struct ConformanceTests {
     @Test(.timeLimit(.minutes(5)), arguments: [1, 3].prefix(Search.count(1, of: 2)))
     func etcd(members: Int) async throws {
@@ -19,7 +19,7 @@ import Testing
         try await Self.check(EtcdServer(.apus(), count: members))
     }
 
-    /// All checks, one after the other, on one control plane.
+    /// Runs all checks in sequence on one control plane.
     static func check(_ server: EtcdServer) async throws {
         try await EtcdStore.with(server.endpoints) { store in
             for (index, check) in CoordinationConformance.checks.enumerated() {
@@ -36,7 +36,7 @@ import Testing
     }
 }
 
-/// Waits for the store's own clock, which nobody can move.
+/// Waits in real time, because a test cannot advance the clock of a real store.
 func letRealTimePass(_ duration: Duration) async throws {
     let end = ContinuousClock.now + duration
     try await eventually { ContinuousClock.now >= end }

@@ -5,7 +5,7 @@ import Testing
 
 /// Tests the programs that `apus ctl lock` and `apus ctl watch` run.
 @Suite(.tags(.system)) struct CtlProgramTests {
-    /// Reports signals, and ends when its file has been removed.
+    /// A script that prints the signals it receives, and exits when its file has been removed.
     private static let job = """
         import os, signal, sys, time
         for number in signal.SIGINT, signal.SIGTERM:

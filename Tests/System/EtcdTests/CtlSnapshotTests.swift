@@ -3,9 +3,9 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// `apus ctl snapshot status` and `restore`, with snapshots of a real etcd and of `apus server`.
+/// Tests `apus ctl snapshot status` and `restore` with snapshots of a real etcd and of `apus server`.
 @Suite(.tags(.system)) struct CtlSnapshotTests {
-    /// A SHA-256, at the end of a snapshot.
+    /// The size of the SHA-256 hash at the end of a snapshot.
     private static let hashBytes = 32
 
     private let apus: URL
@@ -20,7 +20,7 @@ import Testing
         try await CtlTests.run(apus, ["ctl"] + words, withErrors: true)
     }
 
-    /// A server with keys, a lease, a user and a history, and a snapshot of it in its folder.
+    /// Starts a server with keys, a lease, a user and a history, and saves a snapshot in its directory.
     private func sample(_ program: EtcdProgram) async throws -> (server: EtcdServer, snapshot: String) {
         let server = try await EtcdServer(program, flags: ["--bcrypt-cost", "4"])
         for words in [
@@ -50,7 +50,7 @@ import Testing
         ]
     }
 
-    /// What a server has, as far as it does not depend on who it is.
+    /// Returns the contents of a server, without the details that depend on its identity.
     private func contents(_ server: EtcdServer) async throws -> [String] {
         var texts: [String] = []
         for words in [
@@ -68,10 +68,10 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(2)))
-    func statusIsEtcdctls() async throws {
+    func statusMatchesEtcdctl() async throws {
         for program in [try EtcdProgram.etcd(), try .apus()] {
             let (origin, snapshot) = try await sample(program)
-            // The file is in its folder.
+            // The snapshot is in the server's directory, which is deleted with the server.
             defer { withExtendedLifetime(origin) {} }
             for format in ["simple", "json", "fields", "table"] {
                 let theirs = try await CtlTests.run(etcdctl, ["snapshot", "status", snapshot, "-w", format])
@@ -82,7 +82,7 @@ import Testing
         }
     }
 
-    /// What is restored goes on where the snapshot ended.
+    /// Checks that the restored server continues from the state of the snapshot.
     private func compare(_ origin: EtcdServer, _ restored: EtcdServer) async throws {
         try await restored.members[0].waitUntilReady()
         let (expected, found) = (try await contents(origin), try await contents(restored))
@@ -99,7 +99,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(2)), arguments: [true, false])
-    func aSnapshotIsRestoredByOurs(isOfEtcd: Bool) async throws {
+    func aSnapshotIsRestoredByApus(isOfEtcd: Bool) async throws {
         let (origin, snapshot) = try await sample(isOfEtcd ? .etcd() : .apus())
         let restored = try await empty(.apus())
         let outcome = try await CtlTests.run(
@@ -110,7 +110,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(2)))
-    func aSnapshotOfOursIsRestoredByEtcd() async throws {
+    func aSnapshotOfApusIsRestoredByEtcd() async throws {
         let (origin, snapshot) = try await sample(.apus())
         let restored = try await empty(.etcd())
         let outcome = try await CtlTests.run(
@@ -121,7 +121,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(2)))
-    func whatIsNoSnapshotIsRefused() async throws {
+    func anInvalidSnapshotIsRejected() async throws {
         let (server, snapshot) = try await sample(.etcd())
         let folder = server.folder
         let whole = try Data(contentsOf: URL(filePath: snapshot))
@@ -129,38 +129,40 @@ import Testing
             try bytes.write(to: URL(filePath: folder.file(name)))
             return folder.file(name)
         }
-        func refused(_ file: String, _ reason: String, into name: String = "new", _ flags: String...) async throws {
+        func expectRejection(_ file: String, _ reason: String, into name: String = "new", _ flags: String...)
+            async throws
+        {
             let words = ["ctl", "snapshot", "restore", file, "--data-dir", folder.file(name)] + flags
             let outcome = try await CtlTests.run(apus, words, withErrors: true)
             #expect(outcome.status == 1 && outcome.output.contains(reason), "\(file): \(outcome)")
         }
 
-        // One bit among the data, and one of the hash itself.
-        for (name, place) in [("data.db", whole.count / 2), ("hash.db", whole.count - 1)] {
+        // Flip one bit in the data, and one in the hash itself.
+        for (name, offset) in [("data.db", whole.count / 2), ("hash.db", whole.count - 1)] {
             var damaged = whole
-            damaged[place] ^= 1
-            try await refused(try write(name, damaged), "it is damaged")
+            damaged[offset] ^= 1
+            try await expectRejection(try write(name, damaged), "it is damaged")
         }
         let bare = try write("bare.db", whole.dropLast(Self.hashBytes))
-        try await refused(bare, "snapshot missing hash")
-        try await refused(try write("short.db", whole.prefix(9_000)), "snapshot: ")
-        try await refused(try write("text.db", Data("no database at all".utf8)), "snapshot: ")
-        try await refused(try write("empty.db", Data()), "snapshot: ")
-        try await refused(folder.file("none.db"), "none.db")
-        // Nothing of those was left behind.
+        try await expectRejection(bare, "snapshot missing hash")
+        try await expectRejection(try write("short.db", whole.prefix(9_000)), "snapshot: ")
+        try await expectRejection(try write("text.db", Data("no database at all".utf8)), "snapshot: ")
+        try await expectRejection(try write("empty.db", Data()), "snapshot: ")
+        try await expectRejection(folder.file("none.db"), "none.db")
+        // The failed restores left nothing behind.
         #expect(!FileManager.default.fileExists(atPath: folder.file("new")))
 
-        // A folder with data stays as it is.
-        try await refused(snapshot, "not empty", into: server.members[0].name)
+        // A directory with data is not overwritten.
+        try await expectRejection(snapshot, "not empty", into: server.members[0].name)
         for file in ["text.db", "none.db", "empty.db"] {
             #expect(try await ctl("snapshot", "status", folder.file(file)).status == 1)
         }
         #expect(try await ctl("snapshot", "status").status == 128)
 
-        // Whoever says so gets what has no hash, once.
+        // `--skip-hash-check` accepts a snapshot without a hash, but still overwrites no directory.
         let taken = try await ctl("snapshot", "restore", bare, "--data-dir", folder.file("new"), "--skip-hash-check")
         #expect(taken.status == 0, "\(taken.output)")
-        try await refused(bare, "not empty", into: "new", "--skip-hash-check")
+        try await expectRejection(bare, "not empty", into: "new", "--skip-hash-check")
         #expect(
             try await ctl(
                 "snapshot", "restore", bare, "--data-dir", folder.file("x"), "--initial-cluster", "a=http://a:1"

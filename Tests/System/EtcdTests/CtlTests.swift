@@ -3,7 +3,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// `apus ctl` beside etcdctl, command by command: each on an etcd of its own, with the same history.
+/// Compares `apus ctl` with etcdctl command by command. Each has its own etcd, with the same history.
 @Suite(.tags(.system)) struct CtlTests {
     struct Outcome: Equatable {
         var output: String
@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func aConversationShowsWhatHappensWhileItGoesOn() async throws {
+    func anInteractiveWatchPrintsEventsAsTheyHappen() async throws {
         let server = try await EtcdServer(.etcd())
         let (apus, endpoints) = (try BuiltProgram.url("apus"), "--endpoints=\(server.endpointList)")
         let folder = try TemporaryDirectory()
@@ -58,7 +58,7 @@ import Testing
         #expect(try String(contentsOfFile: path, encoding: .utf8).contains("progress notify: "))
     }
 
-    /// Without identifiers, ports and times, which are each server's own.
+    /// Removes the identifiers, ports and times, which differ between servers.
     private static func normalized(_ outcome: Outcome, _ server: EtcdServer) -> Outcome {
         var text = outcome.output
         for member in server.members {
@@ -73,9 +73,9 @@ import Testing
             "\($0.1):N"
         }
         text = text.replacing(#/"(RaftTerm|RaftIndex|RaftAppliedIndex|DBSize)" : [0-9]+/#) { "\($0.1):N" }
-        // What is left of 100 seconds.
+        // The remaining TTL of a 100-second lease varies.
         text = text.replacing(#/"(TTL|ttl)"( : |:)9[0-9]\b/#) { "\($0.1) of 100" }
-        // How a lock is made differs in the entries that it takes.
+        // The two programs need different numbers of Raft entries for a lock.
         text = text.replacing(#/\b[0-9]+(,| +\|) +[0-9]+(,| +\|) +[0-9]+(,| +\|)/#, with: "RAFT")
         text = text.replacing(#/\b[0-9.]+ k?B\b/#, with: "SIZE")
         // The width of tables depends on the identifiers.
@@ -90,7 +90,7 @@ import Testing
         return Outcome(output: text, status: outcome.status)
     }
 
-    /// - Parameter withErrors: what it writes to standard error is part of the output.
+    /// - Parameter withErrors: whether the output includes standard error.
     static func run(
         _ program: URL, _ arguments: [String], input: String = "", withErrors: Bool = false
     ) async throws -> Outcome {
@@ -200,7 +200,7 @@ import Testing
         "get --cacert none.pem a",
     ]
 
-    /// They end with an etcd that asks who calls.
+    /// The commands for users and roles, which leave authentication enabled.
     private static let people: [Line] = [
         "version", "version -w json", "alarm disarm -w json", "user add root:pw", "user grant-role root root",
         "auth enable", "get a", "--user=root:wrong get a", "--user=nobody:pw lease revoke 123", "--user=v:x get a",

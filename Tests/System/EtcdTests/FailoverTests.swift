@@ -7,28 +7,28 @@ import Testing
 
 @testable import ApusEtcd
 
-/// Three members of a real etcd, or of `apus server`, of which the one in use is killed, again and again.
+/// Runs three members of a real etcd or of `apus server`, and repeatedly kills the member in use.
 @Suite(.tags(.system, .heavy)) struct FailoverTests {
     private struct MembersDisagree: Error {
         let keys: [Int]
     }
 
     @Test(.timeLimit(.minutes(3)))
-    func nothingThatWasAcknowledgedIsLostAndNoEventIsMissingOrDoubled() async throws {
+    func noAcknowledgedWriteIsLostAndNoEventIsMissingOrDuplicated() async throws {
         do {
             try await Self.survive(EtcdServer(.etcd(), count: 3), kills: 3)
         } catch is MembersDisagree {
-            // Before 3.5.3 a killed member may skip an entry (etcd-io/etcd#13766), whoever its client is.
+            // Before 3.5.3 a killed member may skip an entry, with any client (etcd-io/etcd#13766).
             try await Self.survive(EtcdServer(.etcd(), count: 3), kills: 3)
         }
     }
 
     @Test(.tags(.prove), .timeLimit(.minutes(3)))
-    func norWhereTheMembersAreOurs() async throws {
+    func noWriteOrEventIsLostWithApusMembers() async throws {
         try await Self.survive(EtcdServer(.apus(), count: 3), kills: Search.count(2, of: 3))
     }
 
-    /// Writers and watchers, while the member that serves them is killed and started again.
+    /// Runs writers and watchers while the member that serves them is killed and restarted.
     static func survive(_ server: EtcdServer, kills: Int) async throws {
         try await EtcdStore.with(server.endpoints) { store in
             let ledger = Locked([Int: Revision]())
@@ -77,7 +77,8 @@ import Testing
         }
     }
 
-    /// The watch saw exactly what the store has, in order; and the store has all that was acknowledged.
+    /// Checks that the watch saw exactly the store's contents, in order, and that the store has every acknowledged
+    /// write.
     private static func compare(
         _ store: EtcdStore, _ watch: CoordinationWatch, _ acknowledged: [Int: Revision]
     ) async throws {
@@ -87,7 +88,7 @@ import Testing
             if batch.events.contains(where: { $0.kv.key == "w/end" }) { break }
         }
         let revisions = seen.map(\.revision.rawValue)
-        #expect(zip(revisions, revisions.dropFirst()).allSatisfy { $0 < $1 }, "an event is doubled or out of order")
+        #expect(zip(revisions, revisions.dropFirst()).allSatisfy { $0 < $1 }, "an event is duplicated or out of order")
         let kept = try await store.list(prefix: "w/").kvs
         #expect(Set(kept.map(\.key)) == Set(seen.map(\.kv.key)), "an event is missing")
         #expect(kept.allSatisfy { $0.version == 1 }, "a write happened twice")
@@ -98,7 +99,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(2)))
-    func aMemberThatIsFrozenIsLeft() async throws {
+    func theClientFailsOverFromAFrozenMember() async throws {
         let server = try await EtcdServer(.etcd(), count: 3)
         var settings = EtcdClientSettings()
         settings.keepaliveInterval = .seconds(1)
@@ -122,7 +123,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(2)))
-    func aWatchThatWasAwayTooLongIsToldWhatWasCompacted() async throws {
+    func aWatchThatWasDisconnectedTooLongReportsTheCompaction() async throws {
         let server = try await EtcdServer(.etcd())
         try await EtcdStore.with(server.endpoints) { store in
             let first = try await store.put("a", "1")
@@ -131,7 +132,7 @@ import Testing
             try await server.members[0].kill()
             try server.members[0].start()
             try await server.members[0].waitUntilReady()
-            // Another client writes and compacts before this one's watch is back, or after: both are right.
+            // Another client writes and compacts, before or after the watch has reconnected. Both outcomes are correct.
             try await EtcdStore.with(server.endpoints) { other in
                 for step in 2..<10 { try await other.put("a", Bytes("\(step)")) }
                 let last = try await other.put("a", "last")
@@ -148,7 +149,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func watchesEndWhenNobodyServesThem() async throws {
+    func watchesEndWhenNoMemberServesThem() async throws {
         let server = try await EtcdServer(.etcd())
         var settings = EtcdClientSettings()
         settings.watchPatience = .milliseconds(500)

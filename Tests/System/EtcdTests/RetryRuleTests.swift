@@ -44,10 +44,10 @@ import Testing
         #expect(NextAttempt(after: EtcdError.oldAuthRevision.status, effect: .once, hasUser: false) == .again)
     }
 
-    @Test func aCallThatNobodyTakesEndsWithThePatience() {
+    @Test func aCallThatReachesNoMemberEndsAtTheRetryTimeout() {
         let error = Self.error(.unavailable, "", .notSent)
-        for patience in [Duration.zero, .seconds(1)] {
-            var trial = Trial(method: .put, count: 3, start: .zero, patience: patience)
+        for timeout in [Duration.zero, .seconds(1)] {
+            var trial = CallAttempts(method: .put, count: 3, start: .zero, unreachableTimeout: timeout)
             trial.end = .zero + .seconds(5)
             var (now, attempts) = (MonotonicTime.zero, 0)
             repeat {
@@ -57,23 +57,23 @@ import Testing
                 now = now + wait
             } while attempts < 1_000
             #expect(attempts % 3 == 0, "every endpoint is asked in each round")
-            #expect(patience == .zero ? attempts == 3 : attempts > 6 && attempts < 100)
-            #expect(now <= .zero + patience)
+            #expect(timeout == .zero ? attempts == 3 : attempts > 6 && attempts < 100)
+            #expect(now <= .zero + timeout)
         }
     }
 
     @Test func aReadLeavesTimeForAnotherMember() {
-        var trial = Trial(method: .range, count: 3, start: .zero, patience: .zero)
+        var trial = CallAttempts(method: .range, count: 3, start: .zero, unreachableTimeout: .zero)
         trial.end = .zero + .seconds(4)
         #expect(trial.attemptTimeout(at: .zero) == .seconds(2))
         #expect(trial.attemptTimeout(at: .zero + .milliseconds(3_800)) == .milliseconds(200))
-        var write = Trial(method: .put, count: 3, start: .zero, patience: .zero)
+        var write = CallAttempts(method: .put, count: 3, start: .zero, unreachableTimeout: .zero)
         #expect(write.attemptTimeout(at: .zero) == nil)
         write.end = trial.end
         #expect(write.attemptTimeout(at: .zero) == .seconds(4))
     }
 
-    @Test func latecomersMoveNobody() {
+    @Test func aLateFailureDoesNotAdvanceTheEndpointAgain() {
         var ring = EndpointRing(count: 3, start: 1)
         ring.failed(1)
         ring.failed(1)

@@ -13,7 +13,7 @@ import Testing
 
 @Suite struct SecurityTests {
     @Test(.timeLimit(.minutes(1)))
-    func endpointsThatAreNone() async throws {
+    func invalidEndpoints() async throws {
         for text in ["", "nothing", "http://", "ftp://a:1", "http://a:port", "http://a:0", "http://a:99999"] {
             #expect(throws: CoordinationError.self) { _ = try EtcdStore([text]) }
         }
@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func nobodyIsThere() async throws {
+    func unreachableEndpoints() async throws {
         let ports = try await freePorts(2)
         var settings = EtcdClientSettings()
         settings.patience = .zero
@@ -58,14 +58,14 @@ import Testing
             try await store.put("a", "1")
             #expect(try await store.get("a")?.value == "1")
         }
-        // In clear text.
+        // A plaintext client is rejected.
         await Self.expectUnavailable(server.endpoints.map { $0.replacing("https", with: "http") }, settings)
-        // Without a certificate of one's own, or with one that the server does not know.
+        // So is a client without a certificate, or with one that the server does not trust.
         settings.tls = try TestCertificates.forClient()
         await Self.expectUnavailable(server.endpoints, settings)
         settings.tls = try TestCertificates.forClient(own: (TestCertificates.stranger, TestCertificates.strangerKey))
         await Self.expectUnavailable(server.endpoints, settings)
-        // A server that nobody we know vouches for, or that is not the one that was meant.
+        // The client rejects a server from an unknown authority, or with the wrong name.
         settings.tls = try TestCertificates.forClient(
             own: (TestCertificates.client, TestCertificates.clientKey), trusts: TestCertificates.stranger)
         await Self.expectUnavailable(server.endpoints, settings)
@@ -83,7 +83,7 @@ import Testing
 
     @Test(.tags(.system), .timeLimit(.minutes(2)))
     func users() async throws {
-        // Tokens that are forgotten after a moment, as old ones are.
+        // Tokens expire after a second here, so that the test covers their renewal.
         let server = try await EtcdServer(.etcd(), flags: ["--auth-token-ttl", "1", "--bcrypt-cost", "4"])
         try await Self.enableAuth(server)
         var settings = EtcdClientSettings()
@@ -92,7 +92,7 @@ import Testing
             try await store.put("app/a", "1")
             var events = try await store.watch(.prefix("app/")).makeAsyncIterator()
             try await letRealTimePass(.seconds(3))
-            // The token is gone: a new one is got without a word, for calls and for watches.
+            // The token has expired. The client gets a new one transparently, for calls and for watches.
             try await store.put("app/a", "2")
             #expect(try await events.next()?.events.first?.kv.value == "2")
             try await letRealTimePass(.seconds(3))
@@ -118,7 +118,7 @@ import Testing
         }
     }
 
-    /// `root`, and `writer`, who may do everything below `app/`.
+    /// Enables authentication with the users `root` and `writer`, who has full access below `app/`.
     private static func enableAuth(_ server: EtcdServer) async throws {
         try await EtcdClient.with(server.endpoints) { client in
             for (name, password) in [("root", "root"), ("writer", "secret")] {

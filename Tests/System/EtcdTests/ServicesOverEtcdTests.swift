@@ -8,7 +8,7 @@ import Testing
 
 @testable import ApusEtcd
 
-/// The registry and the settings, over a real etcd of three members, one of which dies.
+/// Tests the registry and the settings on a real etcd of three members, one of which is killed.
 @Suite(.tags(.system, .heavy)) struct ServicesOverEtcdTests {
     static let quiet = Logger(label: "quiet") { _ in SwiftLogNoOpLogHandler() }
 
@@ -41,7 +41,7 @@ import Testing
                             continue
                         }
                         try await victim.kill()
-                        // Longer than the lease: it is kept alive at another member.
+                        // Wait longer than the TTL, to show that the lease is renewed at another member.
                         try await letRealTimePass(.seconds(8))
                         #expect(directory.instances(of: "order") == [instance])
                         try victim.start()

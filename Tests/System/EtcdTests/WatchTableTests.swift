@@ -9,7 +9,7 @@ import Testing
 
 @testable import ApusEtcd
 
-/// The table against a server that is a list of events, with streams that break anywhere.
+/// Tests the table against a simulated server, with streams that can break at any point.
 @Suite struct WatchTableTests {
     @Test(arguments: 0..<UInt64(Search.count(5, of: 40)))
     func everyWatchSeesEveryEventOnce(_ seed: UInt64) {
@@ -23,7 +23,7 @@ import Testing
         }
     }
 
-    @Test func aWatchIsParkedAtItsBoundAndGoesOnWhenItIsTaken() {
+    @Test func aWatchIsParkedAtItsLimitAndResumesWhenItIsDrained() {
         var table = WatchTable(mostEvents: 4)
         let id = table.add(WatchRequest(.key("a")), at: .zero)
         table.streamOpened()
@@ -32,25 +32,25 @@ import Testing
         for revision in Int64(11)...14 { _ = table.received(World.event(create.watchID, revision), at: .zero) }
         #expect(table.entries[id]?.phase == .parked)
         #expect(table.nextRequest(at: .zero)?.cancelRequest.watchID == create.watchID)
-        // What was on its way is not taken: it comes again.
+        // An event that was in flight is dropped, because the resumed watch gets it again.
         #expect(table.received(World.event(create.watchID, 15), at: .zero) == [])
         for _ in 11...14 { _ = table.take(id, at: .zero) }
         #expect(table.nextRequest(at: .zero)?.createRequest.startRevision == 15)
     }
 
-    @Test func aRefusalIsToldOnceTheTokenIsNew() {
+    @Test func aDenialIsReportedOnlyAfterTheTokenWasRenewed() {
         var table = WatchTable()
         let id = table.add(WatchRequest(.key("a")), at: .zero)
         for attempt in 0..<2 {
             table.streamOpened()
             let create = table.nextRequest(at: .zero)!.createRequest
-            let refusal = EtcdWatchResponse.with {
+            let denial = EtcdWatchResponse.with {
                 $0.watchID = attempt == 0 ? create.watchID : -1
                 $0.created = true
                 $0.canceled = true
                 $0.cancelReason = "etcdserver: permission denied"
             }
-            #expect(table.received(refusal, at: .zero) == (attempt == 0 ? [.denied] : [.ready(id)]))
+            #expect(table.received(denial, at: .zero) == (attempt == 0 ? [.denied] : [.ready(id)]))
             table.streamLost(at: .zero)
         }
         guard case .over(let failure) = table.take(id, at: .zero) else {
@@ -60,7 +60,7 @@ import Testing
         #expect(failure?.code == .permissionDenied)
     }
 
-    @Test func whatNobodyServesForTooLongEnds() {
+    @Test func aWatchThatIsNotServedForTooLongEnds() {
         var table = WatchTable()
         let failure = CoordinationError(.unavailable, "away")
         let old = table.add(WatchRequest(.key("a")), at: .zero)
@@ -71,20 +71,20 @@ import Testing
     }
 }
 
-/// A server, a stream that breaks, and consumers that take when they like.
+/// Simulates a server, a stream that breaks, and consumers that read at random times.
 private struct World {
     var random: SeededRandom
     var table = WatchTable(mostEvents: 6)
     /// One event per revision.
     var history: [Int64] = []
     var revision: Int64 = 1
-    /// What each watch took, and the first revision that it should see.
+    /// The revisions that each watch has consumed. `starts` has the first revision that each must see.
     var seen: [WatchTable.ID: [Int64]] = [:]
     var starts: [WatchTable.ID: Int64] = [:]
-    /// At the server: where each watch is; and what is on its way to us.
+    /// The next revision of each watch at the server.
     var server: [Int64: Int64] = [:]
     var numbers: [Int64: WatchTable.ID] = [:]
-    var wire: [EtcdWatchResponse] = []
+    var inFlight: [EtcdWatchResponse] = []
 
     init(seed: UInt64) { random = SeededRandom(seed: seed) }
 
@@ -123,43 +123,43 @@ private struct World {
         default: if Int.random(in: 0..<4, using: &random) == 0 { loseStream() }
         }
         if !table.hasStream, Bool.random(using: &random) { table.streamOpened() }
-        while let request = table.nextRequest(at: .zero) { answer(request) }
+        while let request = table.nextRequest(at: .zero) { respond(request) }
     }
 
     private mutating func addWatch() {
-        // From now on is from when the server answers, which is not known yet.
+        // Always give a start revision: without one, the start would depend on when the server responds.
         let start = Int64.random(in: 1...revision + 3, using: &random)
         let id = table.add(WatchRequest(.key("a"), start: Revision(start)), at: .zero)
         (starts[id], seen[id]) = (start, [])
     }
 
-    private mutating func answer(_ request: EtcdWatchRequest) {
+    private mutating func respond(_ request: EtcdWatchRequest) {
         if case .createRequest(let create) = request.requestUnion {
             server[create.watchID] = create.startRevision
-            wire.append(Self.created(create.watchID, at: revision))
+            inFlight.append(Self.created(create.watchID, at: revision))
         } else {
             server[request.cancelRequest.watchID] = nil
         }
     }
 
-    /// The server sends some watch what it has, in one piece or in fragments.
+    /// Sends the pending events of a random watch, in one response or in fragments.
     private mutating func serve() {
         guard let number = server.keys.sorted().randomElement(using: &random), let next = server[number] else { return }
         let due = history.filter { $0 >= next }
         guard let last = due.last else { return }
         server[number] = last + 1
-        let cut = Int.random(in: 0...due.count, using: &random)
-        if cut > 0, cut < due.count {
-            wire.append(Self.events(number, Array(due[..<cut]), isFragment: true))
-            wire.append(Self.events(number, Array(due[cut...]), isFragment: false))
+        let split = Int.random(in: 0...due.count, using: &random)
+        if split > 0, split < due.count {
+            inFlight.append(Self.events(number, Array(due[..<split]), isFragment: true))
+            inFlight.append(Self.events(number, Array(due[split...]), isFragment: false))
         } else {
-            wire.append(Self.events(number, due, isFragment: false))
+            inFlight.append(Self.events(number, due, isFragment: false))
         }
     }
 
     private mutating func receive() {
-        guard table.hasStream, !wire.isEmpty else { return }
-        _ = table.received(wire.removeFirst(), at: .zero)
+        guard table.hasStream, !inFlight.isEmpty else { return }
+        _ = table.received(inFlight.removeFirst(), at: .zero)
     }
 
     private mutating func take(_ id: WatchTable.ID) {
@@ -168,15 +168,15 @@ private struct World {
 
     private mutating func loseStream() {
         table.streamLost(at: .zero)
-        (wire, server) = ([], [:])
+        (inFlight, server) = ([], [:])
     }
 
     mutating func settle() {
         for _ in 0..<1_000 {
             if !table.hasStream { table.streamOpened() }
-            while let request = table.nextRequest(at: .zero) { answer(request) }
+            while let request = table.nextRequest(at: .zero) { respond(request) }
             for _ in 0..<10 { serve() }
-            while !wire.isEmpty { receive() }
+            while !inFlight.isEmpty { receive() }
             for id in seen.keys.sorted() { take(id) }
         }
     }

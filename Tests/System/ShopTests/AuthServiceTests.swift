@@ -77,7 +77,7 @@ import Testing
         #expect(claims.clientID == ShopTokens.clientID)
     }
 
-    @Test func `an access token ends`() async throws {
+    @Test func `an access token expires`() async throws {
         let service = try await service()
         let token = try await service.login(Self.login).accessToken
         clock.advance(seconds: 899)
@@ -89,7 +89,9 @@ import Testing
         #expect(problem.headers["WWW-Authenticate"]?.contains("invalid_token") == true)
     }
 
-    @Test(arguments: [0, 1, 999]) func `and not before the time that the answer names`(late: Int64) async throws {
+    @Test(arguments: [0, 1, 999]) func `a token does not expire before the time in the response`(late: Int64)
+        async throws
+    {
         var suite = AuthServiceTests()
         suite.clock = MovableClock(milliseconds: 1_700_000_000_000 + late)
         let service = try await suite.service()
@@ -106,27 +108,27 @@ import Testing
         let reuse = try await Self.problem { _ = try await service.sessions.refresh(first.refreshToken) }
         #expect(reuse.slug == "invalid-refresh-token")
         for token in [first.accessToken, second.accessToken] {
-            let refused = try await Self.problem { _ = try await verifier(service).caller(token: token) }
-            #expect(refused.detail?.contains("revoked") == true)
+            let rejected = try await Self.problem { _ = try await verifier(service).caller(token: token) }
+            #expect(rejected.detail?.contains("revoked") == true)
         }
         let family = try await Self.problem { _ = try await service.sessions.refresh(second.refreshToken) }
         #expect(family.status == 401)
     }
 
-    @Test func `of two that use one refresh token at once, at most one gets on`() async throws {
+    @Test func `at most one of two concurrent uses of a refresh token succeeds`() async throws {
         let service = try await service()
         let tokens = try await service.login(Self.login)
         async let one = try? service.sessions.refresh(tokens.refreshToken)
         async let two = try? service.sessions.refresh(tokens.refreshToken)
         let outcomes = await [one, two]
         #expect(outcomes.count { $0 != nil } == 1)
-        // It has been used twice: whoever was first is not believed either.
+        // The token was used twice, so the tokens of the first caller are revoked too.
         for case let winner? in outcomes {
             _ = try await Self.problem { _ = try await service.sessions.refresh(winner.refreshToken) }
         }
     }
 
-    @Test func `a refresh token ends, and lives on when it is used`() async throws {
+    @Test func `a refresh token expires, and using it extends the session`() async throws {
         let service = try await service()
         let first = try await service.login(Self.login)
         clock.advance(seconds: 29 * 86_400)
@@ -139,7 +141,7 @@ import Testing
         }
     }
 
-    @Test func `a logout ends the session everywhere at once, and no other`() async throws {
+    @Test func `a logout immediately ends its session everywhere, and no other`() async throws {
         let service = try await service()
         let tokens = try await service.login(Self.login)
         let other = try await service.login(Self.login)
@@ -155,17 +157,18 @@ import Testing
         #expect(try await Self.problem { _ = try await verifier.caller(token: other.accessToken) }.status == 401)
     }
 
-    @Test func `a revocation that could not be made known is made known later`() async throws {
+    @Test func `a revocation that could not be published is published later`() async throws {
         let database = try await Fixtures.database(AuthStore.migrations)
         let service = try await service(database: database)
         let token = try await service.login(Self.login).accessToken
         let caller = try await verifier(service).caller(token: token)
         let dead = EmbeddedStore()
         await dead.close()
-        let cutOff = AuthService(database: database, revocations: dead, clock: clock.clock, time: time.source) { _ in
+        let partitioned = AuthService(database: database, revocations: dead, clock: clock.clock, time: time.source) {
+            _ in
             CredentialVersion(userID: "")
         }
-        let problem = try await Self.problem { try await cutOff.sessions.logout(caller, refreshToken: nil) }
+        let problem = try await Self.problem { try await partitioned.sessions.logout(caller, refreshToken: nil) }
         #expect(problem.status == 503)
         _ = try await verifier(service).caller(token: token)
         try await service.sessions.publishRevocations()
@@ -175,7 +178,7 @@ import Testing
         #expect(try await service.sessions.store.unpublishedRevocations(limit: 10).count == 1)
     }
 
-    /// The seconds for which the store keeps the revocation of a session; 0 without one.
+    /// Returns the seconds for which the store keeps the revocation of a session, or 0 if there is none.
     func revokedSeconds(of sessionID: String) async throws -> Int64 {
         let entry = try await store.get(ShopTokens.revocationPrefix + Bytes(sessionID))
         return entry.flatMap { store.snapshot.lease($0.lease) }?.grantedTTLSeconds ?? 0
@@ -218,7 +221,7 @@ import Testing
         #expect(try await revokedSeconds(of: sessionID) >= 3600 + tokens.expiresIn - steps)
     }
 
-    @Test func `guessing is slowed down, and a right password is still let in after the pause`() async throws {
+    @Test func `guessing is throttled, and the right password is accepted after the backoff`() async throws {
         let service = try await service()
         let wrong = UserAPI.VerifyRequest(email: "ada@example.org", password: "wrong horse")
         for _ in 0..<5 { #expect(try await Self.problem { _ = try await service.login(wrong) }.status == 401) }
@@ -268,7 +271,7 @@ import Testing
 }
 
 @Suite struct LoginThrottleTests {
-    @Test func `the pause doubles up to its limit and is forgotten after a while`() {
+    @Test func `the backoff doubles up to its limit and resets after a while`() {
         var throttle = LoginThrottle()
         let limits = LoginThrottle.Limits()
         var now = MonotonicTime.zero + .seconds(5)
@@ -284,13 +287,13 @@ import Testing
         #expect(throttle.begin("a", limits: limits, at: now) != nil)
     }
 
-    @Test func `many attempts at once get no more guesses than in turn`() {
+    @Test func `concurrent attempts get no more guesses than sequential ones`() {
         var throttle = LoginThrottle()
         let begun = (0..<100).count { _ in throttle.begin("a", limits: .init(), at: .zero + .seconds(1)) == nil }
         #expect(begun == 5)
     }
 
-    @Test func `an attempt that was not decided counts for nothing`() {
+    @Test func `an attempt without a result is not counted`() {
         var throttle = LoginThrottle()
         let now = MonotonicTime.zero + .seconds(1)
         for _ in 0..<50 {
@@ -300,7 +303,7 @@ import Testing
         #expect(throttle.accountCount == 0)
     }
 
-    @Test func `memory is bounded; whoever failed last is remembered`() {
+    @Test func `memory is bounded, and the latest failures are kept`() {
         var throttle = LoginThrottle()
         let now = MonotonicTime.zero + .seconds(1)
         for account in 0..<LoginThrottle.maxAccounts * 3 {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import shop
 
-/// What a buyer is charged, and what strangers can see or try.
+/// Tests the amount that a buyer is charged, and the data and attempts that are denied to strangers.
 struct BuyerTrustTests {
     private static let parts: [ShopPart] = [.user, .auth, .inventory, .cart, .payment, .order, .dashboard]
 
@@ -18,7 +18,7 @@ struct BuyerTrustTests {
                 return added.headers["etag"] ?? "none"
             }
             @Sendable func order(_ tag: String, key: String = "k", _ more: String = "") async throws
-                -> ServiceBench.Answer
+                -> ServiceBench.Response
             {
                 try await bench.call(
                     "POST", .order, "/orders", token: token,
@@ -74,7 +74,7 @@ struct BuyerTrustTests {
     }
 
     @Test(arguments: ["unknown-card-token", "cart-changed", "charge-differs"])
-    func `a buyer does not read what one service tells another`(slug: String) throws {
+    func `a buyer does not see the details of an internal rejection`(slug: String) throws {
         let rejection = try #require(Problem(slug, status: 409, detail: "internal").asStepError as? SagaAbort)
         #expect(rejection.reason.hasSuffix("order again."))
         #expect(Problem(slug, status: 409, detail: "internal").isUnexpectedRejection == (slug == "charge-differs"))

@@ -12,7 +12,7 @@ import Testing
 @testable import shop
 
 struct CartReplicaTests {
-    /// Two cart services with a database each, which hear of each other only in `meet`.
+    /// Two cart services with a database each, which replicate only in `meet`.
     private struct Pair {
         let time = ManualTime()
         var services: [CartService] = []
@@ -20,7 +20,7 @@ struct CartReplicaTests {
         private var replicas: [CartReplica] = []
         private var links: [CRDTPeer] = []
 
-        /// - Parameter isPartitioned: whether the first place has its rows and its CRDTs in different databases.
+        /// - Parameter isPartitioned: whether the first replica has its rows and its CRDTs in different databases.
         init(isPartitioned: Bool = false) async throws {
             let known = Locked<[CartReplica]>([])
             let lookUp: @Sendable ([String]) -> [Product] = { ids in
@@ -52,13 +52,12 @@ struct CartReplicaTests {
 
         func expectBoth(_ lines: [String: Int64], sourceLocation: SourceLocation = #_sourceLocation) async throws {
             try await meet()
-            for service in services { #expect(try await service.pieces() == lines, sourceLocation: sourceLocation) }
+            for service in services { #expect(try await service.quantities() == lines, sourceLocation: sourceLocation) }
         }
     }
 
     @Test(arguments: [false, true])
-    func `two places change a cart while cut off from each other, and nothing is lost`(isPartitioned: Bool) async throws
-    {
+    func `two partitioned replicas change a cart, and nothing is lost`(isPartitioned: Bool) async throws {
         let pair = try await Pair(isPartitioned: isPartitioned)
         let (here, there) = (pair.services[0], pair.services[1])
         try await here.put(["mug": 2, "pen": 1, "ink": 1])
@@ -99,7 +98,7 @@ struct CartReplicaTests {
         try await pair.expectBoth(["mug": 2])
     }
 
-    @Test func `places that have not heard of each other's order can both order a cart`() async throws {
+    @Test func `two replicas can both order a cart before they have synchronized`() async throws {
         let pair = try await Pair()
         try await pair.services[0].put(["mug": 1])
         try await pair.meet()
@@ -164,7 +163,7 @@ extension CartService {
         for (product, quantity) in lines { _ = try await add(.init(productID: product, quantity: quantity), to: "u") }
     }
 
-    fileprivate func pieces() async throws -> [String: Int64] {
+    fileprivate func quantities() async throws -> [String: Int64] {
         Dictionary(uniqueKeysWithValues: try await cart(of: "u").lines.map { ($0.productID, $0.quantity) })
     }
 

@@ -78,7 +78,7 @@ import Testing
         #expect(foreign.slug == "order-of-another-user")
     }
 
-    @Test func `a checkout wants the cart that was seen`() async throws {
+    @Test func `a checkout requires the version of the cart that was seen`() async throws {
         let service = try await service()
         let seen = try await service.add(.init(productID: "mug", quantity: 2), to: "u")
         _ = try await service.add(.init(productID: "pen", quantity: 1), to: "u")
@@ -110,7 +110,7 @@ import Testing
         #expect(late.slug == "cart-restored")
     }
 
-    @Test func `a restore before its checkout refuses the checkout`() async throws {
+    @Test func `a restore before its checkout rejects the checkout`() async throws {
         let service = try await service()
         let cart = try await service.add(.init(productID: "mug", quantity: 2), to: "u")
         _ = try await service.restore(.init(orderID: "o1"), userID: "u")
@@ -123,7 +123,7 @@ import Testing
 
     @Test func `the inventory's problem reaches the caller`() async throws {
         let service = CartService(database: try await Fixtures.database(CartStore.migrations)) { _ in
-            throw Problem.unavailable("away")
+            throw Problem.unavailable("down")
         }
         #expect(
             try await Self.problem { _ = try await service.add(.init(productID: "mug", quantity: 1), to: "u") }.status

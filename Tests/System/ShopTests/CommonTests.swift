@@ -41,7 +41,7 @@ import Testing
 }
 
 @Suite struct TunableTests {
-    @Test func `what is stored is clamped`() {
+    @Test func `a stored value is clamped`() {
         let tunable = Setting<Int64>("n", default: 5, in: 1...10)
         #expect(SettingValues.defaults[tunable] == 5)
         #expect(SettingValues { _ in .int(7) }[tunable] == 7)

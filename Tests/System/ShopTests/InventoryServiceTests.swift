@@ -46,7 +46,7 @@ import Testing
         }
     }
 
-    @Test func `a catalogue ships with it`() async throws {
+    @Test func `a new inventory has the sample products`() async throws {
         let service = try await service()
         let products = try await service.products()
         #expect(products.map(\.id) == Catalogue.entries.map(\.id))
@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `release gives back what was held or sold, and shuts the door`(isCommitted: Bool) async throws {
+    func `a release returns held or sold units, and rejects later steps`(isCommitted: Bool) async throws {
         let service = try await service()
         let request = Self.request("o1", [("first-light-print", 4)])
         _ = try await service.reserve(request, token: .init(1))
@@ -96,7 +96,7 @@ import Testing
             await Self.slug { _ = try await service.commit(orderID: "o1", token: .init(1)) } == "reservation-released")
     }
 
-    @Test func `a release before its reservation refuses the reservation`() async throws {
+    @Test func `a release before its reservation rejects the reservation`() async throws {
         let service = try await service()
         #expect(try await service.release(orderID: "o1", token: .init(1)).lines.isEmpty)
         let late = Self.request("o1", [("first-light-print", 4)])
@@ -121,7 +121,7 @@ import Testing
         #expect(try await Self.stock("first-light-print", service) == Stock(available: 4, reserved: 0, sold: 6))
     }
 
-    @Test func `an old fencing token is refused everywhere`() async throws {
+    @Test func `a stale fencing token is rejected by every step`() async throws {
         let service = try await service()
         let request = Self.request("o1", [("enamel-mug", 1)])
         _ = try await service.reserve(request, token: .init(5))
@@ -158,7 +158,7 @@ import Testing
         #expect(problem.extensions["field"] == .string(field))
     }
 
-    @Test func `many at once never sell more than there is`() async throws {
+    @Test func `concurrent orders never oversell`() async throws {
         let service = try await service()
         let sold = await withTaskGroup(of: Int.self) { group in
             for order in 0..<40 {
@@ -176,10 +176,10 @@ import Testing
         #expect(try await Self.stock("first-light-print", service) == Stock(available: 0, reserved: 0, sold: 10))
     }
 
-    /// A random order of every call, late and doubled ones among them: the books hold after each, and what is held or
-    /// sold is what the reservations say.
+    /// Makes calls in random order, including late and duplicated ones. After each, the counters must add up and
+    /// match the reservations.
     @Test(arguments: [1, 2, 3] as [UInt64])
-    func `random histories keep the books`(seed: UInt64) async throws {
+    func `random histories keep the stock consistent`(seed: UInt64) async throws {
         let service = try await service()
         var random = SeededRandom(seed: seed)
         for _ in 0..<400 {

@@ -5,7 +5,7 @@ import Testing
 @testable import shop
 
 struct MirroredWritesTests {
-    @Test func `a mirrored order changes no cart, order or stock, and mirrored reads are answered`() async throws {
+    @Test func `a mirrored order changes no cart, order or stock, and mirrored reads are served`() async throws {
         try await ServiceBench.run([.user, .auth, .inventory, .cart, .payment, .order]) { bench in
             let (token, mark) = (try await bench.newUser().tokens.accessToken, [("apus-mirror", "1")])
             _ = try await bench.call(
@@ -13,9 +13,9 @@ struct MirroredWritesTests {
             func state() async throws -> [[String: JSONValue]] {
                 var bodies: [[String: JSONValue]] = []
                 for (part, path) in [(ShopPart.cart, "/cart"), (.order, "/orders"), (.inventory, "/products")] {
-                    let answer = try await bench.call("GET", part, path, token: token, headers: mark)
-                    #expect(answer.status == 200)
-                    bodies.append(answer.json)
+                    let response = try await bench.call("GET", part, path, token: token, headers: mark)
+                    #expect(response.status == 200)
+                    bodies.append(response.json)
                 }
                 return bodies
             }

@@ -70,7 +70,7 @@ import Testing
         #expect(try await Self.slug { _ = try await service.charge(request, token: .init(1)) } == "card-declined")
     }
 
-    @Test func `the bank takes the money and loses its answer: asked again, it charges no second time`() async throws {
+    @Test func `a retry after the bank's response was lost does not charge twice`() async throws {
         let service = try await service()
         let request = try await Self.request(service, .failsAfterCharging)
         #expect(try await Self.slug { _ = try await service.charge(request, token: .init(1)) } == "bank-silent")
@@ -80,7 +80,7 @@ import Testing
         #expect(try await service.store.balance() == Money(1000))
     }
 
-    @Test func `money that the bank never owned up to comes back`() async throws {
+    @Test func `a charge that the bank never confirmed is refunded`() async throws {
         let service = try await service()
         let request = try await Self.request(service, .alwaysFailsAfterCharging)
         for _ in 0..<5 {
@@ -91,7 +91,7 @@ import Testing
         #expect(try await service.store.balance() == .zero)
     }
 
-    @Test func `a refund before its charge refuses the charge`() async throws {
+    @Test func `a refund before its charge rejects the charge`() async throws {
         let service = try await service()
         #expect(try await service.refund(orderID: "o1", token: .init(1)).state == .cancelled)
         let request = try await Self.request(service, .approves)
@@ -111,7 +111,7 @@ import Testing
         #expect(try await service.store.balance() == .zero)
     }
 
-    @Test func `a slow charge that is given up takes no money, and may be asked again`() async throws {
+    @Test func `a slow charge that is cancelled takes no money, and can be retried`() async throws {
         let service = try await service(time: time.source)
         let request = try await Self.request(service, .isSlow)
         let task = Task { try await service.charge(request, token: .init(1)) }
@@ -125,7 +125,7 @@ import Testing
         #expect(try await again.state == .approved)
     }
 
-    @Test func `an old fencing token is refused, also when it became old while the bank was asked`() async throws {
+    @Test func `a stale fencing token is rejected, even if it became stale during the bank call`() async throws {
         let service = try await service(time: time.source)
         let request = try await Self.request(service, .isSlow)
         async let paused = Self.slug { _ = try await service.charge(request, token: .init(1)) }
@@ -140,7 +140,7 @@ import Testing
         #expect(try await service.store.balance() == Money(1000))
     }
 
-    @Test func `the bank's line is bounded`() async throws {
+    @Test func `concurrent bank calls are bounded`() async throws {
         let tunables = SettingValues { $0 == PaymentTunable.bankMaxInFlight.key ? .int(1) : nil }
         let service = try await service(tunables: tunables, time: time.source)
         let slow = try await Self.request(service, .isSlow)
@@ -164,7 +164,7 @@ import Testing
     }
 
     @Test(arguments: ["", "4242", "4242424242424241", "abcd", "4242-4242-4242-424x", "４２４２４２４２４２４２４２４１"])
-    func `what is no card number is refused by name`(number: String) async throws {
+    func `an invalid card number is rejected with the field's name`(number: String) async throws {
         let service = try await service()
         let problem = try await #require(throws: Problem.self) {
             try await service.tokenize(.init(cardNumber: number))
@@ -192,7 +192,7 @@ import Testing
         #expect(try await service.sweep() == 1)
     }
 
-    @Test func `a card token ends`() async throws {
+    @Test func `a card token expires`() async throws {
         let service = try await service()
         let request = try await Self.request(service, .approves)
         clock.advance(seconds: 3600)
@@ -213,10 +213,10 @@ import Testing
         #expect(problem.extensions["field"] == .string(field))
     }
 
-    /// Charges, refunds, retries and lost answers in random order: the ledger never goes below zero for an order, and
-    /// at the end, everything refunded, it is empty.
+    /// Runs charges, refunds, retries and lost responses in random order. An order's balance is never negative, and
+    /// the total is zero once everything is refunded.
     @Test(arguments: [1, 2, 3] as [UInt64])
-    func `random histories keep the ledger`(seed: UInt64) async throws {
+    func `random histories keep the ledger consistent`(seed: UInt64) async throws {
         let service = try await service()
         var random = SeededRandom(seed: seed)
         var requests: [PaymentAPI.ChargeRequest] = []
@@ -255,7 +255,7 @@ import Testing
         #expect(!String(reflecting: number).contains("424242"))
     }
 
-    @Test func `sealed for one token, opened with it only`() throws {
+    @Test func `a sealed number opens only with its own token`() throws {
         let vault = Fixtures.vault
         let number = try #require(CardNumber("4242424242424242"))
         let sealed = try vault.seal(number, for: "a")

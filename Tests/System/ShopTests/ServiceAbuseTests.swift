@@ -7,7 +7,7 @@ import Testing
 
 @testable import shop
 
-/// Seeded random requests, most of them bad, against every service: none is answered with an error of the server's own.
+/// Sends seeded random requests, most of them invalid, to every service. None may cause a server error.
 @Suite struct ServiceAbuseTests {
     static let requestsPerService = Search.count(150, of: 1200)
 
@@ -18,7 +18,7 @@ import Testing
         var body: [UInt8]?
     }
 
-    /// Each service's paths with a right body, as the material that attacks are made from.
+    /// Each service's paths with a valid body, from which the attacks are derived.
     static let targets: [ShopPart: [(String, String, JSONValue?)]] = [
         .user: [
             ("POST", "/users", ["name": "Ada", "email": "ada@example.org", "password": "correct horse"]),
@@ -67,14 +67,14 @@ import Testing
                     group.addTask {
                         var statuses: [Int] = []
                         for attack in attacks[lane...].enumerated().filter({ $0.offset % 8 == 0 }).map(\.element) {
-                            let answer = try await bench.call(
+                            let response = try await bench.call(
                                 attack.method, part, attack.path, headers: attack.headers, body: attack.body)
-                            statuses.append(answer.status)
-                            if answer.status >= 500 {
+                            statuses.append(response.status)
+                            if response.status >= 500 {
                                 Issue.record(
-                                    "\(attack): \(answer.status) \(String(decoding: answer.body, as: UTF8.self))")
-                            } else if answer.status >= 400, attack.method != "HEAD" {
-                                #expect(answer.json["status"] == .integer(Int64(answer.status)))
+                                    "\(attack): \(response.status) \(String(decoding: response.body, as: UTF8.self))")
+                            } else if response.status >= 400, attack.method != "HEAD" {
+                                #expect(response.json["status"] == .integer(Int64(response.status)))
                             }
                         }
                         return statuses
@@ -84,7 +84,7 @@ import Testing
             }
             #expect(statuses.count == Self.requestsPerService)
             #expect(statuses.contains { (400..<500).contains($0) })
-            // It still works. The attacks on logging out have ended the first session.
+            // The service still works. It needs a new session, because the attacks on the logout have ended the first.
             let after = try await bench.newUser("afterwards@example.org").tokens.accessToken
             #expect(try await bench.call("GET", part, "/readyz").status == 200)
             #expect(try await bench.call("GET", .cart, "/cart", token: after).status == 200)

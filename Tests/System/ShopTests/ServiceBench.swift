@@ -18,7 +18,7 @@ import TestSupport
 
 /// Instances of the shop's services, each on a loopback port of its own, with an embedded store.
 struct ServiceBench: Sendable {
-    struct Answer: Sendable {
+    struct Response: Sendable {
         let status: Int
         let headers: [String: String]
         let body: [UInt8]
@@ -50,11 +50,11 @@ struct ServiceBench: Sendable {
     )
         async throws
     {
-        let folder = try TemporaryDirectory()
+        let directory = try TemporaryDirectory()
         let clock = MovableClock(milliseconds: WallClock.system.milliseconds)
         var logger = Logger(label: "test")
         logger.logLevel = .critical
-        var start = ShopStart(data: folder.url, variables: variables, clock: clock.clock)
+        var start = ShopStart(data: directory.url, variables: variables, clock: clock.clock)
         start.variables["SHOP_ONLY"] = parts.map(\.rawValue).joined(separator: ",")
         start.variables["SHOP_FAULTS"] = "1"
         let shop = try await start.process(logger: logger)
@@ -75,7 +75,7 @@ struct ServiceBench: Sendable {
                     try await body(
                         ServiceBench(
                             store: store, addresses: addresses, clock: clock, data: shop.runtime.data,
-                            directory: folder.url)))
+                            directory: directory.url)))
             } catch {
                 outcome = .failure(error)
             }
@@ -84,13 +84,13 @@ struct ServiceBench: Sendable {
             await shop.runtime.close()
             try outcome.get()
         }
-        withExtendedLifetime(folder) {}
+        withExtendedLifetime(directory) {}
     }
 
     func call(
         _ method: String, _ part: ShopPart, _ path: String, token: String? = nil, headers: [(String, String)] = [],
         body: [UInt8]? = nil
-    ) async throws -> Answer {
+    ) async throws -> Response {
         var request = HTTPClientRequest(url: addresses[part]!.url + path)
         request.method = .init(rawValue: method)
         for (name, value) in headers { request.headers.add(name: name, value: value) }
@@ -98,7 +98,7 @@ struct ServiceBench: Sendable {
         if let body { request.body = .bytes(ByteBuffer(bytes: body)) }
         let response = try await HTTPClient.shared.execute(request, timeout: .seconds(30))
         let received = try await response.body.collect(upTo: 1 << 20)
-        return Answer(
+        return Response(
             status: Int(response.status.code),
             headers: Dictionary(response.headers.map { ($0.name.lowercased(), $0.value) }) { first, _ in first },
             body: Array(received.readableBytesView))
@@ -107,7 +107,7 @@ struct ServiceBench: Sendable {
     func call(
         _ method: String, _ part: ShopPart, _ path: String, token: String? = nil, fencing: Int64? = nil,
         json: JSONValue
-    ) async throws -> Answer {
+    ) async throws -> Response {
         var headers = [("content-type", "application/json")]
         if let fencing { headers.append((ClaimToken.headerName, String(fencing))) }
         return try await call(

@@ -38,9 +38,9 @@ import Testing
         }
     }
 
-    @Test func `user: each bad body gets its status and names what is wrong`() async throws {
+    @Test func `user: each bad body gets its status and names the error`() async throws {
         try await ServiceBench.run([.user]) { bench in
-            func post(_ text: String, type: String = "application/json") async throws -> ServiceBench.Answer {
+            func post(_ text: String, type: String = "application/json") async throws -> ServiceBench.Response {
                 try await bench.call(
                     "POST", .user, "/users", headers: [("content-type", type)], body: Array(text.utf8))
             }
@@ -63,7 +63,7 @@ import Testing
         }
     }
 
-    @Test func `auth: login, refresh, logout holds at every service at once`() async throws {
+    @Test func `auth: login, refresh, and a logout that applies to every service immediately`() async throws {
         try await ServiceBench.run([.user, .auth, .cart, .inventory]) { bench in
             let (id, tokens) = try await bench.newUser()
             let wrong = try await bench.call(
@@ -87,9 +87,9 @@ import Testing
             #expect(out.status == 204)
             for token in [tokens.accessToken, refreshed.accessToken] {
                 for (part, path) in [(ShopPart.cart, "/cart"), (.user, "/users/\(id)")] {
-                    let refused = try await bench.call("GET", part, path, token: token)
-                    #expect(refused.status == 401)
-                    #expect(refused.headers["www-authenticate"]?.contains("invalid_token") == true)
+                    let rejected = try await bench.call("GET", part, path, token: token)
+                    #expect(rejected.status == 401)
+                    #expect(rejected.headers["www-authenticate"]?.contains("invalid_token") == true)
                 }
             }
             let again = try await bench.call(
@@ -115,7 +115,7 @@ import Testing
         }
     }
 
-    @Test func `cart: add, look, remove, with the inventory's prices`() async throws {
+    @Test func `cart: add, read, remove, with the inventory's prices`() async throws {
         try await ServiceBench.run([.user, .auth, .cart, .inventory]) { bench in
             let (id, tokens) = try await bench.newUser()
             let token = tokens.accessToken
@@ -139,9 +139,9 @@ import Testing
                 (["product_id": "enamel-mug", "quantity": -1], "quantity"),
                 (["product_id": "enamel-mug", "quantity": 9_223_372_036_854_775_807], "quantity"),
             ] as [(JSONValue, JSONValue)] {
-                let refused = try await bench.call("POST", .cart, "/cart", token: token, json: body)
-                #expect(refused.status == 422)
-                #expect(refused.json["field"] == field)
+                let rejected = try await bench.call("POST", .cart, "/cart", token: token, json: body)
+                #expect(rejected.status == 422)
+                #expect(rejected.json["field"] == field)
             }
             let taken = try await bench.call(
                 "POST", .cart, "/internal/carts/\(id)/checkout", json: ["order_id": "o1", "version": 1])
@@ -154,19 +154,20 @@ import Testing
         }
     }
 
-    @Test func `cart: without an inventory it says so`() async throws {
+    @Test func `cart: a missing inventory is reported`() async throws {
         try await ServiceBench.run([.user, .auth, .cart]) { bench in
             let token = try await bench.newUser().tokens.accessToken
-            let refused = try await bench.call(
+            let rejected = try await bench.call(
                 "POST", .cart, "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 3])
-            #expect(refused.status == 503)
-            #expect(refused.headers["retry-after"] != nil)
+            #expect(rejected.status == 503)
+            #expect(rejected.headers["retry-after"] != nil)
         }
     }
 
     @Test func `inventory: reserve, commit and release over HTTP`() async throws {
         try await ServiceBench.run([.inventory]) { bench in
-            func reserve(_ order: String, _ quantity: Int64, fencing: Int64? = 1) async throws -> ServiceBench.Answer {
+            func reserve(_ order: String, _ quantity: Int64, fencing: Int64? = 1) async throws -> ServiceBench.Response
+            {
                 try await bench.call(
                     "POST", .inventory, "/internal/reservations", fencing: fencing,
                     json: [
@@ -210,21 +211,21 @@ import Testing
 
     @Test func `payment: cards become tokens, charges happen once`() async throws {
         try await ServiceBench.run([.payment]) { bench in
-            func charge(_ order: String, card: TestCard, times: Int = 1) async throws -> ServiceBench.Answer {
+            func charge(_ order: String, card: TestCard, times: Int = 1) async throws -> ServiceBench.Response {
                 let kept = try await bench.call(
                     "POST", .payment, "/internal/cards", json: ["card_number": .string(card.rawValue)])
                 #expect(kept.status == 201)
                 #expect(kept.json["last_four"] == .string(String(card.rawValue.suffix(4))))
-                var answer = kept
+                var response = kept
                 for _ in 0..<times {
-                    answer = try await bench.call(
+                    response = try await bench.call(
                         "POST", .payment, "/internal/charges", fencing: 1,
                         json: [
                             "order_id": .string(order), "amount": 100, "currency": "EUR",
                             "card_token": kept.json["card_token"]!,
                         ])
                 }
-                return answer
+                return response
             }
             #expect(try await charge("o1", card: .approves, times: 2).json["status"] == "approved")
             let declined = try await charge("o2", card: .declines)

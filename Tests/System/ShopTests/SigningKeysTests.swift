@@ -22,7 +22,7 @@ import Testing
         clock.advance(seconds: 86_400)
         for instance in instances { try await instance.maintain() }
         #expect(try await instances[0].published().keys.count == 2)
-        // Published for a while before it signs.
+        // The new key is published for a while before it signs.
         #expect(try await instances[1].current().id == first)
         clock.advance(seconds: SigningKeys.activationSeconds)
         let second = try await instances[1].current().id
@@ -38,23 +38,23 @@ import Testing
     }
 }
 
-/// Whoever keeps the published keys for as long as they may always knows the key of a token.
+/// A verifier that caches the published keys for the maximum time must always know the key of a token.
 @Suite struct KeyCachingTests {
-    /// Somebody who checks tokens and asks for the keys no sooner than he must.
+    /// A verifier that fetches the keys only when its cache has expired.
     private struct Verifier {
         let begins: Int64
         var known: Set<String> = []
         var askedAt: Int64?
     }
 
-    @Test func `over rotations, from the first start on`() async throws {
+    @Test func `every token is verifiable across rotations, from the first start on`() async throws {
         let clock = MovableClock()
         let store = AuthStore(database: try await Fixtures.database(AuthStore.migrations))
         let instances = (0..<2).map { _ in
             SigningKeys(store: store, clock: clock.clock) { SigningKeys.minRotationSeconds }
         }
         let step: Int64 = 10
-        // One for each moment at which a set can be fetched.
+        // There is one verifier for each moment at which the keys can be fetched.
         var verifiers = stride(from: 0, to: JSONWebKeySet.maxAgeSeconds, by: Int(step)).map { Verifier(begins: $0) }
         var endOfLastToken: [String: Int64] = [:]
         for now in stride(from: Int64(0), to: 2 * 3600, by: Int(step)) {
@@ -77,7 +77,7 @@ import Testing
         #expect(endOfLastToken.count > 10)
     }
 
-    @Test func `keys that an earlier version began to use go on`() async throws {
+    @Test func `keys that an earlier version began to use stay in use`() async throws {
         let clock = MovableClock()
         let store = AuthStore(database: try await Fixtures.database(AuthStore.migrations))
         func key(_ id: String, age: Int64) -> StoredSigningKey {
@@ -85,7 +85,7 @@ import Testing
                 id: id, privateKey: Array(P256.Signing.PrivateKey().rawRepresentation),
                 createdAt: clock.milliseconds - age * 1000)
         }
-        // It signed with a key that was ten seconds old.
+        // The earlier version signed with a key that was ten seconds old.
         for key in [key("old", age: 86_400), key("new", age: 20)] {
             _ = try await store.rotate(to: key, unlessYoungerThan: clock.milliseconds) { _ in [] }
         }

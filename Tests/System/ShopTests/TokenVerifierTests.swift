@@ -37,7 +37,7 @@ import Testing
             issuedAt: now + notBefore, expiresAt: now + lifetime)
     }
 
-    /// A token with any header at all, rightly signed over it.
+    /// Returns a correctly signed token with an arbitrary header.
     func token(header: String, payload: String) throws -> String {
         let content = Base64URL.encode(Array(header.utf8)) + "." + Base64URL.encode(Array(payload.utf8))
         let signature = try key.signature(for: Array(content.utf8))
@@ -54,7 +54,7 @@ import Testing
         #expect(caller.scopes == nil)
     }
 
-    func refusal(_ token: String) async throws -> Problem {
+    func rejection(_ token: String) async throws -> Problem {
         let problem = try await #require(throws: Problem.self) { try await verifier().caller(token: token) }
         #expect(problem.status == 401)
         #expect(problem.slug == "invalid-token")
@@ -62,7 +62,7 @@ import Testing
         return problem
     }
 
-    @Test func `accepts its own`() async throws {
+    @Test func `a token of the shop is accepted`() async throws {
         let token = try claims().signed(with: key, keyID: "k1")
         let caller = try await verifier().caller(authorization: ["Bearer \(token)"])
         expectOwnLogin(caller)
@@ -71,7 +71,7 @@ import Testing
     }
 
     @Test(arguments: [[], ["Basic abc"], ["Bearer"], [""], ["token"]])
-    func `no token is said so`(authorization: [String]) async throws {
+    func `a missing token is reported`(authorization: [String]) async throws {
         let problem = try await #require(throws: Problem.self) {
             try await verifier().caller(authorization: authorization)
         }
@@ -79,7 +79,7 @@ import Testing
         #expect(problem.headers["WWW-Authenticate"] == #"Bearer realm="shop""#)
     }
 
-    @Test func `two tokens are one too many`() async throws {
+    @Test func `a request with two tokens is rejected`() async throws {
         let token = try claims().signed(with: key, keyID: "k1")
         let problem = try await #require(throws: Problem.self) {
             try await verifier().caller(authorization: ["Bearer \(token)", "Bearer \(token)"])
@@ -88,7 +88,7 @@ import Testing
         #expect(problem.headers["WWW-Authenticate"] == #"Bearer realm="shop", error="invalid_request""#)
     }
 
-    /// Tokens issued to anybody have all that RFC 9068 asks for in 2.1 and 2.2.
+    /// Issued tokens have everything that RFC 9068 requires in sections 2.1 and 2.2.
     @Test func `writes what the standard requires`() async throws {
         let parts = try claims().signed(with: key, keyID: "k1").utf8.split(separator: UInt8(ascii: "."))
         func fields(_ part: Substring.UTF8View) throws -> [String: Any] {
@@ -105,13 +105,13 @@ import Testing
         ("Application/At+Jwt", #""aud":"shop","nbf":1.5"#),
     ])
     func `reads what the standard allows`(type: String, claims: String) async throws {
-        // Also without a client, as earlier versions issued them.
+        // These tokens have no client ID, as in earlier versions.
         let end = Double(clock.milliseconds / 1000) + 0.5
         let payload = #"{"iss":"apus-shop","sub":"user-1","sid":"s1","jti":"t1","iat":1.25,"exp":\#(end),\#(claims)}"#
         let token = try token(header: #"{"alg":"ES256","kid":"k1","typ":"\#(type)"}"#, payload: payload)
         expectOwnLogin(try await verifier().caller(token: token))
         clock.advance(seconds: 1)
-        #expect(try await refusal(token).detail?.contains("expired") == true)
+        #expect(try await rejection(token).detail?.contains("expired") == true)
     }
 
     @Test(arguments: [
@@ -120,16 +120,16 @@ import Testing
     ])
     func `and nothing else`(claims: String) async throws {
         let payload = #"{"iss":"apus-shop","sub":"u","sid":"s1","jti":"t1","iat":1,"exp":9999999999,\#(claims)}"#
-        _ = try await refusal(token(header: #"{"alg":"ES256","kid":"k1","typ":"at+jwt"}"#, payload: payload))
+        _ = try await rejection(token(header: #"{"alg":"ES256","kid":"k1","typ":"at+jwt"}"#, payload: payload))
     }
 
     @Test func `alg none`() async throws {
         let payload = try payload()
         for algorithm in ["none", "None", "HS256", "ES384", "RS256", ""] {
             let header = #"{"alg":"\#(algorithm)","kid":"k1","typ":"at+jwt"}"#
-            #expect(try await refusal(token(header: header, payload: payload)).detail?.contains("ES256") == true)
+            #expect(try await rejection(token(header: header, payload: payload)).detail?.contains("ES256") == true)
             let unsigned = Base64URL.encode(Array(header.utf8)) + "." + Base64URL.encode(Array(payload.utf8)) + "."
-            _ = try await refusal(unsigned)
+            _ = try await rejection(unsigned)
         }
     }
 
@@ -138,26 +138,26 @@ import Testing
         let content = Base64URL.encode(Array(header.utf8)) + "." + Base64URL.encode(Array(try payload().utf8))
         let secret = SymmetricKey(data: key.publicKey.x963Representation)
         let code = HMAC<SHA256>.authenticationCode(for: Array(content.utf8), using: secret)
-        _ = try await refusal(content + "." + Base64URL.encode(Array(code)))
+        _ = try await rejection(content + "." + Base64URL.encode(Array(code)))
     }
 
     @Test func `another key, or a key that is not published`() async throws {
         let forger = P256.Signing.PrivateKey()
         let forged = try claims().signed(with: forger, keyID: "k1")
-        #expect(try await refusal(forged).detail?.contains("signature") == true)
+        #expect(try await rejection(forged).detail?.contains("signature") == true)
         let unknown = try claims().signed(with: key, keyID: "k2")
-        #expect(try await refusal(unknown).detail?.contains("not published") == true)
+        #expect(try await rejection(unknown).detail?.contains("not published") == true)
         let payload = try payload()
-        _ = try await refusal(token(header: #"{"alg":"ES256","typ":"at+jwt"}"#, payload: payload))
-        _ = try await refusal(token(header: #"{"alg":"ES256","kid":"../k1","typ":"at+jwt"}"#, payload: payload))
+        _ = try await rejection(token(header: #"{"alg":"ES256","typ":"at+jwt"}"#, payload: payload))
+        _ = try await rejection(token(header: #"{"alg":"ES256","kid":"../k1","typ":"at+jwt"}"#, payload: payload))
     }
 
     @Test func `another type, or extensions that must be understood`() async throws {
         let payload = try payload()
-        _ = try await refusal(token(header: #"{"alg":"ES256","kid":"k1"}"#, payload: payload))
-        _ = try await refusal(token(header: #"{"alg":"ES256","kid":"k1","typ":"JWT"}"#, payload: payload))
+        _ = try await rejection(token(header: #"{"alg":"ES256","kid":"k1"}"#, payload: payload))
+        _ = try await rejection(token(header: #"{"alg":"ES256","kid":"k1","typ":"JWT"}"#, payload: payload))
         let critical = #"{"alg":"ES256","kid":"k1","typ":"at+jwt","crit":["b64"],"b64":false}"#
-        _ = try await refusal(token(header: critical, payload: payload))
+        _ = try await rejection(token(header: critical, payload: payload))
     }
 
     @Test func `claims`() async throws {
@@ -168,10 +168,10 @@ import Testing
             (claims(subject: "a/../b"), "not a JSON Web Token"),
         ] {
             let token = try claims.signed(with: key, keyID: "k1")
-            #expect(try await refusal(token).detail?.contains(word) == true)
+            #expect(try await rejection(token).detail?.contains(word) == true)
         }
-        _ = try await refusal(token(header: #"{"alg":"ES256","kid":"k1","typ":"at+jwt"}"#, payload: "{}"))
-        _ = try await refusal(token(header: #"{"alg":"ES256","kid":"k1","typ":"at+jwt"}"#, payload: "[]"))
+        _ = try await rejection(token(header: #"{"alg":"ES256","kid":"k1","typ":"at+jwt"}"#, payload: "{}"))
+        _ = try await rejection(token(header: #"{"alg":"ES256","kid":"k1","typ":"at+jwt"}"#, payload: "[]"))
     }
 
     @Test func `every changed character is noticed`() async throws {
@@ -183,11 +183,11 @@ import Testing
             let replacement = UInt8.random(in: 33...126, using: &random)
             if bytes[index] == replacement { continue }
             bytes[index] = replacement
-            _ = try await refusal(String(decoding: bytes, as: UTF8.self))
+            _ = try await rejection(String(decoding: bytes, as: UTF8.self))
         }
-        _ = try await refusal(token + "=")
-        _ = try await refusal(token + ".x")
-        _ = try await refusal(String(repeating: "a", count: 10_000))
+        _ = try await rejection(token + "=")
+        _ = try await rejection(token + ".x")
+        _ = try await rejection(String(repeating: "a", count: 10_000))
     }
 
     @Test func `a token that was accepted still expires, and ends with its key`() async throws {
@@ -211,15 +211,17 @@ import Testing
         }
     }
 
-    @Test func `a revoked session is refused at once`() async throws {
+    @Test func `a revoked session is rejected immediately`() async throws {
         let token = try claims().signed(with: key, keyID: "k1")
         let verifier = verifier()
         _ = try await verifier.caller(token: token)
         try await Revocations.publish(sessionID: "s1", seconds: 60, to: store, prefix: ShopTokens.revocationPrefix)
-        #expect(try await refusal(token).detail?.contains("revoked") == true)
+        #expect(try await rejection(token).detail?.contains("revoked") == true)
     }
 
-    @Test func `without a store the last known set decides, and without that nobody is let in`() async throws {
+    @Test func `without a store the last known revocations apply, and without those every token is rejected`()
+        async throws
+    {
         let token = try claims().signed(with: key, keyID: "k1")
         let never = EmbeddedStore()
         await never.close()

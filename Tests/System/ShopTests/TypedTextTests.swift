@@ -5,7 +5,7 @@ import Testing
 @testable import ApusSecurity
 @testable import shop
 
-/// What people type and paste into every field of the shop.
+/// Tests the text that people type and paste into the shop's fields.
 @Suite struct TypedTextTests {
     private func service() async throws -> UserService {
         UserService(
@@ -67,7 +67,7 @@ import Testing
         }
     }
 
-    /// Hashes of the released version: of the password as it was typed, in the URL alphabet of base 64.
+    /// The released version hashed the password as it was typed, and stored the hash in Base64URL.
     @Test(arguments: ["horse\u{2011}battery", "👍👍👍👍👍👍👍👍", "e\u{301}e\u{301}e\u{301}e\u{301}", " padded \n"])
     func `a password that was hashed as it was typed goes on working`(password: String) async throws {
         let service = try await service()
@@ -82,7 +82,7 @@ import Testing
         for _ in 0..<2 {
             #expect(try await service.verify(.init(email: user.email, password: password)) == user.id)
         }
-        // … and is written as a PHC string from then on.
+        // The login has replaced the hash with a PHC string.
         let renewed = try #require(try await service.store.account(email: user.email)?.passwordHash)
         #expect(renewed.isStandard && renewed.encoded != stored)
     }
@@ -129,22 +129,22 @@ import Testing
                 #expect(try await bench.call("GET", .order, path, token: token).status == 200, "\(path)")
             }
             for cursor in ["null", "undefined", "0", "NaN", "01ARZ3NDEKTSV4RRFFQ69G5FAV", "%01", "%FF"] {
-                let refused = try await bench.call("GET", .order, "/orders?cursor=\(cursor)", token: token)
-                #expect(refused.status == 400 && refused.json["field"] == "cursor", "\(cursor)")
+                let rejected = try await bench.call("GET", .order, "/orders?cursor=\(cursor)", token: token)
+                #expect(rejected.status == 400 && rejected.json["field"] == "cursor", "\(cursor)")
             }
             for limit in ["0", "-1", "1.5", "many"] {
-                let refused = try await bench.call("GET", .order, "/orders?limit=\(limit)", token: token)
-                #expect(refused.status == 400 && refused.json["field"] == "limit", "\(limit)")
+                let rejected = try await bench.call("GET", .order, "/orders?limit=\(limit)", token: token)
+                #expect(rejected.status == 400 && rejected.json["field"] == "limit", "\(limit)")
             }
         }
     }
 
-    @Test func `a refresh token is good with what was pasted along`() async throws {
+    @Test func `a refresh token is accepted with pasted white space`() async throws {
         try await ServiceBench.run([.user, .auth]) { bench in
             let token = try await bench.newUser().tokens.refreshToken
-            let answer = try await bench.call(
+            let response = try await bench.call(
                 "POST", .auth, "/auth/refresh", json: ["refresh_token": .string(" \(token)\u{200B}\r\n")])
-            #expect(answer.status == 200)
+            #expect(response.status == 200)
         }
     }
 

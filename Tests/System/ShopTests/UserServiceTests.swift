@@ -39,7 +39,7 @@ import Testing
         #expect(problem.slug == "email-taken")
     }
 
-    @Test func `of many at once one gets the address`() async throws {
+    @Test func `only one of many concurrent sign-ups gets the address`() async throws {
         let service = try await service()
         let created = await withTaskGroup(of: Bool.self) { group in
             for _ in 0..<10 {
@@ -67,7 +67,7 @@ import Testing
         #expect(problem.extensions["field"] == .string(field))
     }
 
-    @Test func `all wrong fields are named at once`() async throws {
+    @Test func `all invalid fields are named together`() async throws {
         let service = try await service()
         let problem = try await #require(throws: Problem.self) {
             try await service.create(Self.request(name: "", email: "x", password: ""))

@@ -5,7 +5,8 @@ import TestSupport
 struct MeshLab {
     static let plane = "http://10.97.0.1:2379"
     private static let authority = "10.97.0.1:15012"
-    /// Whatever proxy the machine has cannot be reached from here, and tshark would keep the test's signals blocked.
+    /// The prefix that clears the proxy variables, because the machine's proxy is unreachable from here. It also resets
+    /// the signals, because tshark would keep those that the test blocks.
     private static let clean =
         ["env", "--default-signal"]
         + ["http", "https", "no"].flatMap { ["\($0)_proxy=", "\($0.uppercased())_PROXY="] }
@@ -51,13 +52,13 @@ struct MeshLab {
         try await ForeignProgram(inside(host) + words).run()
     }
 
-    /// `apus mesh …`
+    /// Runs `apus mesh` with these arguments.
     @discardableResult
     func mesh(_ words: String...) async throws -> String {
         try await run(on: 1, [program, "mesh"] + words + ["--endpoints", Self.plane, "--command-timeout", "60s"])
     }
 
-    /// The variables with which a workload joins.
+    /// Returns the variables with which a workload joins.
     func proof(of account: String, on host: Int) async throws -> [String] {
         let token = try await mesh("token", account).trimmingCharacters(in: .newlines)
         return [
@@ -70,14 +71,14 @@ struct MeshLab {
         try start(on: host, proof + [program, "sidecar", service, "--endpoints", Self.plane, "--port", "8080"] + words)
     }
 
-    /// The status and the body; the status is 000 without a connection.
+    /// Returns the status and the body. The status is 000 if the connection fails.
     func get(_ url: String, on host: Int) async -> String {
         let words = ["curl", "--silent", "--globoff", "--max-time", "200", "--write-out", "%{http_code}", url]
         let output = (try? await ForeignProgram(inside(host) + words).outcome().output) ?? ""
         return "\(output.suffix(3)) \(output.dropLast(3))"
     }
 
-    /// What the service of a host answers to a request from its own machine.
+    /// Returns the response of a host's service to a request from the same host.
     func ask(_ host: Int, _ target: String) async -> String {
         String(await get("http://127.0.0.1:8080\(target)", on: host).trimmingPrefix("200 "))
     }

@@ -3,7 +3,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// The real programs: `cart` in Python, two of `stock` in Go, and `meshed` in Swift without a sidecar.
+/// Runs real programs: `cart` in Python, two instances of `stock` in Go, and `meshed` in Swift without a sidecar.
 @Suite(.tags(.root, .heavy)) struct NamespaceTests {
     private let python = 2, go = 3, swift = 4, transparent = 5
     private let nobody = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
@@ -29,12 +29,12 @@ import Testing
 
         try await captureCalls(lab)
         try await switchModes(lab)
-        try await refuseWrongCaller(lab, stock)
+        try await rejectWrongCaller(lab, stock)
         try await killUnderLoad(lab, binary)
         for program in [cart, stock, meshed] { #expect(try await program.end() == 0, "\(program.output)") }
     }
 
-    private func answer(of name: String, _ callee: String, _ path: String, to caller: String) -> String {
+    private func expectedResponse(of name: String, _ callee: String, _ path: String, to caller: String) -> String {
         "200 \(name) \(path) By=\(TestMesh.identity(callee));URI=\(TestMesh.identity(caller))"
     }
 
@@ -45,20 +45,23 @@ import Testing
         try await capture.wait(for: "Capture started")
 
         #expect(
-            await lab.ask(python, "/call?http://stock\(secret)") == answer(of: "stock-a", "stock", secret, to: "cart"))
-        #expect(await lab.ask(go, "/call?http://cart\(secret)") == answer(of: "cart", "cart", secret, to: "stock"))
+            await lab.ask(python, "/call?http://stock\(secret)")
+                == expectedResponse(of: "stock-a", "stock", secret, to: "cart"))
+        #expect(
+            await lab.ask(go, "/call?http://cart\(secret)") == expectedResponse(of: "cart", "cart", secret, to: "stock")
+        )
         #expect(await lab.ask(go, "/grpc?stock:80") == "SERVING <nil>")
         for (host, name, service) in [(python, "cart", "cart"), (go, "stock-a", "stock")] {
             #expect(
                 await lab.ask(host, "/call?http://meshed\(secret)")
                     == "200 meshed \(secret) \(TestMesh.identity(service))")
-            // Its own machine is not the link.
+            // This request stays on its own host, so it is not in the capture.
             #expect(
                 await lab.get("http://10.97.0.4:8080/call/\(service)\(secret)", on: swift)
-                    == "200 " + answer(of: name, service, secret, to: "meshed"))
+                    == "200 " + expectedResponse(of: name, service, secret, to: "meshed"))
         }
 
-        // In clear on purpose, and last: when the capture has this, it has all.
+        // The last request is deliberately in plaintext. Once the capture contains it, the capture is complete.
         #expect(await lab.get("http://10.97.0.3:15006/who-IN-CLEAR", on: python) == "200 stock-a /who-IN-CLEAR ")
         func isCaptured(_ text: String) -> Bool {
             FileManager.default.contents(atPath: file)?.range(of: Data(text.utf8)) != nil
@@ -66,7 +69,7 @@ import Testing
         try await eventually { isCaptured("stock-a /who-IN-CLEAR") }
         try await capture.end()
         #expect(!isCaptured("TOP-SECRET") && !isCaptured("spiffe://"))
-        // The first byte of each connection: 16 begins a handshake of TLS, 47 is the G of GET.
+        // Check the first byte of each connection: 0x16 begins a TLS handshake, and 0x47 is the G of GET.
         let fields = ["-T", "fields", "-e", "ip.src", "-e", "ip.dst", "-e", "tcp.payload"]
         let first = "tcp.seq == 1 && tcp.ack == 1 && tcp.len > 0"
         let lines = try await lab.run(on: 1, ["tshark", "-n", "-r", file, "-Y", first] + fields).split(separator: "\n")
@@ -88,12 +91,14 @@ import Testing
         #expect(await inClear() == ["200"])
         try await lab.mesh("strict", "--force")
         try await eventually { await inClear() == ["403"] }
-        #expect(await lab.ask(python, "/call?http://stock/who") == answer(of: "stock-a", "stock", "/who", to: "cart"))
+        #expect(
+            await lab.ask(python, "/call?http://stock/who")
+                == expectedResponse(of: "stock-a", "stock", "/who", to: "cart"))
         try await lab.mesh("permissive")
         try await eventually { await inClear() == ["200"] }
     }
 
-    private func refuseWrongCaller(_ lab: MeshLab, _ stock: BackgroundProgram) async throws {
+    private func rejectWrongCaller(_ lab: MeshLab, _ stock: BackgroundProgram) async throws {
         try """
         apiVersion: security.istio.io/v1
         kind: AuthorizationPolicy
@@ -119,7 +124,7 @@ import Testing
         #expect(await lab.get(direct, on: 1).hasPrefix("403 "))
         #expect(
             await lab.ask(transparent, "/call?http://10.97.0.2:15006/who")
-                == answer(of: "cart", "cart", "/who", to: "stock"))
+                == expectedResponse(of: "cart", "cart", "/who", to: "stock"))
         #expect(await lab.ask(transparent, "/call?\(MeshLab.plane)/version").hasPrefix("200 "))
 
         func waitForMore() async throws {

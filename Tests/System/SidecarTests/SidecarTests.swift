@@ -11,7 +11,7 @@ import Testing
 struct SidecarTests {
     private let proven = "By=\(TestMesh.identity("stock"));URI=\(TestMesh.identity("order"))"
 
-    @Test func `every way out reaches the service, which sees only a verified identity`() async throws {
+    @Test func `every outbound listener reaches the service, which sees only a verified identity`() async throws {
         try await TestMesh.run { mesh throws in
             let stock = try await mesh.serve("stock")
             let order = try await mesh.join("order") { $0.upstreams = [("stock", .init())] }
@@ -49,7 +49,7 @@ struct SidecarTests {
         }
     }
 
-    @Test func `all paths and bodies belong to the service, but for what the policy refuses`() async throws {
+    @Test func `all paths and bodies reach the service, unless the policy rejects them`() async throws {
         try await TestMesh.run { mesh throws in
             try await mesh.serve(
                 "stock",
@@ -100,7 +100,7 @@ struct SidecarTests {
                 #expect(try await order.get("http://\(host)/who").status == 503, "\(host)")
             }
             #expect(!stock.metrics.exposition().contains("http_server_request_duration_seconds_count"))
-            // A connection that was made for one identity does not serve for another.
+            // A connection that was made for one identity is not reused for another.
             // The identity of another service counts only if the instance declares it.
             for (name, isDeclared, status) in [
                 ("stock", true, 200), ("stock", false, 503), ("stock", true, 200), ("payment", false, 503),
@@ -118,7 +118,7 @@ struct SidecarTests {
         }
     }
 
-    @Test func `a name means the own namespace, and ISTIO_MUTUAL never means clear text`() async throws {
+    @Test func `a short name means the caller's namespace, and ISTIO_MUTUAL never means plaintext`() async throws {
         try await TestMesh.run { mesh throws in
             let port = try await mesh.serve("stock").sidecar.settings.port ?? 0
             let registry = ServiceRegistry(store: mesh.store, leaseTTLSeconds: 600, logger: TestMesh.logger)
@@ -159,10 +159,10 @@ struct SidecarTests {
             #expect(connection.received == Array("hello\n".utf8) + [22, 0, 1])
 
             let cart = try await mesh.join("cart") { $0.upstreams = [("greeter", .init())] }
-            for refused in [try await cart.connect(to: "upstream-greeter"), try await greeter.connect(to: "inbound")] {
-                try? await refused.send("hi")
-                try await refused.waitUntilClosed(within: .seconds(60))
-                #expect(refused.received.isEmpty)
+            for rejected in [try await cart.connect(to: "upstream-greeter"), try await greeter.connect(to: "inbound")] {
+                try? await rejected.send("hi")
+                try await rejected.waitUntilClosed(within: .seconds(60))
+                #expect(rejected.received.isEmpty)
             }
         }
     }
@@ -214,7 +214,7 @@ struct SidecarTests {
             await stock.lifecycle.triggerGracefulShutdown()
             try await eventually { order.sidecar.names.instances(of: "stock").isEmpty }
             try await eventually { (try? await stock.get("/who", at: "inbound")) == nil }
-            // Its own calls still work.
+            // The service can still make outbound calls.
             #expect(try await stock.get("http://nobody/").status == 503)
             _ = try mesh.write("", to: "stock.go")
             #expect(try await slow.bodyText == "slow but complete")
@@ -265,7 +265,7 @@ struct SidecarTests {
         }
     }
 
-    @Test func `settings that cannot work are refused`() async throws {
+    @Test func `settings that cannot work are rejected`() async throws {
         let changes: [(text: String, change: (inout SidecarSettings) -> Void)] = [
             ("--port is 0", { $0.port = 0 }), ("port 80 is given twice", { ($0.port, $0.inbound.port) = (80, 80) }),
             ("--ready needs --port", { $0.readinessPath = "/healthz" }),

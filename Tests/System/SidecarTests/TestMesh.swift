@@ -62,9 +62,9 @@ struct TestMesh {
         return folder.file(name)
     }
 
-    /// A sidecar that starts service.py; returns when that is registered.
+    /// Starts a sidecar that runs service.py, and returns when the service is registered.
     ///
-    /// - Parameter name: what the service answers with, if not its name in the registry.
+    /// - Parameter name: the name in the service's responses, if it differs from its name in the registry.
     @discardableResult
     mutating func serve(
         _ service: String, as name: String? = nil, policy: String? = nil,

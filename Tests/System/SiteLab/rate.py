@@ -31,9 +31,9 @@ SIDES = {"a single shop": NAMES[:1], "three sites": NAMES}
 class Shop(Site):
     """One `shop run` with its built-in control plane, so that the two sides differ only in `--site`."""
 
-    def __init__(self, name: str, folder: Path, network: Network, is_site: bool) -> None:
+    def __init__(self, name: str, directory: Path, network: Network, is_site: bool) -> None:
         self.is_site = is_site
-        super().__init__(name, folder, network, nodes=1, members=0, library="")
+        super().__init__(name, directory, network, nodes=1, members=0, library="")
 
     def plan(self, flags: list) -> dict[str, list]:
         return {self.shops[0]: ["shop", "run", *(flags if self.is_site else []), "--host", self.hosts[0], "--port", PORT, "--data", self.data]}
@@ -86,10 +86,10 @@ def buy(shop: Shop, shops: list[Shop], buyers: int, seconds: float) -> Purchase:
     return Purchase(start, end, totals["confirmed"], confirmed["p50_ms"], confirmed["p99_ms"])
 
 
-def measure(names: list[str], folder: Path, network: Network, buyers: int, seconds: float) -> dict[str, float]:
+def measure(names: list[str], directory: Path, network: Network, buyers: int, seconds: float) -> dict[str, float]:
     are_sites = len(names) > 1
-    shops = [Shop(name, folder, network, are_sites) for name in names]
-    write_map(folder / "sites.yaml", shops)
+    shops = [Shop(name, directory, network, are_sites) for name in names]
+    write_map(directory / "sites.yaml", shops)
     for shop in shops:
         shop.start()
     side_by_side(Shop.prepare, shops)
@@ -122,11 +122,11 @@ def compare(network: Network, rounds: int, buyers: int, seconds: float) -> None:
     results: dict[str, list[dict[str, float]]] = {side: [] for side in SIDES}
     for number in range(rounds):
         for side in sorted(SIDES, reverse=number % 2 == 1):
-            with tempfile.TemporaryDirectory() as folder:
+            with tempfile.TemporaryDirectory() as directory:
                 try:
-                    results[side].append(measure(SIDES[side], Path(folder), network, buyers, seconds))
+                    results[side].append(measure(SIDES[side], Path(directory), network, buyers, seconds))
                 except Failure:
-                    for log in sorted(Path(folder).glob("logs/*")):
+                    for log in sorted(Path(directory).glob("logs/*")):
                         print(f"--- {log.name}", *log.read_text(errors="replace").splitlines()[-6:], sep="\n")
                     raise
             print(f"round {number + 1}, {side}: {results[side][-1]['rate']:,.0f} orders a second; the audit passed", file=sys.stderr)

@@ -3,13 +3,14 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// The real programs at three sites; `Tests/System/SiteLab/lab.py --help` says how to run one fault, and keep its logs.
+/// Runs the real programs at three sites. `Tests/System/SiteLab/lab.py --help` says how to run one fault and keep its
+/// logs.
 @Suite(.tags(.prove, .alone)) struct SiteLabTests {
-    /// A node, the network and a whole site.
+    /// The faults of a short run, which hit a node, the network and a whole site.
     private static let slice = ["--faults", "node", "cut", "backup", "--seconds", "1"]
 
     @Test(arguments: Search.seeds(1, of: 1...3))
-    func `three sites take orders through faults, and their books agree`(seed: UInt64) async throws {
+    func `three sites take orders through faults, and reconciliation passes`(seed: UInt64) async throws {
         try await lab(["--seeds", "\(seed)"] + (Search.isWhole ? [] : Self.slice))
     }
 

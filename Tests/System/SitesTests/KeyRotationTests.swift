@@ -26,7 +26,7 @@ import Testing
                     world.start(site, map: maps[site], exposing: methods)
                     try await eventually { world[site].view.sites.allSatisfy(\.isReachable) }
                     for (caller, callee) in [("a", "b"), ("b", "a")] {
-                        // It does not probe, so this call makes the first connection.
+                        // This network is not started and sends no probes, so the call makes the first connection.
                         let network = SiteNetwork(try #require(maps[caller]), local: caller, logger: .silent)
                         #expect(try await network.call(act, keys, at: callee) == keys)
                     }

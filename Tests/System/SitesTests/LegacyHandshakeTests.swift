@@ -45,7 +45,7 @@ import Testing
             }.bind(host: "127.0.0.1", port: map.sites[0].links[0].port).get()
     }
 
-    @Test func `an upgraded site answers an earlier one, and drops recorded greetings and silent connections`()
+    @Test func `an upgraded site serves an earlier one, and drops recorded greetings and silent connections`()
         async throws
     {
         try await SiteWorld.with(1) { world in
@@ -68,7 +68,7 @@ import Testing
                 }
                 return cipher.open(sealed[...], number: number)
             }
-            #expect(try await call(1) == LinkMessage.answer(Array(#""deadline: false""#.utf8)))
+            #expect(try await call(1) == LinkMessage.response(Array(#""deadline: false""#.utf8)))
             #expect(try await problem { try await call(1) }?.status == 401)
             let warnings = await SiteOperator(map).survey().warnings
             #expect(warnings.count == 2 && warnings.allSatisfy { $0.contains("legacy handshake") })
@@ -103,12 +103,12 @@ import Testing
     }
 
     @Test(arguments: [413, 504])
-    func `an earlier site is reached, and its unsealed errors are not believed`(status: Int) async throws {
+    func `an earlier site is reached, and its unsealed errors are not trusted`(status: Int) async throws {
         try await SiteWorld.with(1) { world in
             var map = try upgradedMap(world)
             let server = try await listen(map) { message in
                 guard message.count < 20 else { throw Problem(status: status, detail: "unsealed") }
-                return LinkMessage.answer(Array(#""earlier""#.utf8))
+                return LinkMessage.response(Array(#""earlier""#.utf8))
             }
             defer { server.close(promise: nil) }
             let network = SiteNetwork(map, local: nil, logger: .silent)
@@ -131,7 +131,7 @@ import Testing
     @Test func `a site that speaks TLS is not called with the legacy handshake when TLS is blocked`() async throws {
         try await SiteWorld.with(1) { world in
             let map = try upgradedMap(world)
-            let server = try await listen(map, speaksTLS: true) { _ in LinkMessage.answer(Array(#""""#.utf8)) }
+            let server = try await listen(map, speaksTLS: true) { _ in LinkMessage.response(Array(#""""#.utf8)) }
             defer { server.close(promise: nil) }
             let found = try await problem {
                 try await SiteNetwork(map, local: nil, logger: .silent).call(echo, "", at: "a")

@@ -2,22 +2,22 @@ import ApusPrimitives
 import NIOCore
 import NIOPosix
 
-/// Stands before a port of the loopback: it keeps what passes, and can fall silent or change a byte.
+/// A TCP relay in front of a loopback port. It records the traffic, and can drop it or corrupt a byte.
 final class LinkRelay: Sendable {
     struct State {
-        /// Connections that meet the silence stay silent, as those do whose TCP is backing off.
+        /// Whether to drop all traffic. An affected connection stays silent afterwards, like one in TCP backoff.
         var isSilent = false
-        /// Changes the last byte of answers of at least this size.
+        /// The minimum size of a response whose last byte is corrupted.
         var damagesFrom = Int.max
         /// Sends the next request twice.
         var repeatsNext = false
-        /// For each connection, what its caller has sent.
+        /// The bytes that the caller has sent on each connection.
         var requests: [[UInt8]] = []
-        var answers: [[UInt8]] = []
+        var responses: [[UInt8]] = []
 
-        /// The sizes of the doors' larger TLS records.
+        /// Returns the sizes of the endpoints' TLS records that are larger than `size`.
         func pages(above size: Int) -> [Int] {
-            answers.flatMap { bytes in
+            responses.flatMap { bytes in
                 var (buffer, sizes) = (ByteBuffer(bytes: bytes), [Int]())
                 while let (_, _, length) = buffer.readMultipleIntegers(as: (UInt8, UInt16, UInt16).self),
                     buffer.readSlice(length: Int(length)) != nil
@@ -63,15 +63,15 @@ final class LinkRelay: Sendable {
 
     deinit { server.close(promise: nil) }
 
-    private static func join(_ caller: any Channel, _ door: any Channel, _ state: Locked<State>) throws {
+    private static func join(_ caller: any Channel, _ endpoint: any Channel, _ state: Locked<State>) throws {
         var isDead = false
         let number = state.withLock { state in
             state.requests.append([])
-            state.answers.append([])
+            state.responses.append([])
             return state.requests.count - 1
         }
         try caller.pipeline.syncOperations.addHandler(
-            Pump(to: door) { bytes in
+            Pump(to: endpoint) { bytes in
                 state.withLock { state in
                     isDead = isDead || state.isSilent
                     state.requests[number] += bytes
@@ -79,12 +79,12 @@ final class LinkRelay: Sendable {
                 }
                 return !isDead
             })
-        try door.pipeline.syncOperations.addHandler(
+        try endpoint.pipeline.syncOperations.addHandler(
             Pump(to: caller) { bytes in
                 state.withLock { state in
                     isDead = isDead || state.isSilent
                     if bytes.count >= state.damagesFrom { bytes[bytes.count - 1] ^= 1 }
-                    state.answers[number] += bytes
+                    state.responses[number] += bytes
                 }
                 return !isDead
             })

@@ -16,7 +16,7 @@ import Testing
     private let far: MockGateway
     private let client: SiteClient
 
-    /// The far one is the first of the list.
+    /// Lists the far gateway first, so that the client has to choose by latency.
     init() async throws {
         (near, far) = (try await MockGateway("near"), try await MockGateway("far", probeDelay: .milliseconds(150)))
         var settings = SiteClientSettings()
@@ -33,7 +33,9 @@ import Testing
     }
 
     @Test(arguments: [502, 503, nil])
-    func `a repeatable request leaves a failing or silent site, and the client comes back`(status: Int?) async throws {
+    func `a repeatable request fails over from a failing or silent site, and the client later returns`(status: Int?)
+        async throws
+    {
         near.state.withLock { $0.orderStatus = status }
         let response = try await client.send(Self.keyedOrder)
         #expect(response.site == "far" && response.passedOver.count == 1)
@@ -49,7 +51,7 @@ import Testing
         #expect(far.state.withLock { $0.orders } == 0)
     }
 
-    @Test func `any request passes a refused connection, and none waits beyond its deadline`() async throws {
+    @Test func `any request fails over after a refused connection, and none waits beyond its deadline`() async throws {
         let (closed, later) = ("http://127.0.0.1:\(try await freePorts(1)[0])", try await MockGateway("later"))
         var settings = SiteClientSettings()
         (settings.probeInterval, settings.timeout) = (.seconds(3600), .milliseconds(300))
@@ -70,7 +72,7 @@ import Testing
         #expect(try await client.send(Self.order).site == "far")
     }
 
-    @Test func `a minority is left while another site is none`() async throws {
+    @Test func `a site in a minority is avoided unless all sites are in one`() async throws {
         near.state.withLock { $0.name = "near; minority" }
         try await waitFor("far")
         far.state.withLock { $0.name = "far; minority" }
@@ -78,7 +80,7 @@ import Testing
         #expect(try await client.send(Self.order).remarks == ["minority"])
     }
 
-    @Test func `the command says which site answered, and what is wrong with a request`() async throws {
+    @Test func `the command says which site responded, and what is wrong with a request`() async throws {
         func run(_ words: String...) async throws -> (status: Int32, output: String) {
             try await ForeignProgram([BuiltProgram.url("apus").path, "site", "request", "--url", near.url] + words)
                 .outcome()
@@ -90,11 +92,11 @@ import Testing
     }
 }
 
-/// Answers 200 with its name, and closes.
+/// Responds with status 200 and its name, and closes the connection.
 private final class MockGateway: Sendable {
     struct State {
         var name: String
-        /// Nil: no answer; 0: it closes without one.
+        /// The status for an order. With nil the gateway never responds, and with 0 it closes without a response.
         var orderStatus: Int? = 200
         var orders = 0
     }

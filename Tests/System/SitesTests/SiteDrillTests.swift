@@ -13,12 +13,12 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.system, .alone)) struct SiteDrillTests {
-    @Test func `a failed site plays dead in all its processes and over a restart, and returns with its changes`()
+    @Test func `a failed site stays down in all its processes and across a restart, and returns with its changes`()
         async throws
     {
         try await SiteWorld.with(2, 1, 1) { world in
             world.start("a", "b", "c")
-            world.start("a", door: 1)
+            world.start("a", endpoint: 1)
             let beside = world.observer(at: "a")
             for site in ["a", "b", "c"] { try await world.wait(until: world[site], sees: .up, .up, .up) }
             let failed = try await world.command("fail", "a", "--force")
@@ -34,8 +34,8 @@ import Testing
             try await world.center("b").set("y", to: .string("from b"))
             try await eventually { try await world.command("status").output.contains("not yet replicated: app/x") }
             #expect(world["a"].drill == .fail)
-            let refused = try await world.command("fail", "b")
-            #expect(refused.status == 1 && refused.output.contains("--force"), "\(refused.output)")
+            let rejected = try await world.command("fail", "b")
+            #expect(rejected.status == 1 && rejected.output.contains("--force"), "\(rejected.output)")
 
             let returned = try await world.command("return", "a", "--json")
             let report = try JSONDecoder().decode(DrillReport.self, from: Data(returned.output.utf8))
@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    @Test func `a drain waits for what is uncopied, and the last site is not drained`() async throws {
+    @Test func `a drain waits for unreplicated changes, and the last site is not drained`() async throws {
         try await SiteWorld.with(1, 1) { world in
             let copies = [ReplicationProgress(store: "orders", uncopiedCount: 3, uncopied: ["o-1"])]
             world.reports.withLock { $0["a"] = SiteReport(copies: copies) }

@@ -12,18 +12,18 @@ import Testing
     private let echo = RPCMethod<String, String>("Test.Echo", .safe)
     private let act = RPCMethod<String, String>("Test.Act")
 
-    @Test func `a call brings back the output or the problem`() async throws {
+    @Test func `a call returns the output or the problem`() async throws {
         try await SiteWorld.with(1, 1) { world in
-            let refusal = Problem.tooManyRequests("Later.", retryAfter: .seconds(3))
+            let rejection = Problem.tooManyRequests("Later.", retryAfter: .seconds(3))
             let bulk = RPCMethod<[UInt8], [UInt8]>("Test.Bulk")
             world.start(
                 "a", "b",
                 exposing: [
-                    SiteMethod(echo) { $0 }, SiteMethod(act) { _ in throw refusal }, SiteMethod(bulk) { $0 + $0 },
+                    SiteMethod(echo) { $0 }, SiteMethod(act) { _ in throw rejection }, SiteMethod(bulk) { $0 + $0 },
                 ])
             try await world.wait(until: world["a"], sees: .up, .up)
             #expect(try await world["a"].call(echo, "é", at: "b") == "é")
-            #expect(try await problem { try await world["a"].call(act, "", at: "b") } == refusal)
+            #expect(try await problem { try await world["a"].call(act, "", at: "b") } == rejection)
             #expect(try await world["a"].call(bulk, Array(repeating: 1, count: 3 << 20), at: "b").count == 6 << 20)
             #expect(
                 try await problem { try await world["a"].call(bulk, Array(repeating: 1, count: 5 << 20), at: "b") }?
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test func `a call that times out is cancelled over there, and breaks no other`() async throws {
+    @Test func `a call that times out is cancelled at the callee, and affects no other call`() async throws {
         try await SiteWorld.with(1) { world in
             let (release, begun, cancelled) = (Signal<String>(), Signal<Void>(), Locked(0))
             let waiting = SiteMethod(act) { _ in
@@ -53,7 +53,7 @@ import Testing
             }
             world.start("a", exposing: [waiting])
             try await world.wait(until: world.observer(), sees: .up)
-            // It does not run, so no slow probe of a busy machine ends its calls.
+            // This network is not started, so a slow probe on a busy machine cannot end its calls.
             let network = SiteNetwork(world.map, local: nil, logger: .silent)
             async let patient = network.call(act, "", at: "a")
             try await begun.value
@@ -87,7 +87,7 @@ import Testing
         }
     }
 
-    @Test func `what passes a link can neither be read, changed nor repeated`() async throws {
+    @Test func `the traffic on a link cannot be read, changed or replayed`() async throws {
         try await SiteWorld.with(1) { world in
             let (calls, port) = (Locked(0), world.map.sites[0].links[0].port)
             let counting = SiteMethod(act) { text in
@@ -101,7 +101,7 @@ import Testing
             map.sites[0].links[0].port = relay.port
             let network = SiteNetwork(map, local: nil, logger: .silent)
             _ = try await network.call(act, "a secret", at: "a")
-            let (request, answers) = relay.state.withLock { ($0.requests[0], $0.answers[0]) }
+            let (request, answers) = relay.state.withLock { ($0.requests[0], $0.responses[0]) }
             #expect(!String(decoding: request + answers, as: UTF8.self).contains(/secret|Test\.Act|APUS|apus\.link/))
 
             let replay = try await RawConnection.connect(port: port)
@@ -127,13 +127,15 @@ import Testing
         }
     }
 
-    @Test func `calls leave a door that has fallen silent, and come back over new connections`() async throws {
+    @Test func `calls avoid an endpoint that has fallen silent, and return over new connections`() async throws {
         try await SiteWorld.with(2) { world in
-            for door in 0..<2 { world.start("a", door: door, exposing: [SiteMethod(echo) { _ in "\(door)" }]) }
+            for endpoint in 0..<2 {
+                world.start("a", endpoint: endpoint, exposing: [SiteMethod(echo) { _ in "\(endpoint)" }])
+            }
             var (map, relays) = (world.map, [LinkRelay]())
-            for door in 0..<2 {
-                relays.append(try await LinkRelay(to: map.sites[0].links[door].port))
-                map.sites[0].links[door].port = relays[door].port
+            for endpoint in 0..<2 {
+                relays.append(try await LinkRelay(to: map.sites[0].links[endpoint].port))
+                map.sites[0].links[endpoint].port = relays[endpoint].port
             }
             let network = world.observer(map: map)
             try await world.wait(until: network, sees: .up)
@@ -147,7 +149,8 @@ import Testing
         }
     }
 
-    @Test func `a process without a door sees a site start, its load and its clock, and its own site die`() async throws
+    @Test func `a process without an endpoint sees a site start, its load and clock, and its own site die`()
+        async throws
     {
         try await SiteWorld.with(1, 1, 1) { world in
             var settings = SiteWorld.settings

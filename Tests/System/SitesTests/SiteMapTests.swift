@@ -23,13 +23,13 @@ struct SiteMapTests {
             """
               - name: lisbon
                 url: [http://10.1.0.5:8080/, http://10.1.0.5:8081, "https://[2001:db8::5]", http://shop.example]
-                link: ["[2001:db8::5]:7500", door.example:7500]
+                link: ["[2001:db8::5]:7500", link.example:7500]
                 location: [38.7, -9.1]
               - {name: oslo, url: "http://10.2.0.5", link: "10.2.0.5:1", addresses: [192.0.2.1], weight: 0}
             """)
         #expect(
             map["lisbon"]?.addresses == ["10.1.0.5", "2001:db8::5"] && map["lisbon"]?.urls[0] == "http://10.1.0.5:8080")
-        #expect(map["lisbon"]?.links.map(\.host) == ["2001:db8::5", "door.example"])
+        #expect(map["lisbon"]?.links.map(\.host) == ["2001:db8::5", "link.example"])
         #expect(map["lisbon"]?.location == SiteLocation(latitude: 38.7, longitude: -9.1))
         #expect(map["oslo"]?.addresses == ["192.0.2.1"] && map.sites.map(\.weight) == [100, 0])
     }
@@ -51,7 +51,7 @@ struct SiteMapTests {
         ("  []", "expected 1 to 16 entries, found 0"),
         ((0...16).map { "  - {name: s\($0), url: 'http://a', link: 's\($0):1'}\n" }.joined(), "found 17"),
     ])
-    func `a flaw is named with its line`(sites: String, message: String) {
+    func `an error is reported with its line`(sites: String, message: String) {
         let error = #expect(throws: SiteError.self) { try read(sites) }
         #expect(error?.description.contains(message) == true, "\(error?.description ?? "")")
     }

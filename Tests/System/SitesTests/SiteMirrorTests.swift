@@ -19,7 +19,7 @@ import Testing
             world.background { try await store.run() }
             world.replaceStore("a", by: store)
             world.start("a", "b", "c")
-            world.start("a", door: 1)
+            world.start("a", endpoint: 1)
             let centers = ["a", "b", "c"].map(world.center)
             for center in centers { world.background { try await center.run() } }
             func all(_ value: SettingValue) async throws {
@@ -41,12 +41,12 @@ import Testing
             }
             #expect(try await world.store("c").get("apus/config/other/x") == nil)
             await world.stop("a")
-            await world.stop("a", door: 1)
+            await world.stop("a", endpoint: 1)
             withExtendedLifetime(etcd) {}
         }
     }
 
-    @Test func `of two changes during a cut the later wins, though its clock is an hour behind and it has restarted`()
+    @Test func `the later of two changes during a partition wins, despite a clock an hour behind and a restart`()
         async throws
     {
         try await SiteWorld.with(1, 1) { world in
@@ -74,7 +74,7 @@ import Testing
             world.start("a", "b")
             try await world.center("a").set("y", to: .string("old"))
             try await world.wait(for: ["y": "old"], at: "b")
-            // The backup has changes that no door had seen yet.
+            // The backup has changes that no endpoint had seen yet.
             await world.stop("a")
             try await world.center("a").set("x", to: .string("old"))
             try await world.store("a").put("apus/config/app/z", "old")
@@ -115,7 +115,7 @@ import Testing
         }
     }
 
-    @Test func `a site that was away catches up in bounded pages, one at a time, and then gets only differences`()
+    @Test func `a site that was down catches up in bounded pages, one at a time, and then gets only differences`()
         async throws
     {
         try await SiteWorld.with(1, 1) { world in
@@ -156,7 +156,7 @@ import Testing
         }
     }
 
-    @Test func `instances are copied under their site's prefix, and stay while it is away`() async throws {
+    @Test func `instances are copied under their site's prefix, and stay while it is unavailable`() async throws {
         try await SiteWorld.with(2, 1) { world in
             let instances = (0..<60).map {
                 ServiceInstance(service: "cart", id: "\(100 + $0)", host: "10.0.0.1", port: 80)
@@ -165,7 +165,7 @@ import Testing
                 try await world.store("b").put(instance.key, Bytes(JSONEncoder().encode(instance)))
             }
             world.start("a", "b")
-            world.start("a", door: 1)
+            world.start("a", endpoint: 1)
             try await eventually { try await SiteMirror.instances(of: "b", in: world.store("a")) == instances }
             #expect(try await world.store("a").list(prefix: ServiceInstance.keyPrefix).kvs.isEmpty)
             await world.stop("b")

@@ -7,9 +7,9 @@ import Foundation
 import Logging
 import TestSupport
 
-/// Sites named a, b, c … in this process, on ports of the loopback, at several times the usual pace.
+/// Runs the sites a, b, c … in this process on loopback ports, with shortened intervals.
 final class SiteWorld: Sendable {
-    struct Door {
+    struct RunningEndpoint {
         let network: SiteNetwork
         let task: Task<Void, any Error>
     }
@@ -20,7 +20,7 @@ final class SiteWorld: Sendable {
     /// The number of reports that all endpoints have asked for.
     let healthChecks: Locked<Int> = Locked(0)
     private let stores = Locked<[String: any CoordinationStore]>([:])
-    private let doors = Locked<[String: Door]>([:])
+    private let endpoints = Locked<[String: RunningEndpoint]>([:])
     private let ended = Locked<[Task<Void, any Error>]>([])
 
     var file: String { folder.file("sites.yaml") }
@@ -33,21 +33,21 @@ final class SiteWorld: Sendable {
         return settings
     }
 
-    /// - Parameter doors: how many each site has.
-    static func with(_ doors: Int..., body: (SiteWorld) async throws -> Void) async throws {
-        let world = try await SiteWorld(doors)
+    /// - Parameter counts: the number of endpoints of each site.
+    static func with(_ counts: Int..., body: (SiteWorld) async throws -> Void) async throws {
+        let world = try await SiteWorld(counts)
         let result: Result<Void, any Error>
         do { result = .success(try await body(world)) } catch { result = .failure(error) }
-        let tasks = world.doors.withLock { $0.values.map(\.task) } + world.ended.withLock { $0 }
+        let tasks = world.endpoints.withLock { $0.values.map(\.task) } + world.ended.withLock { $0 }
         for task in tasks { task.cancel() }
         for task in tasks { _ = await task.result }
         try result.get()
     }
 
-    private init(_ doors: [Int]) async throws {
+    private init(_ counts: [Int]) async throws {
         folder = try TemporaryDirectory()
         var text = "key: sites.key\nsites:\n"
-        for (name, count) in zip("abcde", doors) {
+        for (name, count) in zip("abcde", counts) {
             let links = try await freePorts(count).map { "'127.0.0.1:\($0)'" }.joined(separator: ", ")
             text += "  - {name: \(name), url: 'http://127.0.0.1:\(try await freePorts(1)[0])', link: [\(links)]}\n"
         }
@@ -56,7 +56,7 @@ final class SiteWorld: Sendable {
         map = try SiteMap(contentsOf: folder.file("sites.yaml"))
     }
 
-    subscript(site: String) -> SiteNetwork { doors.withLock { $0["\(site)0"]!.network } }
+    subscript(site: String) -> SiteNetwork { endpoints.withLock { $0["\(site)0"]!.network } }
 
     func store(_ site: String) -> any CoordinationStore {
         let fresh = EmbeddedStore(logger: .silent)
@@ -66,16 +66,16 @@ final class SiteWorld: Sendable {
         }
     }
 
-    /// Nil gives the site an empty one.
+    /// Replaces the store of a site. Nil gives the site an empty store.
     func replaceStore(_ site: String, by store: (any CoordinationStore)?) { stores.withLock { $0[site] = store } }
 
     func start(
-        _ sites: String..., door index: Int = 0, map: SiteMap? = nil, settings: SiteSettings = SiteWorld.settings,
+        _ sites: String..., endpoint index: Int = 0, map: SiteMap? = nil, settings: SiteSettings = SiteWorld.settings,
         exposing: [SiteMethod] = []
     ) {
         for site in sites {
             let network = SiteNetwork(map ?? self.map, local: site, settings: settings, logger: .silent)
-            let door = SiteDoor(
+            let endpoint = SiteDoor(
                 network, index: index, store: store(site), exposing: exposing, mirroring: SiteMirror(settings: ["app"]),
                 logger: .silent
             ) { [reports, healthChecks] in
@@ -84,26 +84,26 @@ final class SiteWorld: Sendable {
             }
             let task = Task {
                 async let probing: Void = network.run()
-                try await door.run()
+                try await endpoint.run()
                 try await probing
             }
-            doors.withLock { $0["\(site)\(index)"] = Door(network: network, task: task) }
+            endpoints.withLock { $0["\(site)\(index)"] = RunningEndpoint(network: network, task: task) }
         }
     }
 
-    func stop(_ site: String, door index: Int = 0) async {
-        let task = doors.withLock { $0.removeValue(forKey: "\(site)\(index)") }?.task
+    func stop(_ site: String, endpoint index: Int = 0) async {
+        let task = endpoints.withLock { $0.removeValue(forKey: "\(site)\(index)") }?.task
         task?.cancel()
         _ = await task?.result
     }
 
-    /// Runs until the world ends.
+    /// Runs `work` until the test ends.
     func background(_ work: @escaping @Sendable () async throws -> Void) {
         let task = Task { try await work() }
         ended.withLock { $0.append(task) }
     }
 
-    /// A running network without a door.
+    /// Returns a running network that has no endpoint.
     func observer(at site: String? = nil, map: SiteMap? = nil) -> SiteNetwork {
         let network = SiteNetwork(map ?? self.map, local: site, settings: Self.settings, logger: .silent)
         background { try await network.run() }
@@ -124,7 +124,7 @@ extension Logger {
     static let silent = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 }
 
-/// Nil if it throws none.
+/// Returns the problem that `call` throws, or nil if it succeeds.
 func problem(of call: () async throws -> some Any) async throws -> Problem? {
     do {
         _ = try await call()

@@ -39,7 +39,7 @@ import Testing
     @Test func `the rate limit sends a client to TCP`() async throws { try await run("operating.py", "limit") }
 
     @Test(.tags(.prove))
-    func `answers follow three live sites, and point away when the own one is cut off`() async throws {
+    func `answers follow three live sites, and point to the others when the local one is partitioned`() async throws {
         let (folder, ports, names) = (try TemporaryDirectory(), try await freePorts(4), ["lisbon", "oslo", "tokyo"])
         try SiteKey().write(to: folder.file("key"))
         let sites = names.enumerated().map {
@@ -86,9 +86,9 @@ import Testing
     private static func site(_ name: String, of map: SiteMap, isReady: @escaping @Sendable () -> Bool) async throws {
         let logger = Logger(label: name) { _ in SwiftLogNoOpLogHandler() }
         let (network, store) = (SiteNetwork(map, local: name, logger: logger), EmbeddedStore(logger: logger))
-        let door = SiteDoor(network, store: store, exposing: [], logger: logger) { SiteReport(isReady: isReady()) }
+        let endpoint = SiteDoor(network, store: store, exposing: [], logger: logger) { SiteReport(isReady: isReady()) }
         async let _ = store.run()
         async let _ = network.run()
-        try await door.run()
+        try await endpoint.run()
     }
 }

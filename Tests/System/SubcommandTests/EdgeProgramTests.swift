@@ -29,19 +29,20 @@ import Testing
         return program
     }
 
-    @Test func `the page's walk, with every program killed on the way`() async throws {
-        let places = try await freePorts(2).map { "127.0.0.1:\($0)" }
+    @Test func `the walkthrough of the page works although every program is killed on the way`() async throws {
+        let addresses = try await freePorts(2).map { "127.0.0.1:\($0)" }
         for words in ["keys", "enroll node depot-1", "enroll device car-1"] {
             #expect(try await edge(words).status == 0)
         }
         let (vehicle, at) = (
-            try [path("vehicle"), places[1], folder.file("car-1.key"), folder.file("car")], "--centers \(places[0])"
+            try [path("vehicle"), addresses[1], folder.file("car-1.key"), folder.file("car")],
+            "--centers \(addresses[0])"
         )
         let admin = try EdgeOperator(
-            centers: [places[0]], credential: EdgeCredential(contentsOf: folder.file("operator.key")))
+            centers: [addresses[0]], credential: EdgeCredential(contentsOf: folder.file("operator.key")))
 
-        // Cut off, the device keeps its reports; so does the node.
-        var node = try await serve("node", key: "depot-1.key", at: places[1], "--centers", places[0])
+        // While disconnected, the device and the node each keep their reports.
+        var node = try await serve("node", key: "depot-1.key", at: addresses[1], "--centers", addresses[0])
         #expect(try await ForeignProgram(vehicle).run().contains("0 reports wait"))
         try await node.end(SIGKILL)
         let killed = try BackgroundProgram(vehicle)
@@ -49,8 +50,8 @@ import Testing
         try await killed.end(SIGKILL)
         let kept = try Self.queued(in: folder.file("car"))
 
-        var center = try await serve("center", key: "center.key", at: places[0])
-        node = try await serve("node", key: "depot-1.key", at: places[1], "--centers", places[0])
+        var center = try await serve("center", key: "center.key", at: addresses[0])
+        node = try await serve("node", key: "depot-1.key", at: addresses[1], "--centers", addresses[0])
         try await eventually { try await admin.status().reports >= 300 }
         #expect(try await edge("put speed-limit 90 \(at)").status == 0)
         #expect(try await edge("set mode=winter \(at)").status == 0)
@@ -63,7 +64,7 @@ import Testing
 
         #expect(try await edge("publish alarms.model \(at)").output.contains("too few to evaluate"))
         try await center.end(SIGKILL)
-        center = try await serve("center", key: "center.key", at: places[0])
+        center = try await serve("center", key: "center.key", at: addresses[0])
         let status = try await edge("status \(at)").output
         #expect(status.contains("mode=winter") && status.contains("canary    model 2"))
         #expect(try await edge("rollback \(at)").output.contains("model 2 was rolled back"))
@@ -71,7 +72,7 @@ import Testing
         #expect(try await [node.end(), center.end()] == [0, 0])
     }
 
-    /// Of a copy, since the folder may be in use.
+    /// Returns the length of a queue. It opens a copy, because the directory may be in use.
     private static func queued(in path: String) throws -> Int {
         let copy = try TemporaryDirectory()
         try? FileManager.default.copyItem(atPath: path, toPath: copy.file("car"))
@@ -103,7 +104,7 @@ import Testing
     }
 }
 
-/// `make prove` runs the whole after the tests, when the cores are free.
+/// `make prove` runs the full fleet after the tests, when the cores are free.
 @Suite(.tags(.prove, .heavy)) struct FleetSliceTests {
     @Test func `a fleet behind bad links gets through updates and failures`() async throws {
         let words =

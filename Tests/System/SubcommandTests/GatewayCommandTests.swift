@@ -14,8 +14,8 @@ import Testing
                 toFile: file, atomically: true, encoding: .utf8)
         }
         try save(status: 1)
-        let refused = try await ForeignProgram(command + ["check", file]).outcome()
-        #expect(refused.status == 1 && refused.output.contains("g.yaml:2: routes[0].respond.status"))
+        let rejected = try await ForeignProgram(command + ["check", file]).outcome()
+        #expect(rejected.status == 1 && rejected.output.contains("g.yaml:2: routes[0].respond.status"))
 
         try save(status: 201)
         #expect(try await ForeignProgram(command + ["check", file]).run().contains("ok: 1 route"))

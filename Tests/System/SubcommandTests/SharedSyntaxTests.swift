@@ -9,7 +9,7 @@ import Testing
 
 @testable import ApusNode
 
-/// The same text means the same in every area.
+/// Checks that durations and addresses have the same syntax in every area.
 @Suite struct SharedSyntaxTests {
     @Test(arguments: [
         ("1h30m", Duration.seconds(5_400)), ("1h 30m", .seconds(5_400)), ("1.001 s", .milliseconds(1_001)),

@@ -35,7 +35,7 @@ struct BookingCountsTests {
         #expect(allocations > 0 && allocations <= Self.maxAllocations, "\(summary)")
     }
 
-    /// Preloads the counting allocator of the benchmarks, and returns the file in which that keeps its count.
+    /// Preloads the counting allocator of the benchmarks, and returns the file that holds its count.
     private func countAllocations(of system: TicketsSystem) async throws -> URL {
         let source: String = ForeignProgram.repository.appending(path: "Benchmarks/Support/Allocations").path
         let library: String = system.directory.file("allocations.so")

@@ -6,7 +6,7 @@ import Testing
 
 @testable import ApusApp
 
-/// In the suite that has a RabbitMQ node.
+/// These tests are nested in the suite that has a RabbitMQ node.
 extension TicketsShapeTests {
     @Suite(.serialized, .tags(.engines)) struct EventVersionTests {
         typealias FirstEvent = ApusApp.Event<PostOffice.Item<PostOffice.FirstKind>>
@@ -52,7 +52,7 @@ extension TicketsShapeTests {
             var added = office.reading(event)
             added.name = "latecomer"
             try await office.run(office.reading(event)) { old in
-                // Without it, the start would take the new component for a renamed one.
+                // Without this file, the start would take the new component for a renamed one.
                 try Data().write(to: old.settings.data.directory.appending(path: "latecomer.db.afresh"))
                 try await office.run(added, as: 2, only: ["latecomer"]) { new in
                     try await eventually {

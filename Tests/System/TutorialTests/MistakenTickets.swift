@@ -13,7 +13,7 @@ struct MistakenTickets: App {
 
     static let components: [any Component.Type] = [Seats.self, Payments.self, Bookings.self, Mailer.self]
     static let planted = Locked<Mistake?>(nil)
-    /// What a mail provider has sent, which no transaction can take back.
+    /// The number of mails that the mail provider has sent, which no transaction can roll back.
     static let sentOutside = Locked(0)
 
     static func has(_ mistake: Mistake) -> Bool { planted.withLock { $0 } == mistake }

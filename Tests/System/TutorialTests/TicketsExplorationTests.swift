@@ -26,7 +26,7 @@ struct TicketsExplorationTests {
         #expect(report.singleFaults >= Search.count(1, of: 7) * report.points)
     }
 
-    /// The first is the seed in the tutorial of 0.2.0. The second has its fault and another order of tasks.
+    /// The first seed is from the tutorial of 0.2.0. The second has the same fault and another order of tasks.
     @Test(.tags(.prove), arguments: ["0-srnbrF1", "1-srnbrF1"])
     func `a released seed has the same fault at the same point`(seed: String) async throws {
         let report = try await Tickets.explore(ExplorationOptions(replay: seed)) { app in

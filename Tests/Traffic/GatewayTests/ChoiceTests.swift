@@ -25,7 +25,7 @@ import Testing
         var counts: [String: Int] = [:]
         for _ in 0..<400 {
             var tried: [EndpointTable.ID] = []
-            while let selection = set.place(besides: tried, at: now) {
+            while let selection = set.select(besides: tried, at: now) {
                 let id = selection.endpoint.instance.id
                 now = now + .milliseconds(latency[id] ?? 0)
                 _ = set.record(selection, id == "dead" ? .unreachable : .success, at: now)

@@ -31,7 +31,7 @@ import Testing
         _ set: EndpointSet, to id: String, _ outcome: EndpointTable.Outcome, times: Int = 1, at now: NIODeadline
     ) -> [String] {
         var tried: [EndpointTable.ID] = []
-        while let selection = set.place(besides: tried, at: now) {
+        while let selection = set.select(besides: tried, at: now) {
             guard selection.endpoint.instance.id == id else {
                 tried.append(selection.lease.id)
                 set.finish(selection, at: now)
@@ -40,7 +40,7 @@ import Testing
             var ejected = set.record(selection, outcome, at: now)
             set.finish(selection, at: now)
             for _ in 1..<max(times, 1) {
-                guard let again = set.placeAgain(selection, at: now) else { break }
+                guard let again = set.selectAgain(selection, at: now) else { break }
                 ejected += set.record(again, outcome, at: now)
                 set.finish(again, at: now)
             }
@@ -53,7 +53,7 @@ import Testing
     private func shares(_ set: EndpointSet, of count: Int, at now: NIODeadline) -> [Int] {
         var taken: [String] = []
         for _ in 0..<count {
-            guard let selection = set.place(at: now) else { continue }
+            guard let selection = set.select(at: now) else { continue }
             taken.append(selection.endpoint.instance.id)
             set.finish(selection, at: now)
         }
@@ -86,14 +86,14 @@ import Testing
         let set = set(3)
         #expect(send(set, to: "1", .unreachable, times: 5, at: now) == ["1"])
         #expect(shares(set, of: 100, at: now)[1] == 0)
-        let first = try #require(set.place(at: now))
+        let first = try #require(set.select(at: now))
         #expect(set.hasAlternative(to: [first.lease.id], at: now))
-        let second = try #require(set.place(besides: [first.lease.id], at: now))
+        let second = try #require(set.select(besides: [first.lease.id], at: now))
         let tried = [first.lease.id, second.lease.id]
         #expect(!set.hasAlternative(to: tried, at: now))
-        let third = try #require(set.place(besides: tried, at: now))
+        let third = try #require(set.select(besides: tried, at: now))
         #expect(third.endpoint.instance.id == "1", "better than none")
-        #expect(set.place(besides: tried + [third.lease.id], at: now) == nil)
+        #expect(set.select(besides: tried + [third.lease.id], at: now) == nil)
         #expect(set.inFlight == 3)
     }
 
@@ -103,10 +103,10 @@ import Testing
         let back = now + .seconds(1)
         #expect(shares(set, of: 100, at: back - .nanoseconds(1))[1] == 0)
         #expect(shares(set, of: 100, at: back)[1] > 30, "whoever comes first is the probe")
-        var probe = try #require(set.place(at: back))
+        var probe = try #require(set.select(at: back))
         while probe.endpoint.instance.id != "1" {
             set.finish(probe, at: back)
-            probe = try #require(set.place(at: back))
+            probe = try #require(set.select(at: back))
         }
         #expect(shares(set, of: 100, at: back)[1] == 0, "one at a time")
         _ = set.record(probe, .success, at: back)
@@ -139,12 +139,12 @@ import Testing
         let one = ServiceInstance(service: "api", id: "1", host: "127.0.0.1", port: 1000)
         let list = Locked([one])
         let set = EndpointSet(service: "api", seed: 1) { _ in list.withLock { $0 } }
-        let selection = try #require(set.place(at: now))
-        let again = try #require(set.placeAgain(selection, at: now))
+        let selection = try #require(set.select(at: now))
+        let again = try #require(set.selectAgain(selection, at: now))
         #expect(again.endpoint === selection.endpoint && set.inFlight == 2)
         list.withLock { $0 = [] }
-        #expect(set.place(at: now + .milliseconds(30)) == nil)
-        #expect(set.placeAgain(selection, at: now + .milliseconds(30)) == nil)
+        #expect(set.select(at: now + .milliseconds(30)) == nil)
+        #expect(set.selectAgain(selection, at: now + .milliseconds(30)) == nil)
         set.finish(selection, at: now)
         #expect(set.inFlight == 0)
     }
@@ -158,7 +158,7 @@ import Testing
 
     @Test func theLessLoadedOfTwoIsTaken() throws {
         let set = set(2)
-        let busy = try #require(set.place(at: now)).endpoint.instance.id
+        let busy = try #require(set.select(at: now)).endpoint.instance.id
         #expect(shares(set, of: 50, at: now) == (busy == "0" ? [0, 50] : [50, 0]))
     }
 

@@ -8,9 +8,9 @@ import Testing
 @Suite struct ExchangeStateTests {
     @Test func `a refused connection is always retried on another instance`() {
         var state = ExchangeState(isRepeatable: false, maxAttempts: 2)
-        state.placed()
+        state.attemptStarted()
         #expect(state.lost(.notConnected) == .retry)
-        state.placed()
+        state.attemptStarted()
         #expect(state.lost(.notConnected) == .fail(.unavailable))
         #expect(state.lost(.notConnected) == .ignore)
     }
@@ -21,7 +21,7 @@ import Testing
             (false, true, .fail(.connectionLost)),
         ] {
             var state = ExchangeState(isRepeatable: repeatable, maxAttempts: 3)
-            state.placed()
+            state.attemptStarted()
             state.connected(kept: false)
             if !replay { state.replayLost() }
             #expect(state.lost(.closedBeforeResponse) == expected)
@@ -30,12 +30,12 @@ import Testing
 
     @Test func `an instance that has gone with a reused connection costs one attempt`() {
         var state = ExchangeState(isRepeatable: true, maxAttempts: 2)
-        state.placed()
+        state.attemptStarted()
         state.connected(kept: true)
         #expect(state.lost(.closedBeforeResponse) == .retryFresh)
-        state.placed()
+        state.attemptStarted()
         #expect(state.lost(.notConnected) == .retry)
-        state.placed()
+        state.attemptStarted()
         state.connected(kept: false)
         #expect(state.refused() == .fail(.connectionLost))
     }
@@ -43,11 +43,11 @@ import Testing
     @Test func `a stale connection costs no attempt unless maxAttempts is configured`() {
         var state = ExchangeState(isRepeatable: true, maxAttempts: 1)
         state.resendsForFree = true
-        state.placed()
+        state.attemptStarted()
         state.connected(kept: true)
         #expect(state.lost(.closedBeforeResponse) == .retryFresh)
         #expect(state.mustConnectAnew)
-        state.placed()
+        state.attemptStarted()
         state.connected(kept: false)
         #expect(state.lost(.closedBeforeResponse) == .fail(.connectionLost))
     }
@@ -58,26 +58,26 @@ import Testing
             (.closedBeforeResponse, .connectionLost),
         ] {
             var state = ExchangeState(isRepeatable: true, maxAttempts: 3)
-            state.placed()
+            state.attemptStarted()
             if loss != .notConnected { state.connected(kept: false) }
             #expect(state.lost(loss) == .retry)
-            state.placed()
+            state.attemptStarted()
             #expect(state.lost(.notConnected) == .retry)
-            #expect(state.nowhereToGo() == .fail(expected))
+            #expect(state.noInstanceAvailable() == .fail(expected))
         }
     }
 
     @Test func `a denied retry reports whether the request may have been executed`() {
         for (loss, expected) in [
-            (ExchangeState.Loss.notConnected, ExchangeState.Failure.retryRefused),
-            (.closedBeforeResponse, .retryRefusedAfterLoss),
+            (ExchangeState.Loss.notConnected, ExchangeState.Failure.retryDenied),
+            (.closedBeforeResponse, .retryDeniedAfterLoss),
         ] {
             var state = ExchangeState(isRepeatable: true, maxAttempts: 3)
-            state.placed()
+            state.attemptStarted()
             if loss != .notConnected { state.connected(kept: false) }
             #expect(state.lost(loss) == .retry)
-            #expect(state.retryRefused() == .fail(expected))
-            #expect(state.retryRefused() == .ignore)
+            #expect(state.retryDenied() == .fail(expected))
+            #expect(state.retryDenied() == .ignore)
         }
     }
 
@@ -87,10 +87,10 @@ import Testing
             (502, true, true, .ignore), (500, true, true, .ignore), (200, true, true, .ignore),
         ] {
             var state = ExchangeState(isRepeatable: repeatable, maxAttempts: 3)
-            state.placed()
+            state.attemptStarted()
             state.connected(kept: false)
-            #expect(state.responded(asksAnother: others && RetryPlan().statuses.contains(status)) == expected)
-            #expect(state.phase == (expected == .retry ? .placing : .responding))
+            #expect(state.responded(wantsRetry: others && RetryPlan().statuses.contains(status)) == expected)
+            #expect(state.phase == (expected == .retry ? .connecting : .responding))
         }
     }
 
@@ -132,18 +132,18 @@ import Testing
             for _ in 0..<30 {
                 let wasFinished = state.phase == .finished
                 switch Int.random(in: 0..<9, using: &random) {
-                case 0, 1: if state.phase == .placing, state.attempts < maxAttempts { state.placed() }
+                case 0, 1: if state.phase == .connecting, state.attempts < maxAttempts { state.attemptStarted() }
                 case 2:
-                    if state.phase == .placing { sent += 1 }
+                    if state.phase == .connecting { sent += 1 }
                     state.connected(kept: !state.mustConnectAnew && Bool.random(using: &random))
                 case 3: judge(state.lost(ExchangeState.Loss.allCases.randomElement(using: &random)!))
                 case 4:
-                    judge(state.responded(asksAnother: Int.random(in: 0..<6, using: &random) == 0))
+                    judge(state.responded(wantsRetry: Int.random(in: 0..<6, using: &random) == 0))
                     responding = responding || state.phase == .responding
                 case 5: judge(state.deadlinePassed(waitsForClient: Bool.random(using: &random)))
                 case 6: judge(state.stalled())
                 case 7: Bool.random(using: &random) ? state.requestCompleted() : state.replayLost()
-                default: if Int.random(in: 0..<8, using: &random) == 0 { judge(state.nowhereToGo()) }
+                default: if Int.random(in: 0..<8, using: &random) == 0 { judge(state.noInstanceAvailable()) }
                 }
                 #expect(!wasFinished || state.phase == .finished)
                 #expect(ends <= 1)
@@ -168,7 +168,7 @@ import Testing
         var state = ClientState(limits: limits, at: at(0))
         state.bytesArrived(at: at(0))
         state.bytesArrived(at: at(1))
-        #expect(state.timerFired(at: at(1)) == .refuseHead)
+        #expect(state.timerFired(at: at(1)) == .rejectHead)
         state.responded(at: at(1), restIsShort: true)
         #expect(state.phase == .lingering)
         #expect(state.timerFired(at: at(3)) == .close)
@@ -183,7 +183,7 @@ import Testing
     @Test func aKeptConnectionWaitsForItsNextRequest() {
         var state = ClientState(limits: limits, at: at(0))
         state.bytesArrived(at: at(0))
-        state.headRead(hasBody: false, keepAlive: true, answerDue: at(50))
+        state.headRead(hasBody: false, keepAlive: true, responseDue: at(50))
         #expect(state.deadline == at(50))
         state.responded(at: at(5), restIsShort: true)
         #expect(state.phase == .idle)
@@ -194,7 +194,7 @@ import Testing
         for (short, phase) in [(true, ClientState.Phase.discarding), (false, .lingering)] {
             var state = ClientState(limits: limits, at: at(0))
             state.bytesArrived(at: at(0))
-            state.headRead(hasBody: true, keepAlive: true, answerDue: at(50))
+            state.headRead(hasBody: true, keepAlive: true, responseDue: at(50))
             state.responded(at: at(1), restIsShort: short)
             #expect(state.phase == phase)
         }
@@ -204,7 +204,7 @@ import Testing
     func `a client that goes on sending after its response has 30 seconds`(restIsShort: Bool) {
         var state = ClientState(limits: limits, at: at(0))
         state.bytesArrived(at: at(0))
-        state.headRead(hasBody: true, keepAlive: true, answerDue: at(50))
+        state.headRead(hasBody: true, keepAlive: true, responseDue: at(50))
         state.responded(at: at(1), restIsShort: restIsShort)
         for second: Int64 in 1...30 {
             #expect(state.timerFired(at: at(second)) == .none)
@@ -219,7 +219,7 @@ import Testing
         #expect(idle.drain() == true)
         var busy = ClientState(limits: limits, at: at(0))
         busy.bytesArrived(at: at(0))
-        busy.headRead(hasBody: false, keepAlive: true, answerDue: at(50))
+        busy.headRead(hasBody: false, keepAlive: true, responseDue: at(50))
         #expect(busy.drain() == false)
         #expect(busy.closesAfter)
         busy.responded(at: at(1), restIsShort: true)
@@ -242,12 +242,12 @@ import Testing
                 case 2:
                     state.headRead(
                         hasBody: Bool.random(using: &random), keepAlive: Bool.random(using: &random),
-                        answerDue: at(now + 5))
+                        responseDue: at(now + 5))
                 case 3: state.bodyRead(at: at(now))
                 case 4: state.responded(at: at(now), restIsShort: Bool.random(using: &random))
                 case 5: timedOut = state.timerFired(at: at(now))
                 case 6: if Int.random(in: 0..<5, using: &random) == 0 { _ = state.drain() }
-                case 7: state.answerDue(at(now + 3))
+                case 7: state.setResponseDue(at(now + 3))
                 default: if Int.random(in: 0..<9, using: &random) == 0 { state.closed() }
                 }
                 if wasClosed { #expect(state.phase == .closed) }

@@ -50,7 +50,7 @@ import Testing
         /// Samples of the gateway's connections. Everything that belongs to a connection is freed with it.
         var traces: [Trace] = []
 
-        mutating func look(at harness: Harness) async {
+        mutating func inspect(at harness: Harness) async {
             for worker in harness.gateway.serving.withLock({ $0 }) {
                 traces += await worker.perform { $0.clients.map { Trace(client: $0) } } ?? []
             }
@@ -97,7 +97,7 @@ import Testing
                 #expect((100..<500).contains(status) || (502...504).contains(status), "\(status)")
                 seen.statuses.insert(status)
             }
-            if number % 10 == 0 { await seen.look(at: harness) }
+            if number % 10 == 0 { await seen.inspect(at: harness) }
             await connection.close()
         }
         return seen

@@ -122,7 +122,7 @@ struct ListenerTests {
             #expect(values == ["127.0.0.1", "/api/a", "\"\\\tü", "one", "200", "4"])
             #expect(!text().contains("secret"))
             try FileManager.default.moveItem(atPath: files.file("log"), toPath: files.file("log.1"))
-            _ = try await harness.refusal("GARBAGE\r\n\r\n")
+            _ = try await harness.rejection("GARBAGE\r\n\r\n")
         }
         #expect(text().contains(#""status":400"#) && !text().contains("/api"))
     }

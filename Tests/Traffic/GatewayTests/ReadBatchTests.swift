@@ -13,7 +13,7 @@
             typealias InboundIn = ByteBuffer
 
             let isHolding = Locked(false)
-            let isAnswering = Locked(false)
+            let isResponding = Locked(false)
             let bytes = Locked<[UInt8]>([])
             let errors = Locked<[CInt?]>([])
 
@@ -21,7 +21,9 @@
 
             func channelRead(context: ChannelHandlerContext, data: NIOAny) {
                 bytes.withLock { $0 += unwrapInboundIn(data).readableBytesView }
-                if isAnswering.withLock({ $0 }) { context.writeAndFlush(NIOAny(ByteBuffer(string: "!")), promise: nil) }
+                if isResponding.withLock({ $0 }) {
+                    context.writeAndFlush(NIOAny(ByteBuffer(string: "!")), promise: nil)
+                }
             }
 
             func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -33,7 +35,7 @@
             let server: any Channel
             let peer: any Channel
             let reader: Reader
-            let answers: Reader
+            let responses: Reader
         }
 
         /// The channels do not read by themselves, so input arrives only through the batch.
@@ -59,7 +61,7 @@
                 try await eventually { accepted.withLock { $0.count > index && $0[index].0.isActive } }
                 all.append(
                     accepted.withLock {
-                        Connection(server: $0[index].0, peer: peer, reader: $0[index].1, answers: answers)
+                        Connection(server: $0[index].0, peer: peer, reader: $0[index].1, responses: answers)
                     })
             }
             try await body(all)
@@ -105,11 +107,11 @@
 
         @Test func `the response to a read that fills its buffer is sent without further traffic`() async throws {
             try await withConnections { all in
-                all[0].reader.isAnswering.withLock { $0 = true }
+                all[0].reader.isResponding.withLock { $0 = true }
                 try await all[0].peer.writeAndFlush(ByteBuffer(repeating: 0, count: DirectSocket.inputBytes.upperBound))
                 try await write(to: all)
                 try #require(!all[0].reader.bytes.withLock(\.isEmpty))
-                try await eventually { all[0].answers.bytes.withLock { $0.elementsEqual("?!".utf8) } }
+                try await eventually { all[0].responses.bytes.withLock { $0.elementsEqual("?!".utf8) } }
             }
         }
 

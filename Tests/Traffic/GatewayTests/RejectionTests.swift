@@ -3,7 +3,7 @@ import Testing
 
 @testable import ApusGateway
 
-@Suite struct RefusalTests {
+@Suite struct RejectionTests {
     @Test func `an invalid request gets a problem document`() async throws {
         let server = try await ScriptedServer.start { _ in .ok("reached") }
         let big = String(repeating: "a", count: 20_000)
@@ -40,7 +40,7 @@ import Testing
             ], servers: [server]
         ) { harness in
             for (text, status) in cases {
-                let (response, closed) = try await harness.refusal(text)
+                let (response, closed) = try await harness.rejection(text)
                 let name = text.prefix(60).debugDescription
                 #expect(response.status == status, "\(name)")
                 #expect(response.isProblem, "\(name)")

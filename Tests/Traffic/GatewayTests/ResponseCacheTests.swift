@@ -77,7 +77,7 @@ import Testing
 
     @Test func `a response goes on ageing when the clock is set back`() {
         var response = StoredResponse(
-            status: 200, fields: [("cache-control", "max-age=600")], asked: 10_000, now: 10_000)
+            status: 200, fields: [("cache-control", "max-age=600")], requestTime: 10_000, now: 10_000)
         #expect(response.isFresh(for: CacheControl(nil), now: 2_800))
         response.arrival -= .seconds(600)
         #expect(!response.isFresh(for: CacheControl(nil), now: 3_400))
@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test func `the least recently used URL goes first, and variants are bounded`() {
-        var response = StoredResponse(status: 200, fields: [], asked: 0, now: 0)
+        var response = StoredResponse(status: 200, fields: [], requestTime: 0, now: 0)
         var table = CacheTable(maxBytes: 3 * (response.bytes + 1))
         for url in ["a", "b", "c"] { table.store(response, as: url) }
         _ = table.variants(of: "a")
@@ -148,7 +148,7 @@ import Testing
         let cache = ResponseCache()
         let version = cache.look(up: "a").version
         cache.invalidate("a")
-        cache.store(StoredResponse(status: 200, fields: [], asked: 0, now: 0), as: "a", version: version)
+        cache.store(StoredResponse(status: 200, fields: [], requestTime: 0, now: 0), as: "a", version: version)
         #expect(cache.look(up: "a").variants.isEmpty)
     }
 }

@@ -44,7 +44,7 @@ import Testing
     @Test func methodsChooseAmongEqualPaths() {
         #expect(service("/orders", "GET") == "orders-read")
         #expect(service("/orders/1", "POST") == "orders-write")
-        guard case (_, .answer(let response, route: 4)) = resolve("/orders", "DELETE", Self.routes) else {
+        guard case (_, .reply(let response, route: 4)) = resolve("/orders", "DELETE", Self.routes) else {
             Issue.record("DELETE was not refused by the first route of the path")
             return
         }
@@ -81,7 +81,7 @@ import Testing
 
     @Test func `the readings of a path are bounded`() {
         let path = "/users" + String(repeating: "/a;b//..%2F%5c%252e\\.%2e/c", count: 300)
-        guard case (_, .refused(.ambiguousPath)) = resolve(path, "GET", Self.routes) else {
+        guard case (_, .rejected(.ambiguousPath)) = resolve(path, "GET", Self.routes) else {
             Issue.record("the path was not rejected")
             return
         }

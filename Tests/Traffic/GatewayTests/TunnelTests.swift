@@ -51,7 +51,7 @@ struct TunnelTests {
         let routes = [GatewayRoute(.prefix("/"), to: "api"), .tunnel("db.test:1", to: "api")]
         try await Harness.run(routes: routes, servers: [server]) { harness in
             for target in ["127.0.0.1:\(server.port)", "db.test:2"] {
-                let (response, closed) = try await harness.refusal(
+                let (response, closed) = try await harness.rejection(
                     "CONNECT \(target) HTTP/1.1\r\nHost: db.test:1\r\n\r\n" + offer)
                 #expect(response.status == 405 && closed)
             }

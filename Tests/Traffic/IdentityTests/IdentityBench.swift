@@ -40,11 +40,11 @@ final class IdentityBench: Sendable {
     {
         let bench = try IdentityBench()
         defer { for task in bench.tasks.withLock({ $0 }) { task.cancel() } }
-        if let trust { try await bench.domain.create(trust, folder: bench.folder) }
+        if let trust { try await bench.domain.create(trust, folder: bench.directory) }
         try await body(bench)
     }
 
-    var folder: String { files.file("authority") }
+    var directory: String { files.file("authority") }
     var domain: TrustDomain { TrustDomain(store: store, clock: clock()) }
     var logger: Logger { Logger(label: "test") { [lines] _ in LogRecorder(lines) } }
 
@@ -65,7 +65,7 @@ final class IdentityBench: Sendable {
     func authority(port: Int = 0, _ change: (inout AuthoritySettings) -> Void = { _ in }) async throws -> (
         running: Running<MeshAuthority>, address: String
     ) {
-        var settings = AuthoritySettings(folder: folder)
+        var settings = AuthoritySettings(folder: directory)
         (settings.listen, settings.clock, settings.time) = (("127.0.0.1", port), clock(), time.source)
         change(&settings)
         let running = start(MeshAuthority(store: store, settings: settings, logger: logger))
@@ -131,20 +131,20 @@ func signingRequest(_ key: P256.Signing.PrivateKey = P256.Signing.PrivateKey()) 
 
 /// A store that can be unavailable, or lose the response to its next transaction.
 struct SwitchedStore: CoordinationStore {
-    let isAway = Locked(false)
-    let losesAnswer = Locked(false)
+    let isUnavailable = Locked(false)
+    let losesResponse = Locked(false)
     private let engine = EmbeddedStore()
 
     private var store: EmbeddedStore {
         get throws {
-            guard !isAway.withLock({ $0 }) else { throw CoordinationError(.unavailable, "away") }
+            guard !isUnavailable.withLock({ $0 }) else { throw CoordinationError(.unavailable, "away") }
             return engine
         }
     }
 
     func txn(_ request: TxnRequest) async throws -> TxnResponse {
         let response = try await store.txn(request)
-        let loses = losesAnswer.withLock { loses in
+        let loses = losesResponse.withLock { loses in
             defer { loses = false }
             return loses
         }

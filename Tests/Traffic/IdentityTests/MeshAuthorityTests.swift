@@ -28,7 +28,7 @@ struct MeshAuthorityTests {
         async throws
     {
         try await IdentityBench.run(nil) { bench in
-            let authority = MeshAuthority(store: bench.store, folder: bench.folder, logger: bench.logger)
+            let authority = MeshAuthority(store: bench.store, folder: bench.directory, logger: bench.logger)
             bench.start(authority)
             let identity = WorkloadIdentity(
                 namespace: "shop", account: "order", authority: authority, logger: bench.logger)
@@ -119,7 +119,7 @@ struct MeshAuthorityTests {
                     }
                 }
             }
-            try await bench.domain.rotateIntermediate(folder: bench.folder)
+            try await bench.domain.rotateIntermediate(folder: bench.directory)
             bench.time.advance(by: .seconds(25 * 3600))
             #expect(try await renew(chain, key).chain[1] != chain[1])
             bench.time.advance(by: .seconds(1))
@@ -133,7 +133,7 @@ struct MeshAuthorityTests {
             let chain = try await authority.issue(join(bench.token(), with: key), to: .network).chain
             let (token, request) = (try await bench.token(), try renewal(chain: chain, signedBy: key))
             try await bench.time.waitForSleepers(1)
-            bench.store.isAway.withLock { $0 = true }
+            bench.store.isUnavailable.withLock { $0 = true }
             await expectFailure(.unavailable, saying: "away") { try await authority.issue(join(token), to: .network) }
             bench.time.advance(by: .seconds(3600))
             _ = try await authority.issue(request, to: .network)
@@ -141,7 +141,7 @@ struct MeshAuthorityTests {
             await expectFailure(.unavailable, saying: "control plane") {
                 try await authority.issue(request, to: .network)
             }
-            bench.store.isAway.withLock { $0 = false }
+            bench.store.isUnavailable.withLock { $0 = false }
             _ = try await authority.issue(request, to: .network)
         }
     }
@@ -173,7 +173,7 @@ struct MeshAuthorityTests {
             let port = try #require(try await bench.authority().running.part.boundPort)
             await expectFailure(.unavailable, saying: "on port \(port)") { try await bench.authority(port: port) }
             await expectFailure(.invalid, saying: "not a socket") {
-                try await bench.authority { $0.socket = bench.folder }
+                try await bench.authority { $0.socket = bench.directory }
             }
         }
     }

@@ -40,14 +40,14 @@ struct RenewalSimulation {
         var machine = AuthorityMachine()
         let clockError: Int64
         var downUntil: Int64 = 0
-        var cutUntil: Int64 = 0
+        var partitionedUntil: Int64 = 0
     }
 
-    private struct Turn: Comparable {
+    private struct Wakeup: Comparable {
         let due: MonotonicTime
         let workload: Int
 
-        static func < (left: Turn, right: Turn) -> Bool { (left.due, left.workload) < (right.due, right.workload) }
+        static func < (left: Wakeup, right: Wakeup) -> Bool { (left.due, left.workload) < (right.due, right.workload) }
     }
 
     private static let hour: Int64 = 3600
@@ -63,7 +63,7 @@ struct RenewalSimulation {
     private var stored = Trust(domain: "test", lifeSeconds: hour, root: Data([1]), signer: signer(1))
     private var authorities: [Authority] = []
     private var workloads: [Workload] = []
-    private var turns = Heap<Turn>()
+    private var wakeups = Heap<Wakeup>()
     private var blackouts: [Int64] = []
     private var outcome = Outcome()
     private var second: Int64 = 0
@@ -75,7 +75,7 @@ struct RenewalSimulation {
         for index in 0..<count {
             let start = MonotonicTime.zero + .milliseconds(Int.random(in: 0..<60_000, using: &random))
             workloads.append(Workload(schedule: RenewalSchedule(at: start)))
-            turns.insert(Turn(due: start, workload: index))
+            wakeups.insert(Wakeup(due: start, workload: index))
         }
         if faults == .all { for _ in 0..<2 { blackouts.append(.random(in: 600..<Self.lastFault, using: &random)) } }
     }
@@ -118,23 +118,23 @@ struct RenewalSimulation {
         if Bool.random(using: &random) {
             crash(index, for: length)
         } else {
-            authorities[index].cutUntil = second + length
+            authorities[index].partitionedUntil = second + length
         }
     }
 
     private mutating func poll(_ index: Int) {
-        guard second >= max(authorities[index].downUntil, authorities[index].cutUntil) else { return }
-        authorities[index].machine.read(stored, asked: now, answered: now)
+        guard second >= max(authorities[index].downUntil, authorities[index].partitionedUntil) else { return }
+        authorities[index].machine.read(stored, started: now, completed: now)
         if authorities[index].machine.due(at: now) == stored { stored.advance() }
     }
 
     private mutating func serveRequests() {
         var requests = 0
-        while let turn = turns.min, turn.due <= now {
-            turns.removeMin()
+        while let turn = wakeups.min, turn.due <= now {
+            wakeups.removeMin()
             requests += 1
             if !renew(turn.workload) { workloads[turn.workload].schedule.failed(at: now, using: &random) }
-            turns.insert(Turn(due: workloads[turn.workload].schedule.due, workload: turn.workload))
+            wakeups.insert(Wakeup(due: workloads[turn.workload].schedule.due, workload: turn.workload))
         }
         if second > 120 { outcome.peak = max(outcome.peak, requests) }
     }

@@ -42,10 +42,10 @@ struct RenewalSimulationTests {
         var (trust, machine) = (old, AuthorityMachine())
         try trust.publish(root: Data([2]), signer: signer)
         func at(_ minutes: Int) -> MonotonicTime { .zero + .seconds(60 * minutes) }
-        machine.read(trust, asked: at(1), answered: at(1))
-        machine.read(old, asked: at(0), answered: at(2))
+        machine.read(trust, started: at(1), completed: at(1))
+        machine.read(old, started: at(0), completed: at(2))
         #expect(machine.signing(at: at(61)) == trust && machine.signing(at: at(62)) == nil)
-        for minute in 200...340 { machine.read(trust, asked: at(minute), answered: at(minute)) }
+        for minute in 200...340 { machine.read(trust, started: at(minute), completed: at(minute)) }
         #expect(machine.due(at: at(340)) == nil && machine.due(at: at(341)) == trust)
     }
 }

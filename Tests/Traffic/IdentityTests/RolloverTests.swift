@@ -108,9 +108,9 @@ struct RolloverTests {
                 }
             }
 
-            try await bench.domain.rotateIntermediate(folder: bench.folder)
+            try await bench.domain.rotateIntermediate(folder: bench.directory)
             try await go { members.allSatisfy { $0.identity.certificate?.chain[1] != original[0].chain[1] } }
-            try await bench.domain.rotateRoot(folder: bench.folder)
+            try await bench.domain.rotateRoot(folder: bench.directory)
             try await go { try await bench.domain.status()?.phase == .retiring }
             await first.stop()
             first = try await authority(0)

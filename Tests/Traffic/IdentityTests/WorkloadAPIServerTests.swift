@@ -46,7 +46,7 @@ struct WorkloadAPIServerTests {
                 ForeignProgram.tests.appending(path: "Traffic/IdentityTests/Programs/spiffe_client.py").path,
             ])
             try await client.wait(for: "first spiffe://cluster.local/ns/shop/sa/order")
-            try await bench.domain.rotateRoot(folder: bench.folder)
+            try await bench.domain.rotateRoot(folder: bench.directory)
             try await bench.pass(minutes: 35, step: 35, services: 2)
             try await client.wait(for: "renewed spiffe://cluster.local/ns/shop/sa/order with 2 roots")
         }

@@ -39,7 +39,7 @@ struct WorkloadIdentityTests {
     func `a lost response does not lock a workload out`(restarts: Bool) async throws {
         try await IdentityBench.run { bench in
             let (address, token) = (try await bench.authority().address, try await bench.token())
-            bench.store.losesAnswer.withLock { $0 = true }
+            bench.store.losesResponse.withLock { $0 = true }
             var workload = try bench.workload(address, .joinToken(token), folder: restarts ? "own" : nil)
             try await eventually { bench.hasLogged("waits for its first certificate") }
             if restarts {
@@ -130,7 +130,7 @@ struct WorkloadIdentityTests {
     @Test func `clock skew that prevents verifying the authority is reported`() async throws {
         try await IdentityBench.run(nil) { bench in
             let ahead = bench.clock(off: .seconds(3 * 86_400))
-            try await TrustDomain(store: bench.store, clock: ahead).create(folder: bench.folder)
+            try await TrustDomain(store: bench.store, clock: ahead).create(folder: bench.directory)
             _ = try bench.workload(await bench.authority { $0.clock = ahead }.address, .joinToken(await bench.token()))
             try await eventually { bench.hasLogged("clock is 3 days behind") }
         }

@@ -19,7 +19,7 @@ struct MeshDocumentTests {
 
     @Test func `the manual lists every unsupported field with its reason, and the reader rejects each by name`() throws
     {
-        let samples: [RefusedField: String] = [
+        let samples: [UnsupportedField: String] = [
             .requestBody:
                 "apiVersion: install.istio.io/v1alpha1\nkind: IstioOperator\n\nspec: {meshConfig: {extensionProviders: "
                 + "[{name: a, envoyExtAuthzGrpc: {service: a, port: 1, includeRequestBodyInCheck: {maxRequestBytes: 1}}}]}}",
@@ -32,7 +32,7 @@ struct MeshDocumentTests {
             .sharedSecret: Self.token(#"issuer: i, jwks: '{"keys":[{"kty":"oct","k":"YQ"}]}'"#),
             .emailIssuer: Self.token("issuer: a@example.org"),
         ]
-        for field in RefusedField.allCases {
+        for field in UnsupportedField.allCases {
             let problem = problems(try #require(samples[field]))
             #expect(
                 problem.hasPrefix("p.yaml:4: spec")
@@ -44,7 +44,7 @@ struct MeshDocumentTests {
         let rows = section.components(separatedBy: "\n#")[0].split(separator: "\n").filter { $0.hasPrefix("|") }
         #expect(
             rows.dropFirst(2).map { String($0.replacing("`", with: "")) }
-                == RefusedField.allCases.map { "| \($0.rawValue) | \($0.reason) |" })
+                == UnsupportedField.allCases.map { "| \($0.rawValue) | \($0.reason) |" })
     }
 
     @Test(arguments: [

@@ -25,7 +25,7 @@ struct MeshSurveyTests {
     }
 
     /// Advances the workloads' clock by one tick per try, until there are `count` reports and `isReady` holds.
-    private func survey(of count: Int, until isReady: (MeshSurvey) throws -> Bool = { _ in true }) async throws
+    private func snapshot(of count: Int, until isReady: (MeshSurvey) throws -> Bool = { _ in true }) async throws
         -> MeshSurvey
     {
         let waiting = TimeSource(now: { .zero }, sleepUntil: { [time] _ in time.advance(by: WorkloadReporter.tick) })
@@ -45,7 +45,7 @@ struct MeshSurveyTests {
                 service: "payment", id: id, host: "10.0.0.\(id)", port: 9, metadata: metadata)
             try await store.put(instance.key, Bytes(try JSONEncoder().encode(instance)))
         }
-        let findings = try await survey(of: 0).findings(.policies, within: minutes)
+        let findings = try await snapshot(of: 0).findings(.policies, within: minutes)
         #expect(findings.count == 1 && findings[0].hasPrefix("payment is registered at 10.0.0.1:9"), "\(findings)")
     }
 
@@ -57,7 +57,7 @@ struct MeshSurveyTests {
         let (httpbin, other) = (try await start(), try await start(.init(name: "other", namespace: "bar")))
         for port in [80, 80, 81] { _ = httpbin.policy.check(.get(from: nil, at: "10.0.0.7", port: port)) }
         _ = other.policy.check(.get())
-        let survey = try await survey(of: 2) { $0.findings(.clear, within: .seconds(3600)).count == 3 }
+        let survey = try await snapshot(of: 2) { $0.findings(.clear, within: .seconds(3600)).count == 3 }
         func leftOut(_ namespace: String) throws -> [String] {
             survey.leftOut(by: try survey.stored.setting(strict: true, in: namespace).all, within: .seconds(3600))
                 .map { $0.components(separatedBy: ", the last")[0] }
@@ -73,7 +73,7 @@ struct MeshSurveyTests {
             survey.findings(.clear, within: minutes).last?.hasPrefix("legacy is registered without an identity") == true
         )
         time.advance(by: minutes * 2)
-        _ = try await self.survey(of: 2) { $0.findings(.clear, within: minutes).count == 1 }
+        _ = try await self.snapshot(of: 2) { $0.findings(.clear, within: minutes).count == 1 }
         withExtendedLifetime((httpbin, other)) {}
     }
 
@@ -95,7 +95,7 @@ struct MeshSurveyTests {
         _ = policy.check(.get(from: nil))
         await group.triggerGracefulShutdown()
         try await running
-        let survey = try await survey(of: 1)
+        let survey = try await snapshot(of: 1)
         #expect(survey.runningCount == 0 && survey.findings(.clear, within: minutes).count == 1)
         #expect(policy.check(.get()) == .allow(.init()))
     }
@@ -107,7 +107,7 @@ struct MeshSurveyTests {
                 object("AuthorizationPolicy foo/p", "{rules: [\(paths)]}"), object("AuthorizationPolicy fou/p", "{}")))
         let (one, two) = (try await start(), try await start())
         _ = (one.policy.check(.get("/a")), two.policy.check(.get("/c")))
-        let findings = try await survey(of: 2).findings(.rules, within: minutes).map { $0.prefix { $0 != ";" } }
+        let findings = try await snapshot(of: 2).findings(.rules, within: minutes).map { $0.prefix { $0 != ";" } }
         #expect(
             findings == [
                 "AuthorizationPolicy foo/p rules[1] has never matched",
@@ -124,7 +124,7 @@ struct MeshSurveyTests {
             running.policy.note(identity: "spiffe://cluster.local/ns/a/sa/b", expires: .now + Double(3600 - age))
             guards.append(running)
         }
-        let findings = try await survey(of: 3).findings(.expiry, within: minutes)
+        let findings = try await snapshot(of: 3).findings(.expiry, within: minutes)
         #expect(
             findings.count == 2 && findings[0].contains("default/late expires in")
                 && findings[1].contains("has expired"))
@@ -136,7 +136,7 @@ struct MeshSurveyTests {
         for index in 0..<2000 {
             _ = running.policy.check(.get(from: nil, at: "10.0.\(index / 250).\(index % 250)", port: 1 + index))
         }
-        let callers = try await survey(of: 1).reports[0].clearCallers
+        let callers = try await snapshot(of: 1).reports[0].clearCallers
         #expect(callers.count == 2 * WorkloadLedger.maxClearCallers + 1 && callers.map(\.calls).reduce(0, +) == 2000)
         func report() async throws -> KeyValue {
             try #require(try await store.list(prefix: MeshKeys.reports).kvs.first)
@@ -160,6 +160,6 @@ struct MeshSurveyTests {
             try await store.put(MeshKeys.reports + Bytes("\(index)"), Bytes(try JSONEncoder().encode(report)))
         }
         try await store.put(MeshKeys.reports + "other", "not a report")
-        #expect(try await survey(of: count).findings(.clear, within: .seconds(3600)).count == 100)
+        #expect(try await snapshot(of: count).findings(.clear, within: .seconds(3600)).count == 100)
     }
 }

@@ -14,7 +14,7 @@ import Testing
         static var inTier: [Engine] { Tier.cases([.sqlite], system: [.postgres]) }
     }
 
-    private struct Refusal: Error {}
+    private struct Rejection: Error {}
 
     private func with(_ engine: Engine, _ body: (any SQLDatabase) async throws -> Void) async throws {
         var settings = PostgresDatabase.Settings()
@@ -76,9 +76,11 @@ import Testing
     @Test(.tags(.engines), arguments: Engine.inTier)
     func `an action that throws leaves nothing to compensate`(engine: Engine) async throws {
         try await with(engine) { database in
-            await #expect(throws: Refusal.self) {
+            await #expect(throws: Rejection.self) {
                 try await database.transaction { connection in
-                    if try connection.barrier(BranchCall(.action, transactionID: "1", branch: "b")) { throw Refusal() }
+                    if try connection.barrier(BranchCall(.action, transactionID: "1", branch: "b")) {
+                        throw Rejection()
+                    }
                 }
             }
             let answer = try await Self.send(.compensation, "1", to: database)
@@ -145,12 +147,12 @@ import Testing
         do {
             return try await database.transaction { connection in
                 guard try connection.barrier(call) else { return .skipped }
-                guard accepts else { throw Refusal() }
+                guard accepts else { throw Rejection() }
                 return .accepted
             }
         } catch let error as BarrierError {
             return .rejected(error)
-        } catch is Refusal {
+        } catch is Rejection {
             return .declined
         }
     }

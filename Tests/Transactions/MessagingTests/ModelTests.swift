@@ -114,7 +114,7 @@ private final class BrokerSimulation {
             do {
                 let folder = try open(disk)
                 if life == lives { return try finish(folder) }
-                while !disk.isDead { try turn(folder, on: disk) }
+                while !disk.isDead { try iterate(folder, on: disk) }
             } catch is DiskError where disk.isDead {}
             try disk.recover(to: root.file("\(life + 1)"))
         }
@@ -122,8 +122,8 @@ private final class BrokerSimulation {
 
     private func below(_ bound: Int) -> Int { Int.random(in: 0..<bound, using: &random) }
 
-    private func open(_ disk: SimulatedDisk) throws -> TopicFolder {
-        let folder = try TopicFolder(path: disk.folder, limits: limits, disk: disk.disk, logger: .quiet)
+    private func open(_ disk: SimulatedDisk) throws -> TopicDirectory {
+        let folder = try TopicDirectory(path: disk.folder, limits: limits, disk: disk.disk, logger: .quiet)
         try folder.declare(topic)
         try folder.declare(group)
         try folder.commit()
@@ -145,7 +145,7 @@ private final class BrokerSimulation {
         return folder
     }
 
-    private func turn(_ folder: TopicFolder, on disk: SimulatedDisk) throws {
+    private func iterate(_ folder: TopicDirectory, on disk: SimulatedDisk) throws {
         now += isUnsure ? 1000 : below(4) == 0 ? below(1500) : 1
         isUnsure = false
         model.advance(to: now)
@@ -214,7 +214,7 @@ private final class BrokerSimulation {
     }
 
     /// Without faults, everything ends acknowledged, dead or expired.
-    private func finish(_ folder: TopicFolder) throws {
+    private func finish(_ folder: TopicDirectory) throws {
         let reader = try folder.reader(of: group)
         for _ in 0..<model.items.count + model.scheduled.count + 15 {
             now += 1000

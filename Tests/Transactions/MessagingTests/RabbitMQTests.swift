@@ -20,8 +20,8 @@ extension ConformanceTests {
                 await expect(.conflict, saying: "retention") {
                     try await broker.declare(Topic(name, partitions: 1, maxBytes: 5))
                 }
-                try await broker.declare(Topic("unheard"))
-                await expect(.notFound, saying: "no group") { try await broker.publish(Message(""), to: "unheard") }
+                try await broker.declare(Topic("unread"))
+                await expect(.notFound, saying: "no group") { try await broker.publish(Message(""), to: "unread") }
             }
         }
 

@@ -11,8 +11,8 @@ struct WaitClockTests {
         let directory = try TemporaryDirectory()
         let group = ConsumerGroup("g", topic: "t")
         let (before, after) = (10_000_000, 2_800_000)
-        func open() throws -> TopicFolder {
-            try TopicFolder(path: directory.path, limits: EmbeddedBrokerLimits(), disk: .posix, logger: .quiet)
+        func open() throws -> TopicDirectory {
+            try TopicDirectory(path: directory.path, limits: EmbeddedBrokerLimits(), disk: .posix, logger: .quiet)
         }
         var folder = try open()
         func publish(_ text: String, due: Int) throws {

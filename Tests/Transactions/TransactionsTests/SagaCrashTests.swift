@@ -161,8 +161,8 @@ import Testing
     private static func fate(using random: inout SeededRandom) -> SimulatedServices.Fate {
         switch Int.random(in: 0..<20, using: &random) {
         case 0: .declines
-        case 1: .neverAnswers(afterEffect: true)
-        case 2: .neverAnswers(afterEffect: false)
+        case 1: .neverResponds(afterEffect: true)
+        case 2: .neverResponds(afterEffect: false)
         case 3...6: .fails(times: Int.random(in: 1...2, using: &random), afterEffect: .random(using: &random))
         default: .works
         }
@@ -196,7 +196,7 @@ import Testing
                 case "charge declines": run.services.decide(.declines, undoFailures: 1, saga: "saga-0", step: "charge")
                 case "charge never answers":
                     run.services.decide(
-                        .neverAnswers(afterEffect: true), undoFailures: 1, saga: "saga-0", step: "charge")
+                        .neverResponds(afterEffect: true), undoFailures: 1, saga: "saga-0", step: "charge")
                 case "confirm loses answers":
                     run.services.decide(
                         .fails(times: 2, afterEffect: true), undoFailures: 0, saga: "saga-0", step: "confirm")

@@ -194,7 +194,7 @@ import Testing
         #expect(machine.step(.claimLost, at: 0, using: &random).isEmpty)
     }
 
-    @Test func whatIsPutOffWaitsAtLeastAsLongAndCountsNoAttempt() {
+    @Test func aPostponedRetryWaitsAtLeastItsDelayAndCountsNoAttempt() {
         for seed in 0..<200 {
             var random = SeededRandom(seed: UInt64(seed))
             var step = SagaStepRecord(name: "a", hasCompensation: true)

@@ -10,7 +10,7 @@ final class SimulatedServices: Sendable {
         case fails(times: Int, afterEffect: Bool)
         case declines
         /// Fails every attempt, before or after applying the effect.
-        case neverAnswers(afterEffect: Bool)
+        case neverResponds(afterEffect: Bool)
     }
 
     struct Failure: Error {}
@@ -101,7 +101,7 @@ final class SimulatedServices: Sendable {
             switch service.fate {
             case .works: take()
             case .declines: return SagaAbort("declined")
-            case .neverAnswers(let afterEffect):
+            case .neverResponds(let afterEffect):
                 if afterEffect { take() }
                 return Failure()
             case .fails(let times, let afterEffect):

@@ -77,7 +77,7 @@ final class Bank: Sendable {
 }
 
 extension TwoPhaseTransaction {
-    func book(_ transfer: Int, account: Int = 0, on database: String) async throws {
+    func credit(_ transfer: Int, account: Int = 0, on database: String) async throws {
         try await prepare(on: database) { connection in
             try connection.execute("UPDATE accounts SET balance = balance + 1 WHERE id = \(account)")
             try connection.execute("INSERT INTO transfers VALUES (\(transfer))")
@@ -91,8 +91,8 @@ extension TwoPhaseCoordinator {
         _ id: Int, account: Int = 0, beforeDecision: @escaping @Sendable () async throws -> Void = {}
     ) async throws {
         try await transaction { transaction in
-            try await transaction.book(id, account: account, on: "east")
-            try await transaction.book(id, account: account, on: "west")
+            try await transaction.credit(id, account: account, on: "east")
+            try await transaction.credit(id, account: account, on: "west")
             try await beforeDecision()
         }
     }

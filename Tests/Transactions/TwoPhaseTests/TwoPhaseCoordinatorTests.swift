@@ -50,14 +50,14 @@ import Testing
         ] {
             let error = try await failure {
                 try await coordinator.transaction { transaction in
-                    try await transaction.book(2, on: "east")
+                    try await transaction.credit(2, on: "east")
                     _ = try? await transaction.prepare(on: database) { try $0.execute("DELETE FROM nothing") }
                 }
             }
             #expect(error?.code == code && error?.message.contains(text) == true, "\(error as Any)")
         }
         let escaped = try await coordinator.transaction { $0 }
-        #expect(try await failure { try await escaped.book(3, on: "east") }?.code == .misuse)
+        #expect(try await failure { try await escaped.credit(3, on: "east") }?.code == .misuse)
         #expect(try await bank.transfers() == [[], []])
         #expect(try await bank.prepared() == 0)
     }
@@ -112,10 +112,10 @@ import Testing
             for (id, order) in [["east", "west"], ["west", "east"]].enumerated() {
                 group.addTask {
                     try await coordinator.transaction { transaction in
-                        try await transaction.book(id, on: order[0])
+                        try await transaction.credit(id, on: order[0])
                         holders.withLock { $0 += 1 }
                         try await eventually { holders.withLock { $0 >= 2 } }
-                        try await transaction.book(id, on: order[1])
+                        try await transaction.credit(id, on: order[1])
                     }
                 }
             }
@@ -132,7 +132,7 @@ import Testing
             for id in 0..<2 {
                 group.addTask {
                     try await coordinator.transaction { transaction in
-                        try await transaction.book(id, account: id, on: "east")
+                        try await transaction.credit(id, account: id, on: "east")
                         try await transaction.prepare(on: "west") { connection in
                             try connection.execute("UPDATE accounts SET balance = 1 WHERE id = \(id)")
                             holders.withLock { $0 += 1 }

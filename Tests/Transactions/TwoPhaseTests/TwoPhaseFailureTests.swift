@@ -9,16 +9,16 @@ import Testing
 
 @Suite(.tags(.system, .heavy), .serialized) struct TwoPhaseFailureTests {
     /// The results that four clients of two coordinators received.
-    private struct Answers {
+    private struct Results {
         var last = 0
         var committed: Set<Int> = []
         var failed: Set<Int> = []
     }
 
     /// Runs transfers concurrently with `harm`, and checks that the databases agree.
-    private func transfers(in bank: Bank, harm: (_ answers: Locked<Answers>) async throws -> Void) async throws {
+    private func transfers(in bank: Bank, harm: (_ answers: Locked<Results>) async throws -> Void) async throws {
         let coordinators = try ["bank-1", "bank-2"].map { try bank.coordinator($0) { $0.takeOverAfter = .seconds(2) } }
-        let (answers, isOver) = (Locked(Answers()), Locked(false))
+        let (answers, isOver) = (Locked(Results()), Locked(false))
         try await withThrowingTaskGroup { services in
             for coordinator in coordinators { services.addTask { try await coordinator.run() } }
             defer { services.cancelAll() }
@@ -39,7 +39,7 @@ import Testing
         #expect(results.committed.isSubset(of: books[0]) && results.failed.isDisjoint(with: books[0]))
     }
 
-    private func transfer(by coordinator: TwoPhaseCoordinator, _ answers: Locked<Answers>) async throws {
+    private func transfer(by coordinator: TwoPhaseCoordinator, _ answers: Locked<Results>) async throws {
         let id = answers.withLock {
             $0.last += 1
             return $0.last
@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    private func progress(of answers: Locked<Answers>) async throws {
+    private func progress(of answers: Locked<Results>) async throws {
         let before = answers.withLock { $0.committed.count }
         try await eventually { answers.withLock { $0.committed.count } > before + 10 }
     }
@@ -166,7 +166,7 @@ import Testing
             let rejected = try await failure { try await coordinator.transfer(2) }
             #expect(rejected?.code == .unavailable && rejected?.message.hasPrefix("west: ") == true)
             try await coordinator.transaction { transaction in
-                for name in ["east", "north"] { try await transaction.book(3, on: name) }
+                for name in ["east", "north"] { try await transaction.credit(3, on: name) }
             }
             try await west.start()
             try await eventually { coordinator.status.allSatisfy { $0.failure == nil && $0.waiting.isEmpty } }

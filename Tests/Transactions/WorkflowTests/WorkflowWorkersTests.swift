@@ -14,9 +14,9 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct WorkflowWorkersTests {
     /// Runs a transaction, and fails its commit with the next of `rejections` if it has stored an event.
-    private struct RefusingDatabase: SQLDatabase {
+    private struct RejectingDatabase: SQLDatabase {
         let real: any SQLDatabase
-        let refusals = Locked<[SQLError.Code]>([.busy, .overloaded, .unavailable])
+        let rejections = Locked<[SQLError.Code]>([.busy, .overloaded, .unavailable])
 
         func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
             try await real.read(body)
@@ -26,7 +26,7 @@ import Testing
             try await real.transaction { connection in
                 let value = try body(connection)
                 let hasEvent = try !connection.query("SELECT run FROM apus_workflow_events").isEmpty
-                if hasEvent, let code = refusals.withLock({ $0.popLast() }) { throw SQLError(code, "not now") }
+                if hasEvent, let code = rejections.withLock({ $0.popLast() }) { throw SQLError(code, "not now") }
                 return value
             }
         }
@@ -282,12 +282,12 @@ import Testing
 
     @Test func `a rejected commit is retried, and its step is not`() async throws {
         let bench = try await WorkflowBench()
-        let (flow, database) = (gated(bench) { _ in true }, RefusingDatabase(real: bench.database))
+        let (flow, database) = (gated(bench) { _ in true }, RejectingDatabase(real: bench.database))
         try await bench.worker(on: database).with(flow).running { worker in
             try await worker.start(flow, id: "r", input: 0)
             try await worker.reach("r", .completed)
         }
-        #expect(bench.calls == ["first 1", "second 1"] && database.refusals.withLock { $0.isEmpty })
+        #expect(bench.calls == ["first 1", "second 1"] && database.rejections.withLock { $0.isEmpty })
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)

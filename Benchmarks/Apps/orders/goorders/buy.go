@@ -25,7 +25,7 @@ func buy() {
 	var ready, all sync.WaitGroup
 	var lock sync.Mutex
 	var took []float64
-	start, places, run := make(chan struct{}), make(chan struct{}, 8), strings.ToLower(ulid())
+	start, permits, run := make(chan struct{}), make(chan struct{}, 8), strings.ToLower(ulid())
 	for i := 0; i < *buyers; i++ {
 		ready.Add(1)
 		all.Add(1)
@@ -72,13 +72,13 @@ func buy() {
 				_, rest, _ := bytes.Cut(text, []byte(`"`+name+`":"`))
 				return string(rest[:bytes.IndexByte(rest, '"')])
 			}
-			places <- struct{}{}
+			permits <- struct{}{}
 			dial()
 			who := fmt.Sprintf(`"email":"b%d@%s.example","password":"%s aloft"}`, i, run, run)
 			send("POST /users HTTP/1.1\r\n", `{"name":"Buyer",`+who)
 			auth := " HTTP/1.1\r\nAuthorization: Bearer " + member(send("POST /auth/login HTTP/1.1\r\n", "{"+who), "access_token") + "\r\n"
 			c.Close()
-			<-places
+			<-permits
 			ready.Done()
 			<-start
 			time.Sleep(time.Duration(i) * time.Second / time.Duration(2**buyers))

@@ -20,7 +20,8 @@ type job struct {
 	done chan struct{}
 }
 
-// The only writer: takes the database with the longest queue, runs all that waits stage by stage, and commits once.
+// The only writer. It picks the database with the longest queue, runs all waiting work stage by stage, and commits
+// once.
 type owner struct {
 	sync.Mutex
 	wake    chan struct{}
@@ -138,7 +139,7 @@ func serve(dbs map[string]*db) {
 			text, _ := io.ReadAll(r.Body)
 			json.Unmarshal(text, &body)
 		}
-		answer := func(status int, v any) {
+		respond := func(status int, v any) {
 			text, _ := json.Marshal(v)
 			out.Header().Set("Content-Type", "application/json")
 			out.WriteHeader(status)
@@ -152,14 +153,14 @@ func serve(dbs map[string]*db) {
 		case path == "/cart":
 			o := &order{user: user.(string)}
 			through(cart, o)
-			answer(200, shown(o, ""))
+			respond(200, shown(o, ""))
 		case path == "/orders":
 			o := &order{user: user.(string), key: r.Header.Get("Idempotency-Key"), ended: make(chan struct{})}
 			through(place, o)
 			open.Store(o.id, o)
 			running.Add(1)
 			go func() { through(saga, o); close(o.ended); running.Done() }()
-			answer(201, shown(o, "pending"))
+			respond(201, shown(o, "pending"))
 		case strings.HasPrefix(path, "/orders/"):
 			found, _ := open.LoadAndDelete(path[8:])
 			o := found.(*order)
@@ -168,13 +169,13 @@ func serve(dbs map[string]*db) {
 			for _, name := range []string{"create", "reserve", "charge", "confirm"} {
 				v.Steps = append(v.Steps, step{name, "succeeded", 1, 0, stamp(o.at), stamp(now())})
 			}
-			answer(200, v)
+			respond(200, v)
 		case path == "/users":
-			answer(201, struct{}{})
+			respond(201, struct{}{})
 		case path == "/auth/login":
 			token := strings.Repeat(ulid(), 18)
 			tokens.Store("Bearer "+token, ulid())
-			answer(200, map[string]string{"access_token": token})
+			respond(200, map[string]string{"access_token": token})
 		}
 	}
 	go func() { log.Fatal(http.ListenAndServe(*listen, http.HandlerFunc(handler))) }()

@@ -30,7 +30,7 @@ CREATE INDEX apus_sagas_created ON apus_sagas (created_at_ms); CREATE INDEX apus
 CREATE TABLE apus_outbox (position INTEGER PRIMARY KEY, topic TEXT NOT NULL, messages BLOB NOT NULL);`,
 }
 
-// An insert for one row and for arrays, from one text.
+// Builds both forms of an INSERT: for one row and for arrays.
 func insert(types, target, values, tail string) *stmt {
 	return &stmt{types, "INSERT INTO " + target + " VALUES (" + values + ") " + tail, "INSERT INTO " + target + " SELECT " + strings.ReplaceAll(values, "$", "c") + " FROM R " + tail}
 }

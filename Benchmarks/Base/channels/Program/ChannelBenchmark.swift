@@ -1,8 +1,8 @@
 import Allocations
 import ApusChannels
 
-/// `channel-benchmark WORKLOAD IMPLEMENTATION OPERATIONS` measures one workload and prints a line: nanoseconds and allocations an
-/// operation. `Benchmarks/Base/channels/run.py` runs it, alternating with Go.
+/// `channel-benchmark WORKLOAD IMPLEMENTATION OPERATIONS` measures one workload, and prints the nanoseconds and
+/// allocations per operation. `Benchmarks/Base/channels/run.py` runs it, alternating with Go.
 @main
 struct ChannelBenchmark {
     static func main() async throws {
@@ -21,7 +21,7 @@ struct ChannelBenchmark {
             case "channel-executor-1": ChannelExecutor(threads: 1)
             default: nil
             }
-        // A warm-up of a tenth; what it allocates once does not count.
+        // Warms up with a tenth of the operations, so that one-time allocations are not counted.
         let figures = try await Task.detached(executorPreference: executor) {
             try await body(operations / 10)
             let allocations = allocations_so_far()
@@ -50,7 +50,7 @@ struct ChannelBenchmark {
     struct Missing: Error {}
 }
 
-/// What the Go program of `../gochan` measures too.
+/// The workloads, which the Go program in `../gochan` measures too.
 enum Workload: String, CaseIterable {
     case pingPong = "ping-pong"
     case oneToOne = "1-1"

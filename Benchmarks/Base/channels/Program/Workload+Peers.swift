@@ -1,7 +1,7 @@
 import AsyncAlgorithms
 
-/// The same with what a Swift program has without Apus. `AsyncStream` has no back-pressure: it keeps everything, so where a
-/// capacity is asked for it has an advantage. Neither has a buffer that makes a sender wait, nor a select.
+/// The same workloads with the primitives that Swift offers without Apus. `AsyncStream` has no back-pressure, which
+/// favours it in workloads with a capacity. Neither alternative has a bounded buffer that blocks senders, or a select.
 extension Workload {
     var withAsyncChannel: (@Sendable (Int) async throws -> Void)? {
         switch self {
@@ -29,10 +29,10 @@ extension Workload {
     async let echo: Void = {
         for await number in there { await back.send(number) }
     }()
-    var answers = back.makeAsyncIterator()
+    var replies = back.makeAsyncIterator()
     for number in 0..<rounds {
         await there.send(number)
-        _ = await answers.next()
+        _ = await replies.next()
     }
     there.finish()
     await echo
@@ -90,10 +90,10 @@ extension Workload {
     async let echo: Void = {
         for await number in there { sendBack.yield(number) }
     }()
-    var answers = back.makeAsyncIterator()
+    var replies = back.makeAsyncIterator()
     for number in 0..<rounds {
         sendThere.yield(number)
-        _ = await answers.next()
+        _ = await replies.next()
     }
     sendThere.finish()
     await echo

@@ -1,9 +1,9 @@
 import Allocations
 import ApusResilience
 
-/// `resilience-benchmark ROW OPERATIONS` measures a policy around a call that does nothing, and prints the allocations a call.
-/// Then it prints a line for each slice of the operations: nanoseconds a call, and those of a yardstick, a fixed piece of
-/// work, just before or after, whichever was longer. `Benchmarks/Base/resilience/run.py` runs it, alternating with Go.
+/// `resilience-benchmark ROW OPERATIONS` measures a policy around an empty call, and prints the allocations per call.
+/// For each slice of the operations, it then prints the nanoseconds per call and those of a fixed reference workload
+/// (the slower of its runs just before and after). `Benchmarks/Base/resilience/run.py` runs it, alternating with Go.
 @main
 struct ResilienceBenchmark {
     private static let slice = 2_500
@@ -16,8 +16,8 @@ struct ResilienceBenchmark {
             return
         }
         let policy = row.policy
-        // Off the main actor; a warm-up of a slice, and what it allocates once does not count. Time and allocations are
-        // measured one after the other.
+        // Runs off the main actor. One slice warms up, so that one-time allocations are not counted. Time and
+        // allocations are measured in separate runs.
         let figures = try await Task.detached {
             try await row.call(policy, slice)
             let before = allocations_so_far()
@@ -42,25 +42,25 @@ struct ResilienceBenchmark {
         }
     }
 
-    /// Work that keeps all of a core's units busy for some 50 µs, so that it takes longer when another thread of the core is at
-    /// work, as a neighbour's on the same host.
+    /// The reference workload, which keeps all execution units of a core busy for about 50 µs. It slows down when
+    /// another hardware thread uses the same core, such as a noisy neighbour on the host.
     @inline(never)
     private static func yardstick() -> Duration {
         let start = ContinuousClock.now
-        // Six chains, none of which waits for another's result.
+        // The six dependency chains are independent of each other.
         var (a, b, c, d, e, f) = (
             seed, seed ^ 0x9E37_79B9, seed ^ 0x85EB_CA6B, seed ^ 0xC2B2_AE35, ~seed, seed << 32 | 1
         )
-        for turn in 0..<UInt64(12_000) {
+        for iteration in 0..<UInt64(12_000) {
             a = (a ^ (a >> 29)) &+ (a << 7)
             b = (b ^ (b << 13)) &+ (b >> 7)
             c = (c &+ (c >> 3)) ^ (c << 17)
-            d = d &* 0x5851_F42D_4C95_7F2D &+ turn
+            d = d &* 0x5851_F42D_4C95_7F2D &+ iteration
             e = (e ^ (e >> 11)) &+ (e << 5)
             f = (f &+ (f << 2)) ^ (f >> 31)
         }
         let took = ContinuousClock.now - start
-        // So that the work is not optimised away, here or into a constant.
+        // Storing the result keeps the compiler from removing the work or folding it into a constant.
         seed = a ^ b ^ c ^ d ^ e ^ f
         return took
     }
@@ -68,27 +68,27 @@ struct ResilienceBenchmark {
     nonisolated(unsafe) private static var seed: UInt64 = 0x9E37_79B9_7F4A_7C15
 }
 
-/// Which parts are on.
+/// The combinations of policies that are measured.
 enum Row: String, CaseIterable {
     case off, deadline, bulkhead, retry, breaker, standard, everything
     case loadShedding = "load-shedding"
     case adaptiveBreaker = "adaptive-breaker"
     case rateLimit = "rate-limit"
     case attemptTimeout = "attempt-timeout"
-    /// The caller runs under a deadline of its own, as behind a server that sets one.
+    /// The caller has a deadline of its own, as it does behind a server that sets one.
     case nested
-    /// The call gives up its thread once, so that it does not end on the spot.
+    /// The call yields once, so that it does not complete synchronously.
     case waiting
-    /// Somebody listens to the events.
+    /// The policy has an observer for its events.
     case observed
-    /// No policy: an empty task that begins at once, and sets a value. A body that a deadline can cancel needs it.
+    /// No policy, only an immediate task that sets a value. A body that a deadline can cancel needs such a task.
     case task
 
     private typealias Parts = ResiliencePolicy.Configuration
 
     @TaskLocal private static var value = 0
 
-    /// More than anybody can call, so that nothing is refused.
+    /// A limit that no caller can reach, so that no call is rejected.
     private static let generous = RateLimiter.Configuration(permits: 1_000_000_000)
 
     var policy: ResiliencePolicy {
@@ -119,7 +119,7 @@ enum Row: String, CaseIterable {
         switch self {
         case .waiting: for _ in 0..<operations { try await policy.run { _ in await Task.yield() } }
         case .nested:
-            // Earlier than the policy's own, and never over.
+            // This deadline is earlier than the policy's own, and is never reached.
             for first in stride(from: 0, to: operations, by: 10_000) {
                 let deadline = Deadline(after: .seconds(5), from: TimeSource.continuous.now())
                 try await deadline.run {

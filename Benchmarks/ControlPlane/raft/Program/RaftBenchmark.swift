@@ -69,7 +69,7 @@ struct RaftBenchmark {
     }
 }
 
-/// What is replicated: a table of keys and values, as on the other side.
+/// The replicated state: a table of keys and values, as in the Go program.
 struct Table: StateMachine {
     struct Key: Hashable {
         let high: UInt64

@@ -13,21 +13,21 @@ import Synchronization
     import Darwin
 #endif
 
-/// `raftlog WHAT DEPTH SECONDS FOLDER` measures one thing and prints operations a second.
+/// `raftlog MODE DEPTH SECONDS DIRECTORY` measures one mode, and prints the operations per second.
 ///
-/// `raw`: write and fdatasync of one record in a file whose blocks were written before, by one thread. `chained`: appends to
-/// a `DiskLog`, one entry each, `DEPTH` under way, where the answer of one makes the next. `thread`: the same, made by
-/// another thread than the log's. `Benchmarks/ControlPlane/raftlog/run.py` runs them alternating.
+/// `raw`: one thread writes and fdatasyncs one record in a preallocated file. `chained`: `DEPTH` appends of one entry
+/// each are in flight on a `DiskLog`, and the completion of one starts the next. `thread`: the same, but the appends
+/// start on another thread than the log's. `Benchmarks/ControlPlane/raftlog/run.py` alternates the modes.
 @main
 struct LogBenchmark {
     static let entryBytes = 256
-    /// A record with one such entry, as the log writes it.
+    /// The size of a record with one entry, as the log writes it.
     static let recordBytes = 320
 
     static func main() async throws {
         let arguments = CommandLine.arguments
         guard arguments.count == 5, let depth = Int(arguments[2]), let seconds = Double(arguments[3]) else {
-            print("usage: raftlog raw|chained|thread DEPTH SECONDS FOLDER")
+            print("usage: raftlog raw|chained|thread DEPTH SECONDS DIRECTORY")
             return
         }
         let rate =
@@ -76,7 +76,7 @@ struct LogBenchmark {
     }
 }
 
-/// Keeps so many appends under way until a moment.
+/// Keeps a fixed number of appends in flight until a deadline.
 final class Appender: Sendable {
     private let log: DiskLog
     private let end: ContinuousClock.Instant
@@ -114,7 +114,7 @@ final class Appender: Sendable {
     }
 
     private func append(_ then: @escaping @Sendable () -> Void) {
-        // In the lock, so that the log gets them in order.
+        // Appends under the lock, so that the log gets the entries in order.
         made.withLock { made in
             made += 1
             let entry = Entry(term: Term(1), index: LogIndex(made), payload: .command(command))
@@ -126,7 +126,7 @@ final class Appender: Sendable {
                     then()
                 }
             } catch {
-                fatalError("the log refused: \(error)")  // Safe: a benchmark.
+                fatalError("the log rejected an entry: \(error)")  // Safe: a benchmark.
             }
         }
     }

@@ -90,7 +90,7 @@ struct CacheBenchmark {
         report(count, since: began)
     }
 
-    /// Prints the hits among a million. The file has records of 24 bytes, with the key in bytes 4 to 11.
+    /// Prints the hits per million accesses. The file has records of 24 bytes, with the key in bytes 4 to 11.
     static func trace(_ path: String, size: Int) throws {
         let cache = LocalCache<UInt64, Bool>(maxWeight: size)
         try Data(contentsOf: URL(filePath: path)).withUnsafeBytes { records in
@@ -113,7 +113,7 @@ struct CacheBenchmark {
     }
 }
 
-/// Runs tasks on an event loop, so that the client has one thread as its peer has.
+/// Runs tasks on an event loop, so that the client has one thread, like redis-benchmark.
 final class LoopExecutor: TaskExecutor {
     private let loop: any EventLoop
 

@@ -3,15 +3,15 @@ import ApusSQL
 import ApusSharding
 import Foundation
 
-/// usage: shard-benchmark SECONDS FOLDER URL URL URL URL; Benchmarks/Data/shards/run.py starts the four servers.
+/// usage: shard-benchmark SECONDS DIRECTORY URL URL URL URL; Benchmarks/Data/shards/run.py starts the four servers.
 ///
-/// Each figure is the median of its turns, and those of a table alternate.
+/// Each figure is the median of several rounds. The variants of a table are interleaved.
 @main
 struct ShardBenchmark {
     typealias Call = @Sendable (_ id: Int) async throws -> Void
 
     static let rows = 20_000
-    static let turns = 5
+    static let rounds = 5
     static let layout = ShardLayout(tables: [.init("items", key: "id")], keys: .integer)
 
     static func main() async throws {
@@ -19,19 +19,19 @@ struct ShardBenchmark {
         guard words.count == 7, let seconds = Double(words[1]) else {
             return print("see Benchmarks/Data/shards/run.py")
         }
-        let (turn, urls) = (Duration.seconds(seconds), Array(words.dropFirst(3)))
+        let (duration, urls) = (Duration.seconds(seconds), Array(words.dropFirst(3)))
         print("| read of one row | without the layer, µs | through it, µs | more, µs |\n| --- | --- | --- | --- |")
         for onCaller in [true, false] {
             var settings = SQLiteDatabase.Settings()
             settings.queriesOnCaller = onCaller
             let file = try SQLiteDatabase(path: "\(words[2])/\(onCaller).db", settings: settings)
-            try await reads(file, onCaller ? "SQLite with `queriesOnCaller`" : "SQLite", bodies: !onCaller, turn)
+            try await reads(file, onCaller ? "SQLite with `queriesOnCaller`" : "SQLite", bodies: !onCaller, duration)
         }
-        try await reads(server(urls[0], "reads"), "PostgreSQL", bodies: true, turn)
-        try await writes(urls, turn * 3)
+        try await reads(server(urls[0], "reads"), "PostgreSQL", bodies: true, duration)
+        try await writes(urls, duration * 3)
     }
 
-    private static func reads(_ database: any SQLDatabase, _ engine: String, bodies: Bool, _ turn: Duration)
+    private static func reads(_ database: any SQLDatabase, _ engine: String, bodies: Bool, _ duration: Duration)
         async throws
     {
         let shards = try await fill([database])
@@ -46,14 +46,14 @@ struct ShardBenchmark {
         let layered: Call = { id in _ = try await shards.read(for: id) { try $0.query(select(id)) } }
         if bodies { pairs.append(("read", [plain, layered])) }
         for (name, calls) in pairs {
-            let times = try await rates(of: calls, clients: 1, turn).map { 1e6 / $0 }
+            let times = try await rates(of: calls, clients: 1, duration).map { 1e6 / $0 }
             print(
                 "| \(engine), `\(name)` | "
                     + String(format: "%.1f | %.1f | %.1f |", times[0], times[1], times[1] - times[0]))
         }
     }
 
-    private static func writes(_ urls: [String], _ turn: Duration) async throws {
+    private static func writes(_ urls: [String], _ duration: Duration) async throws {
         @Sendable func update(_ id: Int) -> SQLQuery { "UPDATE items SET amount = amount + 1 WHERE id = \(id)" }
         let single = try await server(urls[0], "one")
         var servers: [any SQLDatabase] = []
@@ -64,7 +64,7 @@ struct ShardBenchmark {
             { id in _ = try await one.transaction(for: id) { connection, _ in try connection.execute(update(id)) } },
             { id in _ = try await four.transaction(for: id) { connection, _ in try connection.execute(update(id)) } },
         ]
-        let found = try await rates(of: calls, clients: 64, turn)
+        let found = try await rates(of: calls, clients: 64, duration)
         print("\n| 64 clients update a row, with fsync | transactions a second | ratio |\n| --- | --- | --- |")
         for (name, rate) in zip(["one server, without the layer", "one shard", "four shards"], found) {
             print("| \(name) | " + String(format: "%.0f | %.2f |", rate, rate / found[0]))
@@ -96,24 +96,24 @@ struct ShardBenchmark {
         return shards
     }
 
-    /// Calls a second.
-    private static func rates(of calls: [Call], clients: Int, _ turn: Duration) async throws -> [Double] {
+    /// Returns the median rate of each call, in calls per second.
+    private static func rates(of calls: [Call], clients: Int, _ duration: Duration) async throws -> [Double] {
         var rates = calls.map { _ in [Double]() }
-        for _ in 0..<turns {
+        for _ in 0..<rounds {
             for (index, call) in calls.enumerated() {
-                rates[index].append(try await rate(of: call, clients: clients, turn))
+                rates[index].append(try await rate(of: call, clients: clients, duration))
             }
         }
-        return rates.map { $0.sorted()[turns / 2] }
+        return rates.map { $0.sorted()[rounds / 2] }
     }
 
-    private static func rate(of call: @escaping Call, clients: Int, _ turn: Duration) async throws -> Double {
+    private static func rate(of call: @escaping Call, clients: Int, _ duration: Duration) async throws -> Double {
         let start = ContinuousClock.now
         let count = try await withThrowingTaskGroup(of: Int.self) { group in
             for client in 0..<clients {
                 group.addTask {
                     var count = 0
-                    while ContinuousClock.now < start + turn {
+                    while ContinuousClock.now < start + duration {
                         try await call((count * clients + client) * 7_919 % rows)
                         count += 1
                     }

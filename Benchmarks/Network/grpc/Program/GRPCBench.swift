@@ -31,7 +31,8 @@ struct GRPCBench {
         }
     }
 
-    /// Echo answers on the event loop, EchoAsync in a task, EchoOnLoopTask in a task on the loop; Stream echoes messages.
+    /// Echo responds on the event loop, EchoAsync in a task, EchoOnLoopTask in a task on the loop.
+    /// Stream echoes messages.
     static func serve(port: Int, threads: Int) async throws {
         var settings = GRPCServerSettings(port: port)
         settings.threads = threads

@@ -3,7 +3,7 @@ import ApusPrimitives
 import NIOCore
 import NIOPosix
 
-/// Callers that each make one call after the other, spread over connections.
+/// A closed-loop load of callers that are spread over several connections.
 struct Load {
     let port: Int
     let callers: Int
@@ -12,7 +12,7 @@ struct Load {
     let seconds: Int
     let runs: Int
     let path: String
-    /// Callers run on their client's loop.
+    /// Whether callers run on their client's event loop.
     let onLoop: Bool
 
     func run() async throws {
@@ -43,8 +43,8 @@ struct Load {
                     latencies.reserveCapacity(200_000)
                     var before = ContinuousClock.now
                     while before < end {
-                        let answer = try await client.unary(raw: path, payload)
-                        guard answer.readableBytes == bytes else { throw GRPCError(.dataLoss, "a wrong echo") }
+                        let response = try await client.unary(raw: path, payload)
+                        guard response.readableBytes == bytes else { throw GRPCError(.dataLoss, "a wrong echo") }
                         let after = ContinuousClock.now
                         latencies.append((after - before).nanoseconds)
                         before = after

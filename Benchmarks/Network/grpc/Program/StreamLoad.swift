@@ -3,7 +3,7 @@ import ApusPrimitives
 import NIOCore
 import NIOPosix
 
-/// Streams on one connection that send small messages as fast as they are taken, and count what comes back.
+/// Streams on one connection that send small messages as fast as flow control allows, and count the echoes.
 struct StreamLoad {
     let port: Int
     let streams: Int
@@ -50,7 +50,7 @@ struct StreamLoad {
     }
 }
 
-/// Connections and open streams that do nothing, to weigh them at the server.
+/// Idle connections and streams, for measuring their memory at the server.
 struct Idle {
     let port: Int
     let connections: Int
@@ -67,7 +67,7 @@ struct Idle {
                     try await client.stream(raw: "bench.Echo/Stream") { call in
                         try await call.requests.send(payload)
                         _ = try await call.replies.next()
-                        // Until it is cancelled.
+                        // Waits until the task is cancelled.
                         _ = try await call.replies.next()
                     }
                 }

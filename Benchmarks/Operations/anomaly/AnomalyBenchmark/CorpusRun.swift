@@ -6,7 +6,7 @@ import NAB
 /// The verdicts of a detector with the default settings on each series of a corpus.
 struct CorpusRun {
     let series: [LabelledSeries]
-    /// For each series and row.
+    /// The verdict for each series and row.
     let verdicts: [[AnomalyVerdict]]
 
     init(_ series: [LabelledSeries]) {

@@ -25,12 +25,12 @@ public struct NABScorer {
 
     private struct Row {
         let anomalyScore: Double
-        /// Before the costs: above 0 within a window, below 0 outside.
+        /// The score before the costs are applied: above 0 within a window, and below 0 outside.
         let worth: Double
         let window: Int?
     }
 
-    /// Those after the probation, the highest anomaly score first.
+    /// The rows after the probation, with the highest anomaly score first.
     private var rows: [Row] = []
     /// NAB's perfect score counts even windows within the probation, but those cannot be missed.
     private var windows = (all: 0, scored: 0)
@@ -53,7 +53,7 @@ public struct NABScorer {
         rows.sort { $0.anomalyScore > $1.anomalyScore }
     }
 
-    /// With the one threshold that is best for all series together.
+    /// Returns the outcome of the single threshold that is best for all series together.
     public func best(_ costs: Costs) -> Outcome {
         var best = Outcome()
         sweep(costs) { if $0.score > best.score { best = $0 } }

@@ -6,7 +6,7 @@ public enum WindowedGaussian {
     /// A full window moves on by this many rows at a time.
     private static let step = 100
 
-    /// For each value, the share of a normal distribution of the window before it that is less far out on its side.
+    /// Scores each value by its one-sided tail in a normal distribution that is fitted to the window before it.
     public static func scores(of values: [Double]) -> [Double] {
         var fit = (end: 0, mean: 0.0, deviation: 1.0)
         return values.indices.map { row in

@@ -4,10 +4,10 @@ import HealingModel
 @main
 struct QuietDay {
     static func main() {
-        print("| seed | incidents | with a cause, told to people | actions |\n| --- | --- | --- | --- |")
+        print("| seed | incidents | with a cause, notified | actions |\n| --- | --- | --- | --- |")
         for seed in CommandLine.arguments.dropFirst().compactMap({ UInt64($0) }) {
             let run = QuietRun(seconds: 86_400, seed: seed)
-            print("| \(seed) | \(run.incidents) | \(run.told) | \(run.actions) |")
+            print("| \(seed) | \(run.incidents) | \(run.notified) | \(run.actions) |")
         }
     }
 }

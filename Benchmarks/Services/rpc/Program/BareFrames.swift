@@ -1,7 +1,7 @@
 import NIOCore
 import NIOPosix
 
-/// The least that length-prefixed frames can cost on NIO: each is sent back from the event loop, with one flush for each read.
+/// The minimum cost of length-prefixed frames on NIO: each is echoed on the event loop, with one flush for each read.
 ///
 /// Both ends are this handler; the client begins with one frame for each caller.
 final class BareFrames: ChannelInboundHandler {
@@ -47,7 +47,7 @@ final class BareFrames: ChannelInboundHandler {
             .bind(host: "127.0.0.1", port: port).get().closeFuture.get()
     }
 
-    /// - Returns: how many answers came.
+    /// - Returns: the number of responses.
     static func call(port: Int, callers: Int, for length: Duration) async throws -> Int {
         let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .channelInitializer { add(to: $0, prefaceBytes: 0) }

@@ -75,7 +75,7 @@ struct RPCBenchmark {
             (host.port, host.callsOnEventLoop) = (port, onLoop)
             try await JSONRPCServer([service], settings: host).run()
         case "host":
-            // A fixed limit: the adaptive one would refuse some of 64 callers who never pause.
+            // The limit is fixed, because the adaptive one would reject some calls of 64 closed-loop callers.
             (host.rpcPort, host.callsOnEventLoop, host.minConcurrentRequests) = (port, onLoop, 256)
             try await ServiceHost("bench", settings: host, rpc: [service]).run()
         case "bare": try await BareFrames.serve(port: port)
@@ -89,7 +89,7 @@ struct RPCBenchmark {
         }
     }
 
-    /// With the default policies and metrics of both.
+    /// Returns a client of a host in this process. Both have their default policies and metrics.
     private static func clientBesideHost() async throws -> ServiceClient {
         let store = EmbeddedStore()
         let directory = ServiceDirectory(store: store, logger: Logger(label: "bench"))

@@ -1,5 +1,5 @@
-/// Sixteen fields, with the numbers and types that they have in `google.protobuf.FileOptions`: that is the generated message
-/// to compare with.
+/// A record of sixteen fields, with the numbers and types of google.protobuf.FileOptions, which is the generated
+/// message that it is compared with.
 struct Record: Codable {
     var a, b, c, d, e, f, g, h, i, j: String
     var k, l, m, n, o, p: Bool

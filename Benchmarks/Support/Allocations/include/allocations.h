@@ -3,10 +3,10 @@
 
 #include <stdbool.h>
 
-/// How many times the program has allocated memory, in all threads, since it started and while it counted.
+/// Returns the number of allocations in all threads since the program started, while counting was on.
 unsigned long allocations_so_far(void);
 
-/// Counting, as it does from the start, makes each allocation dearer.
+/// Turns counting on or off. It is on at the start, and makes each allocation slower.
 void count_allocations(bool on);
 
 #endif

@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusHosting
 import Hummingbird
 
-/// The `ServiceHost` of Benchmarks/Traffic/gateway/run.py. It says hello, and keeps its metrics.
+/// The `ServiceHost` of Benchmarks/Traffic/gateway/run.py. It responds with a greeting, and records its metrics.
 @main
 enum HelloBenchmark {
     static func main() async throws {

@@ -2,8 +2,8 @@ import ApusMessaging
 import ApusRabbitMQ
 import Foundation
 
-/// `publish PLACE PUBLISHERS SECONDS`, `fill FOLDER COUNT KEYS`, `drain FOLDER COUNT CREDIT`; a place is a folder, a port or an AMQP URL.
-/// `server PORT FOLDER` serves a log.
+/// `publish LOCATION PUBLISHERS SECONDS`, `fill DIRECTORY COUNT KEYS`, `drain DIRECTORY COUNT CREDIT`; a location is a
+/// directory, a port or an AMQP URL. `server PORT DIRECTORY` serves a log.
 @main
 struct MessageBenchmark {
     static let body = [UInt8](repeating: 120, count: 256)
@@ -11,17 +11,17 @@ struct MessageBenchmark {
 
     static func main() async throws {
         let (words, start) = (CommandLine.arguments, ContinuousClock.now)
-        let (place, numbers) = (words[2], words.dropFirst(3).compactMap { Int($0) })
-        if words[1] == "server", let port = Int(place) {
+        let (location, numbers) = (words[2], words.dropFirst(3).compactMap { Int($0) })
+        if words[1] == "server", let port = Int(location) {
             return try await BrokerServer(EmbeddedBroker(directory: words[3]), port: port).run()
         }
         let broker: any MessageBroker =
-            if let port = Int(place) {
+            if let port = Int(location) {
                 RemoteBroker(port: port)
             } else {
-                try place.hasPrefix("amqp") ? RabbitMQBroker(url: place) : EmbeddedBroker(directory: place)
+                try location.hasPrefix("amqp") ? RabbitMQBroker(url: location) : EmbeddedBroker(directory: location)
             }
-        try await broker.declare(Topic(group.topic, partitions: place.hasPrefix("amqp") ? 1 : 4))
+        try await broker.declare(Topic(group.topic, partitions: location.hasPrefix("amqp") ? 1 : 4))
         try await broker.declare(group)
         let ready = ContinuousClock.now
         let count =

@@ -33,9 +33,9 @@ struct TransactionBenchmark {
         }
         let kind = words[1]
         let bench = try await TransactionBenchmark(
-            clients: clients, seconds: seconds, log: open(words[4], takingTurns: true),
-            first: Bank(open(words[5], takingTurns: kind != "2pc")),
-            second: Bank(open(words[6], takingTurns: kind != "2pc")))
+            clients: clients, seconds: seconds, log: open(words[4], groupCommit: true),
+            first: Bank(open(words[5], groupCommit: kind != "2pc")),
+            second: Bank(open(words[6], groupCommit: kind != "2pc")))
         let start = ContinuousClock.now
         let count = try await kind == "2pc" ? bench.twoPhase() : bench.sagas(kind)
         let rate = Int(Double(count) / (start.duration(to: .now) / .seconds(1)))
@@ -46,13 +46,13 @@ struct TransactionBenchmark {
         print("rate=\(rate) count=\(count)")
     }
 
-    /// - Parameter takingTurns: shares commits, which prepared transactions cannot.
-    private static func open(_ place: String, takingTurns: Bool) async throws -> any SQLDatabase {
-        guard place.hasPrefix("postgres://") else { return try SQLiteDatabase(path: place) }
+    /// - Parameter groupCommit: whether writers share commits, which prepared transactions cannot do.
+    private static func open(_ location: String, groupCommit: Bool) async throws -> any SQLDatabase {
+        guard location.hasPrefix("postgres://") else { return try SQLiteDatabase(path: location) }
         var settings = PostgresDatabase.Settings()
-        settings.writesTakeTurns = takingTurns
-        settings.allWritersTakeTurns = takingTurns
-        return try await PostgresDatabase(PostgresAddress(place), settings: settings)
+        settings.writesTakeTurns = groupCommit
+        settings.allWritersTakeTurns = groupCommit
+        return try await PostgresDatabase(PostgresAddress(location), settings: settings)
     }
 
     private func definition(_ kind: String) -> Saga<Transfer> {
@@ -107,7 +107,7 @@ struct TransactionBenchmark {
             for _ in 0..<clients {
                 group.addTask {
                     while ContinuousClock.now < end {
-                        // They ascend, as ULIDs do.
+                        // The IDs ascend, as ULIDs do.
                         let number = next.withLock { exchange(&$0, with: $0 + 1) }
                         try await transfer(
                             "\(1_000_000_000 + number)", Transfer(account: .random(in: 0..<Bank.accounts)))

@@ -47,11 +47,11 @@ extension ComponentContext {
         partition?.state.withLock { $0.arrivalHooks.append(check) }
         let idle: Locked<Range<Int64>> = Locked(0..<0)
         // The wall clock is read again after this time, in case it has been set.
-        let maxPause: Duration = environment.workerSettings.pollInterval * 60
+        let maxInterval: Duration = environment.workerSettings.pollInterval * 60
         var work = PeriodicWork(
             name: subject,
             pause: { [clock] in
-                min(maxPause, .milliseconds(idle.withLock { max(0, $0.upperBound - clock.milliseconds) }))
+                min(maxInterval, .milliseconds(idle.withLock { max(0, $0.upperBound - clock.milliseconds) }))
             },
             time: time, logger: logger
         ) { [self] in

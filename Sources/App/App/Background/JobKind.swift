@@ -13,6 +13,8 @@ public struct JobKind<Payload: Codable & Sendable>: Sendable {
     let timeout: Duration
     let maxConcurrent: Int?
 
+    /// Creates a kind of job with its retries and limits.
+    ///
     /// - Parameters:
     ///   - name: 1 to 255 bytes without a slash.
     ///   - retry: after the last attempt, the job is parked until an operator retries or cancels it.

@@ -91,7 +91,7 @@ struct DatabaseMove {
         return rows
     }
 
-    /// One database has many addresses, and a copy of it has the same identity: only a write tells them apart.
+    /// Compares by a write, because one database can have several addresses, and a copy has the same identity.
     private static func isSame(_ one: StoredDatabase, _ other: StoredDatabase) async throws -> Bool {
         let mark = UUID().uuidString
         try await one.database.execute("UPDATE \(raw: one.residenceTable) SET move = \(mark) WHERE state = 'live'")

@@ -38,9 +38,9 @@ extension DatabaseSet {
             // The first lock keeps two backups from deadlocking over the others.
             locks = try await HeldTransaction.begin(atEach: Array(readers.prefix(1)), writes: true)
             locks += try await HeldTransaction.begin(atEach: Array(readers.dropFirst()), writes: true)
-            // One connection takes the turns of all schemas on its server, so that a budget of connections suffices.
+            // One connection takes the write locks of all schemas on its server, to stay within the connection budget.
             for (stored, index) in zip(all, indices) where stored.isOnServer {
-                _ = try await locks[index].query("SELECT 1 FROM pg_advisory_xact_lock(\(stored.turnKey))")
+                _ = try await locks[index].query("SELECT 1 FROM pg_advisory_xact_lock(\(stored.writeLockKey))")
             }
         }
         snapshots = try await HeldTransaction.begin(atEach: readers, writes: false)
@@ -81,7 +81,7 @@ struct SchemaSnapshot: SQLDatabase {
 }
 
 extension StoredDatabase {
-    /// The key of the advisory lock by which the writers of the schema take turns, in every release.
-    var turnKey: SQLQuery { "hashtextextended(\("apus " + namespace), 0)" }
+    /// The key of the advisory lock that serializes the writers of the schema. It is the same in every release.
+    var writeLockKey: SQLQuery { "hashtextextended(\("apus " + namespace), 0)" }
     fileprivate var schemaSelection: SQLQuery { "SET LOCAL search_path = \(raw: namespace)" }
 }

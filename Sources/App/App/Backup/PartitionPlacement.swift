@@ -8,6 +8,7 @@ public struct RestoreOptions: ParsableArguments {
             discussion: "Default: all partitions are restored beside the first.", valueName: "number=location"))
     var partition: [String] = []
 
+    /// Creates the options for the argument parser. Use them as an `@OptionGroup`.
     public init() {}
 
     /// Returns the locations by the number of the partition.

@@ -12,6 +12,7 @@ public struct IdempotencyKey: Hashable, Sendable, CustomStringConvertible {
     /// The key as the client sent it.
     public let text: String
 
+    /// The same as `text`.
     public var description: String { text }
 
     /// Returns nil unless `text` has 1 to 255 visible ASCII characters.

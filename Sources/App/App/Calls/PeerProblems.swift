@@ -2,17 +2,19 @@
 ///
 /// Paths below `/internal/` keep the detail.
 public struct PeerProblems: RouterMiddleware {
+    /// The request context of a `ServiceHost`.
     public typealias Context = ServiceContext
 
     private let detail: String
     private let logger: Logger
 
-    /// - Parameter detail: the text that clients get.
+    /// Creates the middleware. Clients get `detail` in place of the original text.
     public init(detail: String, logger: Logger) {
         self.detail = detail
         self.logger = logger
     }
 
+    /// Calls `next`, and rethrows the `Problem` of a failed peer call with its detail replaced.
     public func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response

@@ -12,8 +12,11 @@ package import ServiceLifecycle
 
 /// A command of an application that uses its components. List it in `App.commands`.
 public protocol AppCommand: AsyncParsableCommand, Sendable {
+    /// ArgumentParser's wrapper for a positional argument, so that a command needs no further import.
     typealias Argument = ArgumentParser.Argument
+    /// ArgumentParser's wrapper for an option with a value.
     typealias Option = ArgumentParser.Option
+    /// ArgumentParser's wrapper for a flag without a value.
     typealias Flag = ArgumentParser.Flag
 
     /// Runs beside the running application. If none runs, it locks and migrates the data, and its first call starts the components.
@@ -21,6 +24,7 @@ public protocol AppCommand: AsyncParsableCommand, Sendable {
 }
 
 extension AppCommand {
+    /// Opens the application and calls `run(_:)`. It throws `AppError` unless the command is in `App.commands`.
     public func run() async throws {
         guard let app = AppProcess.application else { throw AppError("list \(Self.self) in `App.commands`") }
         let environment: AppEnvironment = try await AppEnvironment(for: app).resolvingInternalHost()
@@ -30,7 +34,7 @@ extension AppCommand {
 
     func run(of app: any App.Type, in variables: AppEnvironment, logger: Logger) async throws {
         let names: [String] = app.components.map { $0.name }
-        // On PostgreSQL, this tells the instances of other commands, which may end at any time, from a running application.
+        // On PostgreSQL, this distinguishes other commands, which may end at any time, from a running application.
         let mark: String = "apus-command-"
         let settings: RuntimeSettings = try variables.runtime(for: names, idMark: mark)
         // A command that runs alone keeps this lock, because no other process can use the data directory then.

@@ -49,8 +49,8 @@ struct AppEnvironment: Sendable {
     var publicHost: HostSettings {
         get throws {
             var settings = HostSettings(environment: variables.values)
-            if let complaint = settings.complaints.first {
-                throw AppError.invalid(complaint.replacing(", using the default", with: ""))
+            if let warning = settings.complaints.first {
+                throw AppError.invalid(warning.replacing(", using the default", with: ""))
             }
             if variables["APUS_PORT"] == nil, variables["PORT"] == nil { settings.port = 8080 }
             if variables["APUS_MAX_WAITING_REQUESTS"] == nil { settings.maxWaitingRequests = 4_096 }

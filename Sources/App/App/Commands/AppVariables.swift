@@ -12,6 +12,7 @@ public struct AppVariables: Sendable {
     /// The exact values, by name.
     public var values: [String: String]
 
+    /// Creates the variables from an environment, and drops those that Kubernetes sets for its services.
     public init(_ values: [String: String] = [:]) { self.values = ServiceLinks.removed(from: values) }
 
     /// The value without surrounding white space, or nil if nothing is left.

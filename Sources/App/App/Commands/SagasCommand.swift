@@ -3,12 +3,14 @@ import Foundation
 
 /// The command `sagas`, which lists, retries and cancels sagas and workflows. Every `App` has it.
 public struct SagasCommand<Source: SagaDatabaseSource>: ParsableCommand {
+    /// The name, the help text and the subcommands, of which `list` is the default.
     public static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "sagas", abstract: "List, show, retry and cancel sagas, whether the application runs or not.",
             subcommands: [List.self, Show.self, Retry.self, Cancel.self], defaultSubcommand: List.self)
     }
 
+    /// Creates the command for the argument parser.
     public init() {}
 
     struct List: AsyncParsableCommand {

@@ -10,7 +10,7 @@ public struct ComponentInstance: Sendable, Hashable {
     /// The port for HTTP. RPC uses the next one, and an `EventLog` the third. With 0, all take any free port.
     public var port: Int = 0
 
-    /// - Parameter suffix: distinguishes the instances of the component; the ID is `component-suffix`.
+    /// Creates an instance with the ID `component-suffix`. Each instance of a component needs its own suffix.
     public init(_ component: String, suffix: String = "1") {
         self.component = component
         id = "\(component)-\(suffix)"

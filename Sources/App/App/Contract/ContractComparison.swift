@@ -12,7 +12,7 @@ extension AppContract {
     }
 }
 
-/// Judges the changes between two versions that run side by side, of which the newer may be rolled back.
+/// Classifies the changes between two versions that run side by side, of which the newer may be rolled back.
 struct ContractComparison {
     private typealias Entry = AppContract.ComponentEntry
 

@@ -1,6 +1,6 @@
 /// Names the types of a contract, and discovers how they are coded.
 ///
-/// `TypeSchema` describes a type wholly or not at all, because a wire needs all of it. A contract also needs enums with
+/// `TypeSchema` describes a type completely or not at all, as a protocol requires. A contract also needs enums with
 /// associated values, and whatever can be learned of a type that validates its input.
 final class TypeCatalog {
     /// Further types are listed as opaque. Only generic types that expand without end reach this number.

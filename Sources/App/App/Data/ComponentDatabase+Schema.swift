@@ -60,8 +60,8 @@ extension AppRuntime {
     var schemaWatchers: [any Service] {
         guard Simulation.world == nil else { return [] }
         let published: Locked<[String: [String]]> = Locked([:])
-        let pause: Duration = Self.schemaInterval - (layout.poll == nil ? .zero : SharedPoll.interval)
-        let watcher = PeriodicWork(name: "publishing the migrations", pause: { pause }, logger: logger) {
+        let interval: Duration = Self.schemaInterval - (layout.poll == nil ? .zero : SharedPoll.interval)
+        let watcher = PeriodicWork(name: "publishing the migrations", pause: { interval }, logger: logger) {
             [all = mainDatabases, application = layout.application, store] in
             try await all.map(\.database).mapConcurrently { database in
                 guard await database.mayHaveMigrated() else { return }

@@ -49,10 +49,12 @@ public final class ComponentDatabase: SQLDatabase {
     /// The reason why recent calls have failed, if it lies with the database.
     var problem: String? { health.problem.map { "\($0) (\(name.dropLast(".db".count)))" } }
 
+    /// Runs `body` in a read transaction. It throws `SQLError`, or the error of `body`.
     public func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
         try await following { try await $0.read(Self.bindingCaller(body)) }
     }
 
+    /// Runs `body` in a write transaction, which an error rolls back. It throws `SQLError`, or the error of `body`.
     public func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
     {
         let body = Self.bindingCaller(body)
@@ -72,8 +74,10 @@ public final class ComponentDatabase: SQLDatabase {
         }
     }
 
+    /// Runs one statement and returns its rows, or throws `SQLError`.
     public func query(_ query: SQLQuery) async throws -> [SQLRow] { try await following { try await $0.query(query) } }
 
+    /// Runs one statement and returns the number of rows that it has changed, or throws `SQLError`.
     @discardableResult
     public func execute(_ query: SQLQuery) async throws -> Int {
         guard fence == nil else { return try await transaction { try $0.execute(query) } }

@@ -33,7 +33,7 @@ struct Marker: Sendable {
 /// Work that is due unless one of its markers exists.
 struct MarkedWork<Value: Sendable>: Sendable {
     let id: String
-    /// Those before the first one that exists are written.
+    /// The markers to check in order. Those before the first existing marker are written.
     let markers: [Marker]
     /// The input of an array body.
     let value: Value

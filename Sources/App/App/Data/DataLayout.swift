@@ -26,6 +26,7 @@ public struct DataLayout: Sendable {
     public let application: String
     /// The databases, in the order in which they are opened and copied.
     public var schemas: [DatabaseSchema]
+    /// The names of settings and the nouns that messages for the operator use.
     public var terms: Terms = Terms()
     /// Whether backups include the embedded message logs, which are in `messages/` in the data directory.
     public var backsUpMessages: Bool = true
@@ -37,12 +38,13 @@ public struct DataLayout: Sendable {
     public var sqlite: SQLiteDatabase.Settings = SQLiteDatabase.Settings()
     /// The settings of a running component's PostgreSQL database, with 4 connections by default.
     ///
-    /// The schema and the replicas are filled in. Writes always take turns, because moves and backups rely on that.
+    /// The schema and the replicas are filled in. Writes are always serialized, because moves and backups rely on that.
     public var postgres: PostgresDatabase.Settings = PostgresDatabase.Settings()
 
     /// The poll that the databases of a running process share; nil if each part polls by itself.
     var poll: SharedPoll?
 
+    /// Creates a layout with the default settings for both database engines.
     public init(application: String, schemas: [DatabaseSchema]) {
         self.application = application
         self.schemas = schemas

@@ -3,7 +3,9 @@ public import Foundation
 
 /// The location of an application's databases: a SQLite file each, or a schema each on PostgreSQL.
 public enum DataLocation: Sendable, Equatable, CustomStringConvertible {
+    /// A directory with one SQLite file for each database.
     case directory(URL)
+    /// A PostgreSQL database with one schema for each component, and the streaming replicas that serve reads.
     case server(PostgresAddress, replicas: [PostgresAddress] = [])
 
     /// Parses a path or a PostgreSQL URL.
@@ -53,6 +55,7 @@ public enum DataLocation: Sendable, Equatable, CustomStringConvertible {
         if case .server(let address, _) = self { address.secretURL } else { description }
     }
 
+    /// The absolute path of the directory, or the address of the server without its password.
     public var description: String {
         switch self {
         case .directory(let directory): directory.absoluteURL.standardized.path(percentEncoded: false)

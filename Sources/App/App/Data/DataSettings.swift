@@ -33,6 +33,7 @@ public struct DataSettings: Sendable, Equatable {
 
     var usesPostgresEngines: Bool { prefersPostgresEngines && database != nil }
 
+    /// Creates settings that keep SQLite files and keys in `directory`.
     public init(directory: URL) {
         self.directory = directory
     }

@@ -5,14 +5,17 @@ public import Logging
 
 /// Maps database failures to responses: 503 if nothing was done, and 502 if the outcome is unknown.
 public struct DatabaseProblems: RouterMiddleware {
+    /// The request context of a `ServiceHost`.
     public typealias Context = ServiceContext
 
     private let logger: Logger
 
+    /// Creates the middleware. `logger` is for RPC calls; a request uses the logger of its context.
     public init(logger: Logger) {
         self.logger = logger
     }
 
+    /// Calls `next`, and rethrows a database failure as a `Problem`.
     public func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response

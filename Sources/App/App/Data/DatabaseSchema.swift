@@ -10,6 +10,8 @@ public struct DatabaseSchema: Sendable {
         let migrations: [SQLMigration]
         let state: @Sendable (any SQLConnection) throws -> State?
 
+        /// Creates the description of a component's shards.
+        ///
         /// - Parameters:
         ///   - migrations: the additional migrations of every shard. Apply them to the first database in `afterMigration`.
         ///   - state: reads the state from the first database, once that has the migrations. Nil means one shard.
@@ -57,6 +59,7 @@ public struct DatabaseSchema: Sendable {
     /// The names of the other schemas whose loss also runs `afterDataLoss`.
     public var dependencies: [String] = []
 
+    /// Creates the schema of one database without shards, partitions or a key.
     public init(_ name: String, migrations: [SQLMigration]) {
         self.name = name
         self.migrations = migrations

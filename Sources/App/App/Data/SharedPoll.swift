@@ -20,7 +20,7 @@ final class SharedPoll: Sendable {
     func service(logger: Logger) -> any Service {
         PeriodicWork(name: "polling the databases", pause: { Self.interval }, logger: logger) { [self] in
             let servers = Dictionary(grouping: questions.withLock { $0 }, by: \.stored.location.description)
-            try await Array(servers.values).mapConcurrently { await self.answer($0) }
+            try await Array(servers.values).mapConcurrently { await self.evaluate($0) }
         }
     }
 
@@ -42,7 +42,7 @@ final class SharedPoll: Sendable {
         }
     }
 
-    private func answer(_ questions: [Question]) async {
+    private func evaluate(_ questions: [Question]) async {
         let first: StoredDatabase = questions[0].stored
         // In a constant order, the text repeats, and its prepared statement is used again.
         let rows: [(condition: SQLQuery, answer: Signal<Bool>)] =

@@ -11,7 +11,9 @@ public final class StoredDatabase: Sendable, CustomStringConvertible {
         case maintenance
     }
 
+    /// The declaration from which the database was opened.
     public let schema: DatabaseSchema
+    /// The open database. It stays at this location even if a move takes the data elsewhere.
     public let database: any SQLDatabase
     /// The path of the file, or the address (without the password) and the schema.
     public let description: String
@@ -112,6 +114,7 @@ public final class StoredDatabase: Sendable, CustomStringConvertible {
     /// Whether the database is on PostgreSQL.
     public var isOnServer: Bool { if case .server = location { true } else { false } }
 
+    /// Closes the connections. The database must not be used afterwards.
     public func close() { closeDatabase() }
 
     /// Returns the names of all tables, as a connection to this database sees them.

@@ -37,14 +37,23 @@ public protocol App: SendableMetatype {
 }
 
 extension App {
+    /// No providers, so only `APUS_JWT_ISSUER` or development tokens identify callers.
     public static var login: [LoginProvider] { [] }
+    /// No origins besides those of `APUS_CORS_ORIGINS`.
     public static var cors: CORSSettings { CORSSettings(origins: []) }
+    /// A name that is derived from the name of the type, such as `tickets` for `Tickets`.
     public static var name: String { DeclaredName.standard(for: Self.self) }
+    /// The version "1.0.0".
     public static var apiVersion: String { "1.0.0" }
+    /// No commands besides the standard ones.
     public static var commands: [any ParsableCommand.Type] { [] }
+    /// Returns no services.
     public static func services(_ app: AppContext) throws -> [any Service] { [] }
+    /// No middleware.
     public static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { [] }
+    /// False, so dates in responses have whole seconds.
     public static var hasMillisecondDates: Bool { false }
+    /// No extensions.
     public static var extensions: [any AppExtension] { [] }
 
     /// The databases of the components, for a command that opens them by itself.

@@ -24,11 +24,17 @@ public protocol AppExtension: Sendable {
 }
 
 extension AppExtension {
+    /// Leaves the command line unchanged.
     public func configure(_ program: inout CommandConfiguration) {}
+    /// Leaves the variables unchanged.
     public func configure(_ variables: inout AppVariables) throws {}
+    /// Leaves the settings of the databases unchanged.
     public func configure(_ layout: inout DataLayout) {}
+    /// Leaves the location of the data unchanged.
     public func configure(_ data: inout DataSettings, from variables: AppVariables) throws {}
+    /// Leaves the plan unchanged.
     public func configure(_ plan: inout RunPlan) throws {}
+    /// Adds nothing to the process.
     public func attach(to process: inout ProcessContext) async throws {}
 }
 

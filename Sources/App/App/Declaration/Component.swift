@@ -41,15 +41,25 @@ public protocol Component: SendableMetatype {
 }
 
 extension Component {
+    /// A name that is derived from the name of the type, such as `seats` for `Seats`.
     public static var name: String { DeclaredName.standard(for: Self.self) }
+    /// No migrations, so the component has no tables of its own.
     public static var migrations: [SQLMigration] { [] }
+    /// No subscriptions, so the component handles no events.
     public static var subscriptions: [any AnyEvent] { [] }
+    /// Nil, so the data is not partitioned.
     public static var partitionKey: PartitionKey? { nil }
+    /// No secrets.
     public static var secrets: [Secret] { [] }
+    /// A database with the tables of Apus for sagas, events and jobs.
     public static var storage: ComponentStorage { .standard }
+    /// No sagas from before the component existed.
     public static var adoptedSagas: [String] { [] }
+    /// The standard policy, with a deadline of 10 s and retries.
     public static var callPolicy: ResiliencePolicy.Configuration { .peerCalls }
+    /// No policies of the component's own.
     public static var policyNames: [String] { [] }
+    /// Does nothing.
     public static func resetStaticState() async {}
 
     /// The migrations of a test's database, which always has the tables of Apus.

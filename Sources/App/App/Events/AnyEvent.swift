@@ -4,12 +4,14 @@ public import ApusMessaging
 ///
 /// The payload is stored as JSON, with dates in whole seconds. A later version must still decode the events that wait.
 public struct Event<Payload: Codable & Sendable>: AnyEvent {
+    /// The name of the event, which is also that of its topic unless it has `formerNames`.
     public let name: String
+    /// The earlier names of the event, oldest first.
     public let formerNames: [String]
     /// How long an event that a subscriber cannot decode waits for a version that can, before it becomes a dead letter.
     public let maxWait: Duration
 
-    /// - Parameter name: at most 64 bytes of letters, digits and `._-/`.
+    /// Creates an event whose `name` has at most 64 bytes of letters, digits and `._-/`.
     public init(_ name: String) {
         self.init(name, formerNames: [])
     }
@@ -57,6 +59,7 @@ public protocol AnyEvent: Sendable {
 }
 
 extension AnyEvent {
+    /// No earlier names.
     public var formerNames: [String] { [] }
 
     package var topic: String { formerNames.first ?? name }

@@ -70,7 +70,7 @@ public struct EventLog: Service {
         }
     }
 
-    /// Tells the other instances whether this one has events of a topic that it cannot decode.
+    /// Announces to the other instances whether this one has events of a topic that it cannot decode.
     func announce(_ topic: String, isUnreadable: Bool) async throws {
         let hasChanged: Bool = announcement.withLock {
             isUnreadable ? $0.unreadable.insert(topic).inserted : $0.unreadable.remove(topic) != nil
@@ -78,6 +78,7 @@ public struct EventLog: Service {
         if hasChanged { try await registry.register(registration) }
     }
 
+    /// Serves and registers the log until graceful shutdown. It throws if the log or its port fails.
     public func run() async throws {
         try await withThrowingDiscardingTaskGroup { tasks in
             // The group below reports a port in use, and the registry retries by itself.

@@ -17,7 +17,7 @@ struct RegisteredLogs: EventBrokers {
     let local: [EventLog]
     var prefersLocal: Bool = false
     var application: String = ""
-    /// By `name(of:)`, so that a change of a log's announcement keeps its connection.
+    /// The clients, keyed by `name(of:)` so that a log keeps its connection when its announcement changes.
     let clients: Locked<[String: RemoteBroker]> = Locked([:])
     /// The messages that a subscriber has while another lacks them, so that it does not get them again with each retry.
     let accepted: Locked<[EventSubscription: Set<String>]> = Locked([:])

@@ -5,6 +5,8 @@ public struct Dependency<Value: Sendable>: Sendable {
     package let key: String
     fileprivate let make: @Sendable (AppContext) throws -> Value
 
+    /// Declares a dependency.
+    ///
     /// - Parameters:
     ///   - name: distinguishes it from other dependencies of the same type.
     ///   - make: is called at the first use. It must not connect, since `describe` and `contract` build the components too.

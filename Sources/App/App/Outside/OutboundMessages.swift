@@ -2,20 +2,25 @@
 public struct OutboundRequest: Sendable {
     /// The HTTP method, in capitals.
     public let method: String
+    /// The absolute URL, including the query.
     public let url: String
     /// The names are in lowercase.
     public internal(set) var headers: [String: String]
+    /// The bytes of the body; empty if there is none.
     public let body: [UInt8]
     let maxResponseBytes: Int
 }
 
 /// The response of a server outside the application.
 public struct OutboundResponse: Sendable {
+    /// The HTTP status code.
     public let status: Int
     /// The names are in lowercase, and the values of a repeated header are joined with commas.
     public let headers: [String: String]
+    /// The bytes of the whole body.
     public let body: [UInt8]
 
+    /// Creates a response, for example in a fake. The names of the headers are converted to lowercase.
     public init(status: Int = 200, headers: [String: String] = [:], body: [UInt8] = []) {
         (self.status, self.headers, self.body) = (status, Dictionary(headers: headers.map { ($0, $1) }), body)
     }

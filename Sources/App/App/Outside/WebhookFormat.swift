@@ -16,7 +16,9 @@ public enum WebhookFormat: Sendable, Equatable {
     /// A header with the code of the body in Base64.
     case base64(header: String)
 
+    /// GitHub's format: `X-Hub-Signature-256: sha256=…`. It has no timestamp, so it does not prevent replays.
     public static let gitHub: WebhookFormat = .hex(header: "X-Hub-Signature-256", prefix: "sha256=")
+    /// Shopify's format: `X-Shopify-Hmac-Sha256`. It has no timestamp, so it does not prevent replays.
     public static let shopify: WebhookFormat = .base64(header: "X-Shopify-Hmac-Sha256")
 
     /// Returns a signature as the header lists it, such as `v1=…`, for a test or for sending a webhook.

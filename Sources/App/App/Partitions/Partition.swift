@@ -18,16 +18,16 @@ public final class Partition: Sendable {
         var arrivalHooks: [@Sendable ([StoredDatabase]) async throws -> Void] = []
     }
 
-    /// From 1. The first partition is never removed.
+    /// The number of the partition, from 1. The first partition is never removed.
     public let number: Int
     let set: PartitionSet
     let fence: PartitionFence
-    /// By the name of the component, and `DataLayout.controlName`.
+    /// The databases by the name of their component. The control database is under `DataLayout.controlName`.
     let databases: [String: ComponentDatabase]
     let control: ComponentDatabase
     /// The databases as they were opened, beginning with the control database. They have no fence, so nothing may write to them.
     let stored: [StoredDatabase]
-    /// What its hosts put into the registry. As `ServiceClientSettings.partition`, it keeps calls within the partition.
+    /// The data that its hosts register. As `ServiceClientSettings.partition`, it keeps calls within the partition.
     public let announcement: PartitionAnnouncement
     let state: Locked<State>
     let logger: Logger

@@ -11,7 +11,7 @@ struct PartitionCatalog: Codable, Sendable, Equatable {
     var components: [String]
     /// Increases with every change.
     var version: Int = 1
-    /// In ascending order. One that has no slot in `goal` is being removed.
+    /// The partitions in ascending order. A partition that has no slot in `goal` is being removed.
     var members: [Member] = [Member(number: 1)]
     /// Numbers are never used again.
     var nextNumber: Int = 2

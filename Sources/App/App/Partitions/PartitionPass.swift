@@ -19,6 +19,6 @@ public final class PartitionPass: Sendable {
 
 /// The error for work on a key that another partition has. Nothing was done.
 public struct WrongPartition: Error, Equatable {
-    /// Where to forward the work.
+    /// The route on which to forward the work.
     public let route: PartitionRoute
 }

@@ -28,6 +28,8 @@ public struct PartitionedTables: Sendable {
     /// Ends the `INSERT` of a row that belongs to no key, for the case that the target has another version of it.
     var conflictClause: SQLQuery = "ON CONFLICT DO NOTHING"
 
+    /// Creates a group of `table` and its children.
+    ///
     /// - Parameters:
     ///   - id: an indexed column of text or integers. No two keys may have rows with the same ID.
     ///   - children: further tables with their ID columns, each after those that it refers to. No table outside the group
@@ -59,6 +61,7 @@ extension DatabaseSchema {
         /// The reason why a table keeps slots from moving, by the table's name.
         var immovableTables: [String: String] = [:]
 
+        /// Creates a partitioning in which the rows of `tables` follow their keys.
         public init(tables: [PartitionedTables]) {
             self.tables = tables
         }

@@ -1,4 +1,4 @@
-/// What one partition has stored about one slot. It has no rows of a slot without a state.
+/// The state that one partition has stored for one slot. A partition has no rows of a slot without a state.
 ///
 /// In a move, the source goes through `leaving`, `left` and `gone`, and the target through `arriving` and `arrived`.
 struct SlotState: Sendable, Hashable {

@@ -5,7 +5,7 @@ public actor FreshValue<Value: Sendable> {
     private var last: (value: Value, loaded: ContinuousClock.Instant)?
     private var underway: Task<Value, Never>?
 
-    /// - Parameter maxAge: how long a value is reused, counted from the end of its load.
+    /// Creates a cache that reuses a value for `maxAge`, counted from the end of its load.
     public init(maxAge: Duration, _ load: @escaping @Sendable () async -> Value) {
         self.maxAge = maxAge
         self.load = load

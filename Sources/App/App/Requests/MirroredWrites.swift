@@ -2,6 +2,7 @@ import HTTPTypes
 
 /// Rejects a gateway's mirrored copy of a write with 403, because the original has already taken effect.
 public struct MirroredWrites: RouterMiddleware {
+    /// The request context of a `ServiceHost`.
     public typealias Context = ServiceContext
 
     private static let mark: HTTPField.Name = HTTPField.Name("apus-mirror")!
@@ -12,6 +13,7 @@ public struct MirroredWrites: RouterMiddleware {
     /// Creates the middleware.
     public init() {}
 
+    /// Throws `Problem` 403 for a mirrored request other than GET, HEAD or OPTIONS, and otherwise calls `next`.
     public func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response

@@ -15,6 +15,8 @@ public struct AfterPeers: Service {
     let work: any Service
     private let time: TimeSource
 
+    /// Wraps a service so that it starts after its peers.
+    ///
     /// - Parameters:
     ///   - peers: the names of the components.
     ///   - partition: a partitioned peer counts only if it runs in this partition, under the same owner.
@@ -29,6 +31,7 @@ public struct AfterPeers: Service {
         self.time = time
     }
 
+    /// Waits for the peers, the timeout or graceful shutdown, then runs the service and rethrows its error.
     public func run() async throws {
         try? await cancelWhenGracefulShutdown {
             try await Deadline.within(Self.timeout, on: time) {

@@ -18,6 +18,7 @@ public struct AppContext: Sendable {
         self.databases = databases
     }
 
+    /// The logger for code outside the components.
     public var logger: Logger { environment.logger }
     /// The monotonic clock, which a test controls.
     public var time: TimeSource { environment.time }

@@ -6,7 +6,7 @@ extension AppRuntime {
     struct Clients: Sendable {
         /// Applies the policy of each peer.
         let calls: ServiceClient
-        /// For calls that choose their partition. It has no breaker for a whole peer, which one partition could open.
+        /// The client for calls to a chosen partition. It has no per-peer breaker for one partition to trip.
         let routing: ServiceClient
 
         init(

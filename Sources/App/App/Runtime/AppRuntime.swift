@@ -46,7 +46,7 @@ public struct AppRuntime: Sendable {
     private(set) var dependencies: DependencyValues = DependencyValues()
     private let resources: Resources
     private(set) var clients: Clients
-    /// Those of the process, or those of the partition, so that they end with it.
+    /// The policies of the process. A partition has its own, so that they are released with it.
     private(set) var policies: LivePolicies?
     let faults: FaultInjector?
     /// Nil without `APUS_MESH`.

@@ -6,6 +6,8 @@ public struct CORSSettings: Sendable {
     let exposedHeaders: [String]
     let allowsCredentials: Bool
 
+    /// Creates settings that allow some origins.
+    ///
     /// - Parameters:
     ///   - origins: such as `https://app.example`, where one `*` stands for any text. `APUS_CORS_ORIGINS` adds more.
     ///   - exposedHeaders: the response headers that pages may read, besides `Location`, `Retry-After` and `WWW-Authenticate`.

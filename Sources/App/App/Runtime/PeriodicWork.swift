@@ -13,6 +13,8 @@ public struct PeriodicWork: Service {
     private let task: PeriodicTask
     private let work: @Sendable () async throws -> Void
 
+    /// Creates the service, which does nothing until it runs.
+    ///
     /// - Parameters:
     ///   - name: the subject of log lines, such as "rotating signing keys".
     ///   - pause: returns the interval after each iteration, so that a setting can change it.
@@ -26,6 +28,7 @@ public struct PeriodicWork: Service {
         self.work = work
     }
 
+    /// Repeats the work until graceful shutdown or cancellation. Errors of the work are logged, and not thrown.
     public func run() async throws {
         await cancelWhenGracefulShutdown {
             await task.run {

@@ -17,8 +17,8 @@ public struct ClaimToken: Hashable, Sendable {
         self.value = value
     }
 
-    /// - Parameter headers: the values of the header in a request.
-    /// - Throws: `Problem` 400 unless there is exactly one, and it is a decimal number without a sign.
+    /// Parses the values of the header in a request.
+    /// It throws `Problem` 400 unless there is exactly one, and it is a decimal number without a sign.
     public init(headers: [String]) throws {
         guard headers.count == 1, let text = headers.first, (1...19).contains(text.utf8.count),
             text.utf8.allSatisfy({ (48...57).contains($0) }), let value = Int64(text)

@@ -12,6 +12,7 @@ public struct QueueEstimate: Sendable {
         /// The estimated time until the item has ended.
         public let waitMilliseconds: Int
 
+        /// Creates a place from a position, which counts from 1, and a wait in milliseconds.
         public init(position: Int, waitMilliseconds: Int) {
             self.position = position
             self.waitMilliseconds = waitMilliseconds
@@ -25,7 +26,9 @@ public struct QueueEstimate: Sendable {
 
     /// The numbers of items that this instance has accepted and ended.
     public struct Counts: Sendable {
+        /// The number of items that this instance has added to the queue.
         public var accepted: Int = 0
+        /// The number of items that this instance has finished.
         public var ended: Int = 0
     }
 
@@ -45,6 +48,7 @@ public struct QueueEstimate: Sendable {
     /// The items that ended while others waited, and the time that this took.
     private var measured: (items: Double, time: Double) = (0, 0)
 
+    /// Creates the estimate of an empty queue, of which `concurrency` items run at a time; at least 1.
     public init(concurrency: Int) {
         self.concurrency = concurrency
     }

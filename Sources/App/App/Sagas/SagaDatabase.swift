@@ -15,7 +15,7 @@ public struct SagaDatabase: Sendable {
     private let map: PartitionMap
     private let key: @Sendable (String, [UInt8]) -> String?
 
-    /// - Parameter key: returns the partition key of a saga, as for `Partition.admit(sagasOf:key:)`.
+    /// Wraps a database. `key` returns the partition key of a saga, as for `Partition.admit(sagasOf:key:)`.
     public init(
         _ stored: StoredDatabase, map: PartitionMap,
         key: @escaping @Sendable (_ id: String, _ state: [UInt8]) -> String?

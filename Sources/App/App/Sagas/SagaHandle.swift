@@ -93,8 +93,8 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         if app.partitionKey != nil { PartitionPass.current?.end() }
         let end = app.time.now() + maxWait
         while true {
-            let pause = min(Self.pollInterval, end - app.time.now())
-            if isRunning, let status = try? await Deadline.within(pause, on: app.time, { try await ended.value }) {
+            let timeout = min(Self.pollInterval, end - app.time.now())
+            if isRunning, let status = try? await Deadline.within(timeout, on: app.time, { try await ended.value }) {
                 return SagaOutcome(id: id, status)
             }
             try Task.checkCancellation()

@@ -4,6 +4,7 @@ public struct SagaOutcome: Codable, Hashable, Sendable {
     public enum Phase: String, Codable, Hashable, Sendable, CaseIterable {
         /// It has not ended yet, and continues after any restart.
         case running
+        /// All steps have succeeded.
         case succeeded
         /// A step failed, and all that took effect are undone.
         case compensated
@@ -11,6 +12,7 @@ public struct SagaOutcome: Codable, Hashable, Sendable {
 
     /// The ID under which it was started.
     public let id: String
+    /// Whether the saga is running, has succeeded, or was compensated.
     public let phase: Phase
     /// Why it was compensated: the detail of a step's 4xx `Problem`, or else only the name of the step, since other errors
     /// can reveal statements and addresses.

@@ -7,7 +7,7 @@ public struct StepMethod<Input: Codable & Sendable>: Sendable {
 
     package let method: RPCMethod<Call, NoContent>
 
-    /// - Parameter name: service and method, such as "Seats.Hold". Unfinished sagas have stored it.
+    /// Declares a step by service and method, such as "Seats.Hold". Unfinished sagas have stored this name.
     public init(_ name: String) {
         method = RPCMethod(name, .idempotent)
     }
@@ -19,7 +19,7 @@ public struct TCCMethod<Input: Codable & Sendable>: Sendable {
     /// ordinary step of this name cannot take a try for a compensation.
     public let step: StepMethod<Input>
 
-    /// - Parameter name: service and method, such as "Seats.Reserve". Unfinished sagas have stored it.
+    /// Declares a step by service and method, such as "Seats.Reserve". Unfinished sagas have stored this name.
     public init(_ name: String) { step = StepMethod(name + "TCC") }
 }
 

@@ -10,6 +10,8 @@ public struct Secret: Sendable, Hashable, Codable {
     public let isOptional: Bool
     private(set) var placeholder: String = ""
 
+    /// Declares a secret.
+    ///
     /// - Parameters:
     ///   - name: up to 100 capitals, digits and underscores, other than `APUS_…`, `…_FILE`, `DATABASE_URL` and `BROKER_URL`.
     ///   - placeholder: the value of a required secret in tests and in `describe`. Set it if `build` parses the value.

@@ -10,9 +10,12 @@ public struct SecretValue: Sendable, Equatable, Encodable, CustomStringConvertib
     /// Returns the value. Call it where the value is needed, and keep the result out of logs, errors and stored state.
     public func reveal() -> String { text }
 
+    /// The text `<secret>`, and never the value.
     public var description: String { "<secret>" }
+    /// A mirror without children, so that `dump` does not reveal the value.
     public var customMirror: Mirror { Mirror(self, children: []) }
 
+    /// Encodes the text `<secret>`, and never the value.
     public func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
 
     /// Compares in a time that depends only on the lengths.

@@ -1,10 +1,12 @@
 public import ApusSecurity
 
 extension AuthStore: SigningKeyStore {
+    /// Returns all signing keys, newest first.
     public func signingKeys() async throws -> [StoredSigningKey] {
         try await database.read { try Self.keys($0) }
     }
 
+    /// Adds `key` and deletes the IDs from `retired`, unless a key was created after `limit`. Returns all keys.
     public func rotate(
         to key: StoredSigningKey, unlessYoungerThan limit: Int64,
         deleting retired: @escaping @Sendable ([StoredSigningKey]) -> [String]
@@ -23,6 +25,7 @@ extension AuthStore: SigningKeyStore {
         }
     }
 
+    /// Deletes the signing keys with these IDs, and ignores unknown IDs.
     public func deleteSigningKeys(_ ids: [String]) async throws {
         try await database.execute("DELETE FROM signing_keys WHERE id IN (\(list: ids))")
     }

@@ -21,9 +21,7 @@ public struct SessionIssuer: Sendable {
     let clock: WallClock
     let revocationStore: any CoordinationStore
 
-    /// - Parameters:
-    ///   - database: has `AuthStore.migrations`.
-    ///   - revocations: the store in which ended sessions are published.
+    /// Creates an issuer on a `database` with `AuthStore.migrations`. It publishes ended sessions in `revocations`.
     public init(
         database: any SQLDatabase, revocations: any CoordinationStore, settings: SessionSettings,
         clock: WallClock = .system

@@ -27,6 +27,8 @@ public struct SessionSettings: Sendable {
     /// Runs after a revocation is published, for example to invalidate a cache.
     public var afterRevocation: @Sendable (_ sessionID: String) async -> Void = { _ in }
 
+    /// Creates settings with the default lifetimes.
+    ///
     /// - Parameters:
     ///   - issuer: the claim `iss` of a login's tokens.
     ///   - audience: the claim `aud` of all tokens, and the realm in `WWW-Authenticate`; without quotes or backslashes.

@@ -9,6 +9,7 @@ public struct FaultInjector: Service {
     /// The settings, which `run` keeps current.
     public let center: ConfigCenter
 
+    /// Creates an injector that has one setting in `store` for each name in `services`.
     public init(store: any CoordinationStore, services: [String], logger: Logger) {
         let defaults: [String: SettingValue] = Dictionary(services.map { ($0, .string("")) }) { first, _ in first }
         center = ConfigCenter(store: store, namespace: "faults", defaults: defaults, logger: logger)
@@ -31,17 +32,20 @@ public struct FaultInjector: Service {
         FaultMiddleware(center: center, service: service, exemptPrefix: prefix)
     }
 
+    /// Follows the settings in the store until graceful shutdown or cancellation.
     public func run() async throws { try await center.run() }
 }
 
 /// Applies the current fault of a `FaultInjector` to each request and call. A failure is `Problem` 500.
 public struct FaultMiddleware: RouterMiddleware, RPCMiddleware {
+    /// The request context of a `ServiceHost`.
     public typealias Context = ServiceContext
 
     let center: ConfigCenter
     let service: String
     let exemptPrefix: String?
 
+    /// Applies the current delay and failure share to a request, and calls `next` unless the request fails.
     public func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
@@ -50,6 +54,7 @@ public struct FaultMiddleware: RouterMiddleware, RPCMiddleware {
         return try await next(request, context)
     }
 
+    /// Applies the current delay and failure share to an RPC call, and runs `call` unless it fails.
     public func run<Answer: Sendable>(
         _ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer
     ) async throws -> Answer {

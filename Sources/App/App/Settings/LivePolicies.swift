@@ -33,7 +33,7 @@ public final class LivePolicies: Service {
     private let entries: Locked<[String: Entry]> = Locked([:])
     private let logger: Logger
 
-    /// - Parameter names: the names of all policies that will be added.
+    /// Creates the service. `names` must list all policies that will be added.
     public init(store: any CoordinationStore, names: [String], time: TimeSource = .continuous, logger: Logger) {
         let defaults = Dictionary(names.map { ($0, SettingValue.string("")) }, uniquingKeysWith: { first, _ in first })
         center = ConfigCenter(store: store, namespace: Self.namespace, defaults: defaults, time: time, logger: logger)

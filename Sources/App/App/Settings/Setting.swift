@@ -2,13 +2,15 @@ public import ApusCoordination
 
 /// A value that an operator can change while the application runs.
 public struct Setting<Value: SettingType>: AnySetting {
+    /// The name of the setting within its component.
     public let key: String
     /// The value that applies until another is stored.
     public let defaultValue: Value
+    /// The type and range in the notation of `ConfigSchema`, such as `int 1..100`.
     public let schema: String
     @usableFromInline let clamp: @Sendable (Value) -> Value
 
-    /// - Parameter key: the name within the component, with the unit of a number.
+    /// Declares a setting. `key` is its name within the component, and should include the unit of a number.
     public init(_ key: String, default defaultValue: Value) {
         self.key = key
         self.defaultValue = defaultValue
@@ -16,8 +18,8 @@ public struct Setting<Value: SettingType>: AnySetting {
         clamp = { $0 }
     }
 
-    /// - Parameter range: must contain the default. `apus ctl config set` rejects other values, and one that reaches the
-    ///   store in another way is clamped.
+    /// Declares a setting with a `range`, which must contain the default. `apus ctl config set` rejects other values,
+    /// and one that reaches the store in another way is clamped.
     @inlinable
     public init(_ key: String, default defaultValue: Value, in range: ClosedRange<Value>) where Value: Comparable {
         // The caller specializes this closure, which runs for every read.
@@ -35,6 +37,7 @@ public struct Setting<Value: SettingType>: AnySetting {
         self.clamp = clamp
     }
 
+    /// The default value in the form that a config center takes.
     public var storedDefault: SettingValue { defaultValue.settingValue }
 
     /// Returns the value that applies when a config center has `stored`.

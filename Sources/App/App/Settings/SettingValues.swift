@@ -7,12 +7,12 @@ public struct SettingValues: Sendable {
 
     @usableFromInline let stored: @Sendable (String) -> SettingValue?
 
-    /// - Parameter stored: returns the value of a key, or nil if it has none.
+    /// Creates a reader from a function that returns the value of a key, or nil if it has none.
     public init(_ stored: @escaping @Sendable (String) -> SettingValue?) {
         self.stored = stored
     }
 
-    /// - Parameter center: must declare the settings, with the `defaults` of their list.
+    /// Creates a reader for a center that declares the settings, with the `defaults` of their list.
     public init(_ center: ConfigCenter) {
         self.init { center.value(for: $0) }
     }

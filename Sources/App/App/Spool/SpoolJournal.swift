@@ -7,12 +7,12 @@ struct SpoolJournal {
     /// A start reads the whole journal, and emptying the journal syncs the whole file system.
     static let maxBytes: Int = 32 << 20
 
-    private let folder: DiskFolder
+    private let directory: DiskFolder
     private let file: DiskFile
 
-    init(_ name: String, in folder: DiskFolder) throws {
-        self.folder = folder
-        file = try DiskFile(folder.file(name), .readWrite, disk: folder.disk)
+    init(_ name: String, in directory: DiskFolder) throws {
+        self.directory = directory
+        file = try DiskFile(directory.file(name), .readWrite, disk: directory.disk)
     }
 
     /// Adds the entries with one write and one sync. The files of all earlier entries must have been written.
@@ -29,7 +29,7 @@ struct SpoolJournal {
             end = 0
         }
         do {
-            if end == 0 { try folder.sync() }
+            if end == 0 { try directory.sync() }
             try file.write(DiskFrame.encode(writer.bytes, index: 0), at: end)
             try file.sync()
         } catch {
@@ -64,10 +64,10 @@ struct SpoolJournal {
         // Only Linux has `syncfs`, and Swift's Glibc module leaves it out.
         guard let address = dlsym(nil, "syncfs") else { return sync() }
         let syncfs = unsafeBitCast(address, to: (@convention(c) (Int32) -> Int32).self)
-        let descriptor = open(folder.path, O_RDONLY | O_CLOEXEC)
+        let descriptor = open(directory.path, O_RDONLY | O_CLOEXEC)
         defer { if descriptor >= 0 { close(descriptor) } }
         guard descriptor >= 0, syncfs(descriptor) == 0 else {
-            throw DiskError(operation: DiskError.sync, path: folder.path, number: errno)
+            throw DiskError(operation: DiskError.sync, path: directory.path, number: errno)
         }
     }
 }

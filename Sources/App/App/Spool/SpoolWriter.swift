@@ -44,19 +44,19 @@ final class SpoolWriter {
 
     private final class Directory {
         let descriptor: Int32
-        private let folder: DiskFolder
+        private let location: DiskFolder
 
-        init(_ folder: DiskFolder) throws(DiskError) {
-            let descriptor = open(folder.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-            guard descriptor >= 0 else { throw DiskError(operation: "open", path: folder.path, number: errno) }
+        init(_ location: DiskFolder) throws(DiskError) {
+            let descriptor = open(location.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+            guard descriptor >= 0 else { throw DiskError(operation: "open", path: location.path, number: errno) }
             self.descriptor = descriptor
-            self.folder = folder
+            self.location = location
         }
 
         deinit { close(descriptor) }
 
         func error(_ number: Int32, in operation: String, _ name: String) -> DiskError {
-            DiskError(operation: operation, path: folder.file(name), number: number)
+            DiskError(operation: operation, path: location.file(name), number: number)
         }
     }
 }

@@ -4,8 +4,11 @@ import ApusPlacement
 public struct StockBatch {
     /// The counters of a product. Every unit is in exactly one of them.
     public enum Counter: Sendable {
+        /// The units that a claim can take.
         case available
+        /// The units that claims hold, and may still release.
         case reserved
+        /// The units whose sale is complete.
         case sold
     }
 

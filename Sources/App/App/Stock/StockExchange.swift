@@ -31,7 +31,7 @@ public enum StockExchange {
     /// A borrower's reports and claims. Its method must not be retried, because the home would lend the units again.
     public struct Request: Codable, Sendable {
         let borrower: Int
-        /// By product.
+        /// The reports by product ID.
         let reports: [String: StockPool.Report]
         let demands: [StockClaim]
         /// The IDs of claims that no longer wait.
@@ -49,7 +49,7 @@ public enum StockExchange {
 
     /// The home's loans and decisions.
     public struct Response<Product: StockProduct>: Codable, Sendable {
-        /// By product.
+        /// The grants by product ID.
         let grants: [String: StockPool.Grant]
         /// One for each demand.
         var verdicts: [Verdict]

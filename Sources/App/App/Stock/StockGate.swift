@@ -24,7 +24,7 @@ final class StockGate: Sendable {
     private struct State {
         var verification: StockVerification
         var mark: Mark?
-        /// The last change of the running transaction. Write transactions take turns.
+        /// The last change of the running transaction. Write transactions are serialized.
         var uncommitted: Mark?
         /// The products that were held back.
         var wanted: Set<String> = []

@@ -1,6 +1,6 @@
 import CoreMetrics
 
-/// Tells the operator what a partition's database has lost.
+/// Logs for the operator what a partition's database has lost.
 struct StockLossLog: Sendable {
     enum Kind: String {
         /// The running owner misses its last change of a loan.

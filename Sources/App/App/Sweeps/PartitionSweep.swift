@@ -4,12 +4,14 @@ public import ServiceLifecycle
 
 /// Schedules a pass over all rows of a partition. A resharding brings rows behind any cursor, so a pass also follows it.
 public final class PartitionSweep: Sendable {
+    /// The partition whose rows the passes read.
     public let partition: Partition
     /// Nil if the next pass is due.
     private let lastStart: Locked<ContinuousClock.Instant?> = Locked(nil)
     /// The slots that have been here since the last pass began.
     private let covered: Locked<Set<Int>> = Locked([])
 
+    /// Creates a sweep whose first pass is due immediately.
     public init(of partition: Partition) {
         self.partition = partition
     }

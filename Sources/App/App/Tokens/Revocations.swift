@@ -33,6 +33,8 @@ public final class Revocations: Service, Sendable {
     private let time: TimeSource
     private let logger: Logger
 
+    /// Creates the view of the revocations under one prefix.
+    ///
     /// - Parameters:
     ///   - prefix: precedes the ID of a session in its key, such as `tickets/revoked/`.
     ///   - cache: returns a cached result of `isPublished` for a session. The publisher must invalidate it.

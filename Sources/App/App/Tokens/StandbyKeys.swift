@@ -14,7 +14,7 @@ public final class StandbyKeys: Sendable {
     private let unused: Locked<JSONWebKeySet?> = Locked(nil)
     private let interval: Locked<Duration> = Locked(.seconds(1))
 
-    /// - Parameter fetch: requests the keys from their issuer; it is cancelled after two seconds.
+    /// Creates an empty cache. `fetch` requests the keys from their issuer, and is cancelled after two seconds.
     public init(fetch: @escaping @Sendable () async throws -> JSONWebKeySet) {
         self.fetch = fetch
     }

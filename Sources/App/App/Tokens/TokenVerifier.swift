@@ -9,7 +9,7 @@ public final class TokenVerifier: Sendable {
     private let tokens: JWTVerifier
     private let settings: TokenSettings
 
-    /// - Parameter tokens: checks the signature and the standard claims.
+    /// Creates a verifier in which `tokens` checks the signature and the standard claims.
     public init(_ tokens: JWTVerifier, settings: TokenSettings = TokenSettings()) {
         self.tokens = tokens
         self.settings = settings

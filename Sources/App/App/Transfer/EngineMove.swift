@@ -108,7 +108,7 @@ struct EngineMove {
             }
             return
         }
-        // The receipts at the source tell which events of earlier logs here it has had already.
+        // The receipts at the source show which events of earlier logs here it has already received.
         let local = LocalEngines(layout: layout, directory: settings.directory, logger: logger)
         for log in local.logs { try await local.carry(log, into: source) }
         try await local.add(source, from: source.database)
@@ -126,12 +126,12 @@ struct EngineMove {
 
     private func setOrigin(_ url: String?) async throws {
         try await withEngines(creates: url != nil) { try await $0.set(.origin, to: url, of: layout) }
-        let folder = DiskFolder(path: settings.directory.path)
-        guard settings.database == nil, url != nil || folder.has(Self.fileName) else { return }
+        let directory = DiskFolder(path: settings.directory.path)
+        guard settings.database == nil, url != nil || directory.has(Self.fileName) else { return }
         if let url {
-            try folder.replace(Self.fileName, with: Array(url.utf8))
+            try directory.replace(Self.fileName, with: Array(url.utf8))
         } else {
-            try folder.remove(Self.fileName)
+            try directory.remove(Self.fileName)
         }
     }
 }

@@ -118,7 +118,7 @@ struct EngineTransfer: Service {
         throw AppError("another process is using \(local.directory.path) with its own registry; stop it first")
     }
 
-    /// Refuses while a process uses the store on PostgreSQL, since both could then own a partition, a lock or a saga.
+    /// Throws while a process uses the store on PostgreSQL, since both could then own a partition, a lock or a saga.
     private func leaveStore(for successor: any CoordinationStore) async throws {
         guard try await engines.value(of: .copied) == nil else { return }
         let variable: String = layout.terms.controlPlaneSetting

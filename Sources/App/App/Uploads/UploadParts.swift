@@ -5,6 +5,7 @@ public import NIOCore
 ///
 /// Reading throws `Problem` 400 if the body is invalid or truncated, and 413 beyond a limit.
 public final class UploadParts: AsyncSequence, AsyncIteratorProtocol {
+    /// A field or a file of the request.
     public typealias Element = UploadPart
 
     private var parser: MultipartParser
@@ -18,6 +19,7 @@ public final class UploadParts: AsyncSequence, AsyncIteratorProtocol {
         body = request.body.makeAsyncIterator()
     }
 
+    /// Returns this sequence itself, because the parts can be read only once.
     public func makeAsyncIterator() -> UploadParts { self }
 
     /// Returns the next part, or nil at the end of the request.
@@ -48,6 +50,7 @@ public final class UploadParts: AsyncSequence, AsyncIteratorProtocol {
 
 /// A field or a file of a multipart request. It is the sequence of its chunks, which ends only if the part is complete.
 public struct UploadPart: AsyncSequence, AsyncIteratorProtocol {
+    /// A chunk of the part's bytes.
     public typealias Element = ByteBuffer
 
     /// The name of the form field. Several parts may have the same one.
@@ -59,6 +62,7 @@ public struct UploadPart: AsyncSequence, AsyncIteratorProtocol {
     fileprivate let parts: UploadParts
     fileprivate let number: Int
 
+    /// Returns this sequence itself, because the chunks can be read only once.
     public func makeAsyncIterator() -> UploadPart { self }
 
     /// Returns the next chunk, or nil at the end of the part.

@@ -11,6 +11,7 @@ public struct ExplorationFailure: Error, Codable, Hashable, Sendable, CustomStri
     /// The recorded state from which `App.resume` made the run, with its file and its moment; nil for `App.explore`.
     public internal(set) var state: String?
 
+    /// The reason, the faults, the timeline and the value of `APUS_REPLAY`, on separate lines.
     public var description: String {
         let withoutFault: String = seed == "0" ? "It needs no fault." : "It needs no fault, only this order of tasks."
         let cause: [String] =

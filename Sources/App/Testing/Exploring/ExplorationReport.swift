@@ -1,4 +1,4 @@
-/// What an exploration that has found no failure has tried.
+/// The summary of an exploration that has found no failure.
 public struct ExplorationReport: Codable, Hashable, Sendable, CustomStringConvertible {
     /// The commits, reads, calls and steps of the run without faults.
     public internal(set) var points: Int = 0

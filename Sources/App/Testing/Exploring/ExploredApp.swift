@@ -8,7 +8,7 @@ public struct ExploredApp: Sendable {
     private static let maxAttempts: Int = 5
     /// The check must not fail because an instance is still taking over from another.
     private static let maxAttemptsOfCheck: Int = 30
-    private static let retryPause: Duration = .seconds(1)
+    private static let retryInterval: Duration = .seconds(1)
     private static let attemptTimeout: Duration = .seconds(12)
 
     let world: World
@@ -181,7 +181,7 @@ public struct ExploredApp: Sendable {
                 problem = .timeout("The service did not respond in time.")
             }
             guard attempts < maxAttempts, (502...504).contains(problem.status) else { throw problem }
-            try await Task.sleep(for: Self.retryPause)
+            try await Task.sleep(for: Self.retryInterval)
         }
     }
 }

@@ -54,7 +54,7 @@ public struct Fault: Hashable, Sendable, CustomStringConvertible {
     public static let pauseAfter: Fault = Fault(code: "V", description: "it is paused just after, and replaced")
     /// In a run with `calendar`, the clock skips the seconds that are left of the day. Any other fault does that too.
     public static let midnight: Fault = Fault(code: "W", description: "the day ends")
-    /// The run begins with two instances of each component, and the client takes turns between them.
+    /// The run begins with two instances of each component, and the client alternates between them.
     public static let twoInstances: Fault = Fault(code: "X", description: "the run begins with two instances")
     /// The run begins with as many partitions as best separate its keys, if `ExplorationOptions.partitions` is 1.
     public static let severalPartitions: Fault = Fault(code: "Y", description: "the run begins with partitions")

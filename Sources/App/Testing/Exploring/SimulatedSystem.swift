@@ -3,7 +3,7 @@ package import Foundation
 
 /// The programs that an exploration runs, on one data directory.
 package struct SimulatedSystem: Sendable {
-    /// What a simulated process is started with.
+    /// The parameters with which a simulated process is started.
     package struct Launch: Sendable {
         /// The number of the instance, from 1. It stays the same after a crash.
         package let instance: Int

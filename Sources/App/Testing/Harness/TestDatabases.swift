@@ -60,7 +60,7 @@ enum TestDatabases {
         }.value
     }
 
-    /// Transactions take turns, as those of a running component do.
+    /// Transactions are serialized, as those of a running component are.
     private static func open(_ schema: String) async throws -> PostgresDatabase {
         var settings: PostgresDatabase.Settings = PostgresDatabase.Settings()
         settings.schema = schema

@@ -7,13 +7,13 @@ import Foundation
 final class AuditCopy: Sendable {
     private static let parts: [ShopPart] = [.user, .cart, .inventory, .payment, .order]
 
-    let folder: URL
+    let directory: URL
 
     /// - Throws: `AppError` with a message for the operator.
     init(of data: URL) async throws {
         let path = data.path(percentEncoded: false)
-        var isFolder: ObjCBool = false
-        guard FileManager.default.fileExists(atPath: path, isDirectory: &isFolder), isFolder.boolValue else {
+        var isDirectory: ObjCBool = false
+        guard FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory), isDirectory.boolValue else {
             throw AppError("there is no directory \(path)")
         }
         // Held until everything is copied, because a shop that started in between would make the copy inconsistent.
@@ -26,23 +26,24 @@ final class AuditCopy: Sendable {
             let names = missing.joined(separator: ", ")
             throw AppError("\(path) is not the data directory of a complete shop: it has no \(names)")
         }
-        folder = FileManager.default.temporaryDirectory.appending(
+        directory = FileManager.default.temporaryDirectory.appending(
             path: "shop-audit-\(UUID().uuidString)", directoryHint: .isDirectory)
         do {
             // The copy contains customer data, so only its owner may read it.
             try FileManager.default.createDirectory(
-                at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: NSNumber(value: 0o700)])
+                at: directory, withIntermediateDirectories: true,
+                attributes: [.posixPermissions: NSNumber(value: 0o700)])
             for file in try FileManager.default.contentsOfDirectory(atPath: data.path)
             where file.hasSuffix(".db") || file.hasSuffix(".db-wal") {
-                try FileManager.default.copyItem(at: data.appending(path: file), to: folder.appending(path: file))
+                try FileManager.default.copyItem(at: data.appending(path: file), to: directory.appending(path: file))
             }
         } catch {
-            try? FileManager.default.removeItem(at: folder)
+            try? FileManager.default.removeItem(at: directory)
             throw AppError("cannot open the databases of \(path): \(error)")
         }
     }
 
-    deinit { try? FileManager.default.removeItem(at: folder) }
+    deinit { try? FileManager.default.removeItem(at: directory) }
 
     /// Keeps a shop from starting on the directory. Returns nil if it has no lock file, and does not create one.
     private static func lock(_ data: URL) async throws -> FileLock? {

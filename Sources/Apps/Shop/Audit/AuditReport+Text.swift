@@ -10,8 +10,8 @@ extension AuditReport {
             columns: ["initial", "available", "reserved", "sold", "ordered"], ordered: ordered,
             rows: products.map { ($0.id, [$0.initial, $0.available, $0.reserved, $0.sold, ordered[$0.id] ?? 0]) })
         let money: [[String]] = [
-            ["  charged", Books.amount(charged)], ["  refunded", Books.amount(refunded)],
-            ["  balance", Books.amount(balance)], ["  confirmed orders", Books.amount(confirmedTotal)],
+            ["  charged", AuditExcerpt.amount(charged)], ["  refunded", AuditExcerpt.amount(refunded)],
+            ["  balance", AuditExcerpt.amount(balance)], ["  confirmed orders", AuditExcerpt.amount(confirmedTotal)],
         ]
         var orders: [[String]] = ["confirmed", "cancelled", "pending"].map {
             ["  \($0)", "\(ordersByStatus[$0] ?? 0)"]
@@ -29,7 +29,7 @@ extension AuditReport {
     }
 
     /// Returns a table of the first products, and of all that were ordered.
-    static func stockTable(columns: [String], ordered: Books.Quantities, rows: [(id: String, numbers: [Int64])])
+    static func stockTable(columns: [String], ordered: AuditExcerpt.Quantities, rows: [(id: String, numbers: [Int64])])
         -> String
     {
         let shown =

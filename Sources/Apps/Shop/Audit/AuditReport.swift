@@ -1,7 +1,7 @@
 /// The totals and findings of one shop. Its size depends on the number of products, and not on the number of orders.
 struct AuditReport: Sendable {
     /// The units of the confirmed orders, and of those that were refunded without a restock.
-    private(set) var ordered: Books.Quantities = [:]
+    private(set) var ordered: AuditExcerpt.Quantities = [:]
     private(set) var charged: Int64 = 0
     private(set) var refunded: Int64 = 0
     private(set) var confirmedTotal: Int64 = 0
@@ -9,24 +9,24 @@ struct AuditReport: Sendable {
     private(set) var ordersByPartition: [Int: Int] = [:]
     private(set) var openRefunds: Int = 0
     private(set) var doneRefunds: Int = 0
-    /// The number of open orders that were left out, or nil if the shop is stopped.
+    /// The number of open orders that were excluded from the audit, or nil if the shop is stopped.
     private(set) var ordersLeftOut: Int?
     private var rowFindings: FindingList = FindingList()
-    private var storedProducts: [Books.Product] = []
-    private var held: Books.Quantities = [:]
-    private var committed: Books.Quantities = [:]
-    private var heldLeftOut: Books.Quantities = [:]
-    private var soldLeftOut: Books.Quantities = [:]
-    private var soldBalances: [Int: Books.Quantities] = [:]
+    private var storedProducts: [AuditExcerpt.Product] = []
+    private var held: AuditExcerpt.Quantities = [:]
+    private var committed: AuditExcerpt.Quantities = [:]
+    private var heldLeftOut: AuditExcerpt.Quantities = [:]
+    private var soldLeftOut: AuditExcerpt.Quantities = [:]
+    private var soldBalances: [Int: AuditExcerpt.Quantities] = [:]
 
     var balance: Int64 { charged - refunded }
 
     /// The products as they would be without the orders that were left out.
-    var products: [Books.Product] {
+    var products: [AuditExcerpt.Product] {
         storedProducts.map {
             let held = heldLeftOut[$0.id] ?? 0
             let sold = soldLeftOut[$0.id] ?? 0
-            return Books.Product(
+            return AuditExcerpt.Product(
                 id: $0.id, initial: $0.initial, available: $0.available.adding(held).adding(sold),
                 reserved: $0.reserved.subtracting(held), sold: $0.sold.subtracting(sold))
         }
@@ -38,15 +38,15 @@ struct AuditReport: Sendable {
         all.add(checkStock(), to: .stock)
         if balance != confirmedTotal {
             let text =
-                "the balance is \(Books.amount(balance)), "
-                + "the total of the confirmed orders is \(Books.amount(confirmedTotal))"
+                "the balance is \(AuditExcerpt.amount(balance)), "
+                + "the total of the confirmed orders is \(AuditExcerpt.amount(confirmedTotal))"
             all.add([Discrepancy(subject: "money", text: text)], to: .balance)
         }
         return all
     }
 
     /// Checks an excerpt that has either all or none of the records of each order, and adds it to the totals.
-    mutating func add(_ excerpt: Books) {
+    mutating func add(_ excerpt: AuditExcerpt) {
         let orders = excerpt.ordersByID
         rowFindings.add(excerpt.damages, to: .files)
         rowFindings.add(excerpt.checkOrders(), to: .orders)
@@ -61,9 +61,9 @@ struct AuditReport: Sendable {
     }
 
     /// Checks an excerpt that has either all or none of the orders of each Idempotency-Key.
-    mutating func addKeys(_ excerpt: Books) { rowFindings.add(excerpt.checkKeys(), to: .keys) }
+    mutating func addKeys(_ excerpt: AuditExcerpt) { rowFindings.add(excerpt.checkKeys(), to: .keys) }
 
-    private mutating func addStock(of excerpt: Books) {
+    private mutating func addStock(of excerpt: AuditExcerpt) {
         storedProducts += excerpt.products
         held.add(excerpt.reservations.units(in: "held"))
         committed.add(excerpt.committedUnits)
@@ -73,7 +73,7 @@ struct AuditReport: Sendable {
         for order in excerpt.soldOrders { ordered.add(order.quantities) }
     }
 
-    private mutating func addOrders(of excerpt: Books) {
+    private mutating func addOrders(of excerpt: AuditExcerpt) {
         for entry in excerpt.ledger {
             charged.add(max(0, entry.amount))
             refunded = refunded.subtracting(min(0, entry.amount))

@@ -12,46 +12,46 @@ extension AuditSnapshot {
     ]
 
     /// Returns the stock, with the findings about damaged files and slots.
-    func stock() async throws -> Books {
+    func stock() async throws -> AuditExcerpt {
         var stock = try await excerpt { excerpt, database, connection in
             if !database.stored.isOnServer { excerpt.damages += try Self.checkFile(of: database, connection) }
             guard database.part == .inventory else { return }
-            excerpt.products = try Books.products(in: connection)
+            excerpt.products = try AuditExcerpt.products(in: connection)
             if database.tables.contains("retired_stock") { excerpt.retired = try RetiredStock.read(connection) }
             guard !map.partitions.isEmpty else { return }
             excerpt.pools = try InventoryStore.table().pools(at: database.stored.schema.partition, connection)
         }
-        stock.damages += Books.checkSlots(map)
+        stock.damages += AuditExcerpt.checkSlots(map)
         return stock
     }
 
     /// Returns all records of a range of order IDs, without the open orders of a running shop.
-    func records(in range: AuditRange) async throws -> Books {
+    func records(in range: AuditRange) async throws -> AuditExcerpt {
         var records = try await excerpt { try $0.readRecords(in: range, of: $1, $2) }
         if isRunning { records.leaveOutOpenOrders() }
         let buyers = Set(records.orders.map(\.userID)).sorted()
         for database in databases where database.part == .user {
-            records.users = try await database.read { try Books.users(among: buyers, $0) }
+            records.users = try await database.read { try AuditExcerpt.users(among: buyers, $0) }
         }
         return records
     }
 
-    /// Without the ordering, SQLite would read all orders of a buyer for each page.
+    /// Returns the condition for a range of keys. Without its ordering, SQLite reads all of a buyer's orders per page.
     static func keyCondition(of range: AuditRange) -> SQLQuery {
         "\(range.condition(on: keyColumns)) ORDER BY \(names: keyColumns)"
     }
 
     /// Returns the orders of a range of buyers and Idempotency-Keys, without their lines.
-    func keys(in range: AuditRange) async throws -> Books {
+    func keys(in range: AuditRange) async throws -> AuditExcerpt {
         var keys = try await excerpt { excerpt, database, connection in
             guard database.part == .order else { return }
-            excerpt.orders += try Books.orders(where: Self.keyCondition(of: range), connection)
+            excerpt.orders += try AuditExcerpt.orders(where: Self.keyCondition(of: range), connection)
         }
         keys.orders.sort { $0.id < $1.id }
         return keys
     }
 
-    func carts(in range: AuditRange) async throws -> Books {
+    func carts(in range: AuditRange) async throws -> AuditExcerpt {
         try await excerpt { excerpt, database, connection in
             guard database.part == .cart else { return }
             excerpt.carts = try connection.query("SELECT user_id FROM carts WHERE \(range.condition(on: ["user_id"]))")
@@ -60,19 +60,21 @@ extension AuditSnapshot {
     }
 
     /// Combines the rows that `read` adds from each database.
-    private func excerpt(_ read: @escaping @Sendable (inout Books, AuditDatabase, any SQLConnection) throws -> Void)
-        async throws -> Books
+    private func excerpt(
+        _ read: @escaping @Sendable (inout AuditExcerpt, AuditDatabase, any SQLConnection) throws -> Void
+    )
+        async throws -> AuditExcerpt
     {
-        var partitions: [Int: Books] = [:]
+        var partitions: [Int: AuditExcerpt] = [:]
         for database in databases {
             let number = database.stored.schema.partition
             partitions[number] = try await database.read { [known = partitions[number]] connection in
-                var excerpt = known ?? Books()
+                var excerpt = known ?? AuditExcerpt()
                 try read(&excerpt, database, connection)
                 return excerpt
             }
         }
-        return Books(combining: partitions, by: map)
+        return AuditExcerpt(combining: partitions, by: map)
     }
 
     private static func checkFile(of database: AuditDatabase, _ connection: any SQLConnection) throws -> [Discrepancy] {

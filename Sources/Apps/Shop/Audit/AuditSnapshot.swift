@@ -24,9 +24,9 @@ struct AuditSnapshot: Sendable {
         }
         defer { withExtendedLifetime(copy) {} }
         do {
-            return try await snapshot.hold(.directory(copy.folder), body)
+            return try await snapshot.hold(.directory(copy.directory), body)
         } catch {
-            throw AppError("\(error)".replacing(copy.folder.path, with: directory.path), cause: error)
+            throw AppError("\(error)".replacing(copy.directory.path, with: directory.path), cause: error)
         }
     }
 
@@ -35,7 +35,7 @@ struct AuditSnapshot: Sendable {
             var held = AuditSnapshot(location: location, map: map, isRunning: isRunning)
             for (stored, snapshot) in all {
                 let database = try await AuditDatabase(stored, snapshot: snapshot)
-                // A coordinator polls, so it always has a connection.
+                // A running saga coordinator polls the order database, so it always shows up as a client.
                 if !held.isRunning, database.part == .order { held.isRunning = try await stored.hasClients() }
                 held.databases.append(database)
             }

@@ -9,14 +9,14 @@ import Metrics
 ///
 /// Services are read at different times, perhaps from replicas, so only a finding in two rounds in a row is a breach.
 struct LiveAuditor: Sendable {
-    static let pause = Duration.milliseconds(200)
-    /// Every partition has an auditor, so their rounds would otherwise add up to much of a shared machine.
-    private static let partitionPause: Duration = .seconds(1)
+    static let interval = Duration.milliseconds(200)
+    /// A longer interval, because every partition has an auditor and together they would load a shared machine.
+    private static let partitionInterval: Duration = .seconds(1)
     /// The number of older orders that each round checks again.
     static let rechecks = 32
     /// The maximum number of findings that are kept, and of orders that are checked again for them.
     static let maxFindings = 100
-    private static let maxFresh: Int = Books.maxExcerpt - rechecks - maxFindings
+    private static let maxFresh: Int = AuditExcerpt.maxExcerpt - rechecks - maxFindings
     /// The milliseconds allowed from reading the clock to committing. Slower orders are checked by a later cycle.
     private static let commitLag: Int64 = 400
 
@@ -36,13 +36,13 @@ struct LiveAuditor: Sendable {
 
     /// How far the orders of one database have been checked.
     private struct Cursor {
-        /// The orders that ended up to this time, and at it up to this ID, have been checked.
+        /// The end time and ID of the last order that was checked.
         var ended: (time: Int64, id: String) = (0, "")
         var rechecked = ""
     }
 
     private struct State {
-        /// By the index of the store.
+        /// Keyed by the index in `stores`.
         var cursors: [Int: Cursor] = [:]
         var findings: [Discrepancy] = []
         var suspects: [String] = []
@@ -60,9 +60,9 @@ struct LiveAuditor: Sendable {
 
     var status: Status { state.withLock { $0.status } }
 
-    var nextPause: Duration {
+    var nextInterval: Duration {
         stores[0].partition == nil || state.withLock { $0.isBehind || !$0.findings.isEmpty }
-            ? Self.pause : Self.partitionPause
+            ? Self.interval : Self.partitionInterval
     }
 
     var breachGauge: Meter {
@@ -71,7 +71,7 @@ struct LiveAuditor: Sendable {
             dimensions: stores.compactMap(\.partition).map { ("partition", String($0.number)) })
     }
 
-    /// Must not be called concurrently. The next round repeats the work of one that fails.
+    /// Runs one audit round. Do not call it concurrently. If it fails, the next round repeats its work.
     func round() async throws {
         guard !pausesForMove() else { return }
         var next = state.withLock { $0 }
@@ -122,7 +122,7 @@ struct LiveAuditor: Sendable {
 
     private func check(_ ids: [String], in store: OrderStore) async throws -> [Discrepancy] {
         // The orders are read first, because an order or a refund ends after all its steps.
-        var excerpt = try await Books.endedOrders(of: ids, in: store.database)
+        var excerpt = try await AuditExcerpt.endedOrders(of: ids, in: store.database)
         let ended = excerpt.orders.map(\.id)
         excerpt.reservations = try await inventory.call(InventoryRPC.reservations, ended)
         excerpt.ledger = try await payments.call(PaymentRPC.ledger, ended)
@@ -135,7 +135,7 @@ struct LiveAuditor: Sendable {
         guard !findings.isEmpty else { return excerpt.damages }
 
         // A refund or retention may have changed an order since it was read. Both begin in the order's database.
-        let later = try await Books.endedOrders(of: ended, in: store.database)
+        let later = try await AuditExcerpt.endedOrders(of: ended, in: store.database)
         let changed = Set(excerpt.sagas.map(\.id)).subtracting(later.sagas.map(\.id))
             .union(ended.filter { later.refunds[$0] != excerpt.refunds[$0] })
         return excerpt.damages + findings.filter { !changed.contains(where: $0.subject.hasSuffix) }

@@ -1,6 +1,6 @@
 import ApusApp
 
-/// The audit of the data at each of some locations. It pages through one snapshot of each, and keeps only totals and findings.
+/// Audits the data at one or more locations. It pages through a snapshot of each, and keeps only totals and findings.
 struct ShopAudit: Sendable {
     enum Page: Sendable {
         case stock
@@ -8,8 +8,8 @@ struct ShopAudit: Sendable {
         case keys(AuditRange)
     }
 
-    /// Gets each page with its excerpt of every snapshot. The stock comes first, also when the audit starts again.
-    typealias Observer = (Page, [Books], [AuditSnapshot]) async throws -> Void
+    /// Receives each page with its excerpt of every snapshot. The stock page comes first, also after a restart.
+    typealias Observer = (Page, [AuditExcerpt], [AuditSnapshot]) async throws -> Void
 
     private(set) var reports: [AuditReport]
 
@@ -30,8 +30,9 @@ struct ShopAudit: Sendable {
     }
 
     init(_ snapshots: [AuditSnapshot], pageSize: Int, observe: @escaping Observer = { _, _, _ in }) async throws {
-        func read(_ page: Page?, _ excerpt: (AuditSnapshot) async throws -> Books) async throws -> [Books] {
-            var excerpts: [Books] = []
+        func read(_ page: Page?, _ excerpt: (AuditSnapshot) async throws -> AuditExcerpt) async throws -> [AuditExcerpt]
+        {
+            var excerpts: [AuditExcerpt] = []
             for snapshot in snapshots { excerpts.append(try await excerpt(snapshot)) }
             if let page { try await observe(page, excerpts, snapshots) }
             return excerpts
@@ -45,7 +46,7 @@ struct ShopAudit: Sendable {
         }
         // Two orders with one key can have distant IDs, and be in different databases.
         try await AuditRange.forEach(over: AuditSnapshot.keyIndexes, in: databases, pageSize: pageSize) { range in
-            let excerpts: [Books] = try await read(.keys(range)) { try await $0.keys(in: range) }
+            let excerpts: [AuditExcerpt] = try await read(.keys(range)) { try await $0.keys(in: range) }
             for (index, excerpt) in excerpts.enumerated() { reports[index].addKeys(excerpt) }
         }
         guard snapshots.contains(where: { !$0.map.partitions.isEmpty }) else { return }
@@ -54,7 +55,7 @@ struct ShopAudit: Sendable {
         }
     }
 
-    private mutating func add(_ excerpts: [Books]) {
+    private mutating func add(_ excerpts: [AuditExcerpt]) {
         for (index, excerpt) in excerpts.enumerated() { reports[index].add(excerpt) }
     }
 }

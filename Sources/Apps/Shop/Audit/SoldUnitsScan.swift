@@ -6,13 +6,13 @@ import ApusSQL
 struct SoldUnitsScan: Sendable {
     /// A key after all IDs. For a range with an open end, PostgreSQL plans to read the whole table.
     private static let lastKey: String = "~"
-    /// The scan waits for an open order only while that is among this many pages of the newest rows.
+    /// The scan stops at an open order only while that order is within this many pages of the newest rows.
     private static let maxOpenPages: Int = 4
     private static let index: AuditRange.Index = ("reservation_lines", ["order_id"])
 
     private var cursor: String = ""
     /// The units of the orders before `cursor`, including those that retention has removed.
-    private var settled: Books.Quantities
+    private var settled: AuditExcerpt.Quantities
 
     init(_ connection: any SQLConnection) throws { settled = try RetiredStock.read(connection) }
 
@@ -37,9 +37,11 @@ struct SoldUnitsScan: Sendable {
     }
 
     /// Returns by how many units each product's `sold` exceeds its reservations, unless that is zero. The scan must have caught up.
-    func differences(of products: [Books.Product], _ connection: any SQLConnection) throws -> Books.Quantities {
+    func differences(of products: [AuditExcerpt.Product], _ connection: any SQLConnection) throws
+        -> AuditExcerpt.Quantities
+    {
         let recent = try units(before: Self.lastKey, connection)
-        var differences: Books.Quantities = [:]
+        var differences: AuditExcerpt.Quantities = [:]
         for product in products {
             let difference = product.sold.subtracting(settled[product.id] ?? 0).subtracting(recent[product.id] ?? 0)
             if difference != 0 { differences[product.id] = difference }
@@ -47,8 +49,8 @@ struct SoldUnitsScan: Sendable {
         return differences
     }
 
-    private func units(before end: String, _ connection: any SQLConnection) throws -> Books.Quantities {
-        try Books.Quantities(
+    private func units(before end: String, _ connection: any SQLConnection) throws -> AuditExcerpt.Quantities {
+        try AuditExcerpt.Quantities(
             rows: connection.query(
                 """
                 SELECT product_id, CAST(SUM(quantity) AS BIGINT) FROM reservations JOIN reservation_lines USING (order_id)
@@ -59,7 +61,7 @@ struct SoldUnitsScan: Sendable {
     }
 }
 
-extension Books.Quantities {
+extension AuditExcerpt.Quantities {
     /// - Parameter rows: each has a product ID and a number of units.
     init(rows: [SQLRow]) throws {
         self.init()

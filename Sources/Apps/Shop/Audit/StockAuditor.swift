@@ -17,7 +17,7 @@ struct StockAuditor: Sendable {
         /// The products that differed from the previous scan.
         var suspects: Set<String> = []
         /// The differences that one snapshot has confirmed.
-        var confirmed: Books.Quantities = [:]
+        var confirmed: AuditExcerpt.Quantities = [:]
         /// The products with findings, which every round checks again.
         var failing: [String] = []
     }
@@ -27,9 +27,7 @@ struct StockAuditor: Sendable {
     var productsPerRound: Int = 250
     private let state: Locked<State> = Locked(State())
 
-    /// Runs one round.
-    ///
-    /// - Parameter mark: an ID before which all orders have ended. A wrong one costs time, and causes no finding.
+    /// Runs one round. All orders before the ID `mark` should have ended; a wrong mark only costs time.
     func findings(settledBefore mark: String) async throws -> [Discrepancy] {
         guard Identifiers.isRecordID(mark) else { throw FieldErrors.fail("mark", "must be an identifier") }
         let known = state.withLock { $0 }
@@ -43,15 +41,15 @@ struct StockAuditor: Sendable {
     }
 
     private func round(_ state: inout State, mark: String, _ connection: any SQLConnection) throws -> [Discrepancy] {
-        var products = try Books.products(
+        var products = try AuditExcerpt.products(
             "WHERE id > \(state.productCursor) ORDER BY id LIMIT \(productsPerRound)", in: connection)
         let nextCursor = products.count < productsPerRound ? "" : products[products.count - 1].id
         let watched = state.suspects.union(state.failing).subtracting(products.map(\.id))
-        if !watched.isEmpty { products += try Books.products("WHERE id IN (\(list: watched))", in: connection) }
-        // The page stays until its `sold` is compared, so that repeated scans cannot always skip the same products.
+        if !watched.isEmpty { products += try AuditExcerpt.products("WHERE id IN (\(list: watched))", in: connection) }
+        // The cursor advances only after the comparison, so restarted scans cannot keep skipping the same products.
         if try compareSold(of: products, &state, mark: mark, connection) { state.productCursor = nextCursor }
 
-        let held = try Books.Quantities(
+        let held = try AuditExcerpt.Quantities(
             rows: connection.query(
                 """
                 SELECT product_id, CAST(SUM(quantity) AS BIGINT) FROM reservation_lines
@@ -70,7 +68,7 @@ struct StockAuditor: Sendable {
 
     /// Advances the scan, and updates the suspects and the confirmed differences. Returns false if the scan is still behind.
     private func compareSold(
-        of products: [Books.Product], _ state: inout State, mark: String, _ connection: any SQLConnection
+        of products: [AuditExcerpt.Product], _ state: inout State, mark: String, _ connection: any SQLConnection
     ) throws -> Bool {
         var isExact = state.scan == nil
         if isExact { state.roundsUntilScan = Self.restRounds }

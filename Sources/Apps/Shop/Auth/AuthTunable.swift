@@ -1,7 +1,6 @@
 import ApusApp
 import ApusSecurity
 
-/// The settings of the auth service that can be changed at run time.
 enum AuthTunable {
     static let accessTokenSeconds: Setting<Int64> = Setting(
         "access_token_seconds", default: 900, in: 10...TokenLifetimes.maxAccessSeconds)

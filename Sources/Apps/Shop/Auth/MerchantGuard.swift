@@ -4,7 +4,7 @@ import ApusSecurity
 /// Admits only merchants, and the programs that the operator has registered with the scope `merchant`.
 struct MerchantGuard: Sendable {
     let verifier: TokenVerifier
-    /// Has the roles. They are not in the token, so that the removal of one takes effect immediately.
+    /// The service that stores the roles. They are not in the token, so revoking a role takes effect immediately.
     let users: Peer
 
     /// Returns the ID of the user or the OAuth client that acts.

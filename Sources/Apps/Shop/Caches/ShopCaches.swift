@@ -10,7 +10,7 @@ struct ShopCaches: Sendable {
         try ShopCaches(at: app.dependency(ShopSettings.dependency).cache, coordination: app.store, logger: app.logger)
     }
 
-    /// Caches whether a session has ended. It is nil if `shared` is.
+    /// Caches whether a session has ended. It is nil if there is no shared cache store.
     private(set) var revokedSessions: Cache<Bool>?
     private var redis: RedisClient?
     /// Nil if there are no caches, or if other processes would not see what this one invalidates.
@@ -20,10 +20,10 @@ struct ShopCaches: Sendable {
 
     init() {}
 
-    init(at place: String?, coordination: any CoordinationStore, logger: Logger) throws {
-        guard let place else { return }
+    init(at location: String?, coordination: any CoordinationStore, logger: Logger) throws {
+        guard let location else { return }
         (isOn, self.logger) = (true, logger)
-        redis = place == ShopSettings.cacheInMemory ? nil : try RedisClient(url: place, logger: logger)
+        redis = location == ShopSettings.cacheInMemory ? nil : try RedisClient(url: location, logger: logger)
         shared =
             redis.map { RedisStore($0, prefix: "shop:") }
             ?? (coordination is EmbeddedStore ? EmbeddedCacheStore() : nil)
@@ -34,7 +34,7 @@ struct ShopCaches: Sendable {
 
     var services: [any Service] { ([redis, revokedSessions] as [(any Service)?]).compactMap { $0 } }
 
-    /// The result is a `Service`, which the caller must run.
+    /// Returns the cache of carts, a `Service` that the caller must run.
     func carts(in store: CartStore) -> Cache<Cart>? {
         exact("carts") { try await store.cart(of: $0) }
     }

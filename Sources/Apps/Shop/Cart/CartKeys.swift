@@ -18,12 +18,12 @@ struct CartKeys {
             """
         ])
 
-    /// A new key deletes those of its user that are older than either limit.
+    /// Storing a key deletes the user's keys that are more than `maxVersions` cart versions or a day old.
     private static let maxVersions: Int64 = 1_000
     private static let maxAgeMilliseconds: Int64 = 86_400_000
 
     private let connection: any SQLConnection
-    /// For each user whose key is known, the line that it has added.
+    /// The line that was added earlier with the same idempotency key, by user ID.
     private(set) var known: [String: Cart.Line] = [:]
     private var added: [(addition: CartStore.Addition, use: Use, version: Int64)] = []
 

@@ -41,7 +41,7 @@ final class CartPrices: Sendable {
         }.value.products
     }
 
-    /// Returns the products of a call that may be under way already, or the last known ones while the inventory is unavailable.
+    /// Returns the products for display, possibly from a call in flight, or the last known ones during an outage.
     func shown(_ ids: [String]) async throws -> Degradable<KnownProducts.Found> {
         try await share(ids, in: shownCalls) { try await self.fetchOrRecall(ids) }
     }
@@ -49,7 +49,7 @@ final class CartPrices: Sendable {
     private func share(
         _ ids: [String], in calls: Calls, _ call: @escaping @Sendable () async throws -> Prices
     ) async throws -> Prices {
-        // A sampled trace must show its own call.
+        // A sampled request does not share a call, so that its trace contains the call.
         if TraceContext.active?.isSampled == true { return try await call() }
         return try await calls.run(ids) {
             // The first request's deadline must not fail the others.

@@ -12,10 +12,10 @@ import ServiceLifecycle
 /// transaction, so CRDTs can be turned off at any time; when they are turned on again, the changes to the rows are
 /// adopted. With partitions, the rows are in another database; see `PartitionedCarts`.
 struct CartReplica: Sendable {
-    typealias Pieces = ORMap<String, ORCounter>
+    typealias Counters = ORMap<String, ORCounter>
 
     static let migrations =
-        CRDTStore<Pieces>.migrations + [
+        CRDTStore<Counters>.migrations + [
             SQLMigration(
                 "shared", group: "cart-crdt",
                 statements: ["CREATE TABLE shared_carts (user_id TEXT PRIMARY KEY, version BIGINT NOT NULL)"])
@@ -28,12 +28,12 @@ struct CartReplica: Sendable {
     /// The periodic adoption picks up the changes of instances that still run without CRDTs.
     private static let adoptionInterval = Duration.seconds(600)
 
-    let store: CRDTStore<Pieces>
+    let store: CRDTStore<Counters>
     private let database: any SQLDatabase
     private let logger: Logger
     private let partitioned: PartitionedCarts?
     private let sweep: PartitionSweep?
-    /// Returns how far a copy of this age lags behind. It is nil unless a `Topology` runs the store.
+    /// Converts the age of the local copy to its replication lag. It is nil unless a `Topology` runs the store.
     private let lag: (@Sendable (Duration) -> Duration)?
 
     /// - Parameter storeDatabase: the database of the CRDTs if the shop has partitions.
@@ -43,9 +43,9 @@ struct CartReplica: Sendable {
         settings: CRDTStoreSettings = CRDTStoreSettings(),
         clock: WallClock, time: TimeSource = .continuous, logger: Logger
     ) {
-        var merging: CRDTStore<Pieces>.Merge?
+        var merging: CRDTStore<Counters>.Merge?
         if storeDatabase == nil { merging = Self.merge }
-        let store = CRDTStore<Pieces>(
+        let store = CRDTStore<Counters>(
             Self.storeName, database: storeDatabase ?? database, peers: peers, settings: settings, time: time,
             milliseconds: { clock.milliseconds }, logger: logger, merging: merging)
         let sweep = partition.map { PartitionSweep(of: $0) }
@@ -58,16 +58,16 @@ struct CartReplica: Sendable {
     }
 
     /// Returns the value of a cart, with all changes that were made here.
-    func pieces(of userID: String) async throws -> Pieces {
-        if let partitioned { return try await partitioned.change(of: userID) { _ in }.pieces }
+    func counters(of userID: String) async throws -> Counters {
+        if let partitioned { return try await partitioned.change(of: userID) { _ in }.counters }
         return try await store.value(of: userID, .eventual).value
     }
 
-    /// Merges a cart that did not come by replication.
-    func merge(_ incoming: Pieces, of userID: String) async throws {
-        try await store.update(userID, .eventual) { pieces, change in
-            guard partitioned == nil else { return pieces.merge(incoming) }
-            try Self.merge(userID, &pieces, incoming, change)
+    /// Merges a cart that was forwarded with an order instead of being replicated.
+    func merge(_ incoming: Counters, of userID: String) async throws {
+        try await store.update(userID, .eventual) { counters, change in
+            guard partitioned == nil else { return counters.merge(incoming) }
+            try Self.merge(userID, &counters, incoming, change)
         }
     }
 
@@ -82,11 +82,11 @@ struct CartReplica: Sendable {
     }
 
     @Sendable private static func merge(
-        _ userID: String, _ pieces: inout Pieces, _ incoming: Pieces, _ change: CRDTStore<Pieces>.Change
+        _ userID: String, _ counters: inout Counters, _ incoming: Counters, _ change: CRDTStore<Counters>.Change
     ) throws {
-        try pieces.adopt(CartBook.cart(of: userID, change.connection), at: change.replica)
-        pieces.merge(incoming)
-        try Self.markShared(pieces.show(asCartOf: userID, change.connection), of: userID, change.connection)
+        try counters.adopt(CartRepository.cart(of: userID, change.connection), at: change.replica)
+        counters.merge(incoming)
+        try Self.markShared(counters.show(asCartOf: userID, change.connection), of: userID, change.connection)
     }
 
     func cart(of userID: String) async throws -> Answer<Cart> {
@@ -95,7 +95,7 @@ struct CartReplica: Sendable {
         if let lag, let age = store.staleness, lag(age) <= Self.maxStaleness { consistency = .eventual }
         if let partitioned { return try await partitioned.cart(of: userID, consistency) }
         return try await store.view(userID, consistency, otherwise: .degrade) {
-            try CartBook.cart(of: userID, $1)
+            try CartRepository.cart(of: userID, $1)
         }
     }
 
@@ -104,11 +104,11 @@ struct CartReplica: Sendable {
         of userID: String, _ body: @escaping @Sendable (any SQLConnection) throws -> Outcome
     ) async throws -> Outcome {
         if let partitioned { return try await partitioned.change(of: userID, body).outcome }
-        return try await store.update(userID, .eventual) { pieces, change in
-            try pieces.adopt(CartBook.cart(of: userID, change.connection), at: change.replica)
+        return try await store.update(userID, .eventual) { counters, change in
+            try counters.adopt(CartRepository.cart(of: userID, change.connection), at: change.replica)
             let outcome = try body(change.connection)
-            try pieces.adopt(CartBook.cart(of: userID, change.connection), at: change.replica)
-            try Self.markShared(pieces.show(asCartOf: userID, change.connection), of: userID, change.connection)
+            try counters.adopt(CartRepository.cart(of: userID, change.connection), at: change.replica)
+            try Self.markShared(counters.show(asCartOf: userID, change.connection), of: userID, change.connection)
             return outcome
         }.value
     }
@@ -181,9 +181,9 @@ extension ORMap<String, ORCounter> {
         for line in cart.lines {
             let had = before.removeValue(forKey: line.productID) ?? 0
             guard line.quantity != had else { continue }
-            update(line.productID) { pieces in
-                if line.quantity < had { pieces.clear() }
-                pieces.add(line.quantity < had ? line.quantity : line.quantity - had, at: replica)
+            update(line.productID) { counter in
+                if line.quantity < had { counter.clear() }
+                counter.add(line.quantity < had ? line.quantity : line.quantity - had, at: replica)
             }
         }
         for product in before.keys { remove(product) }
@@ -192,17 +192,17 @@ extension ORMap<String, ORCounter> {
     /// Writes this value to the rows of a cart, and returns the cart's version. Remaining lines keep their order.
     @discardableResult
     func show(asCartOf userID: String, _ connection: any SQLConnection) throws -> Int64 {
-        var book = try CartBook(of: [userID], connection)
+        var repository = try CartRepository(of: [userID], connection)
         let wanted = shown
-        let present = Dictionary(uniqueKeysWithValues: book.entries[0].rows.map { ($0.productID, $0.quantity) })
+        let present = Dictionary(uniqueKeysWithValues: repository.entries[0].rows.map { ($0.productID, $0.quantity) })
         if present != wanted {
-            for product in present.keys where wanted[product] == nil { book.remove(product, from: 0) }
+            for product in present.keys where wanted[product] == nil { repository.remove(product, from: 0) }
             for (product, quantity) in wanted.sorted(by: <) where present[product] != quantity {
-                book.put(product, quantity: quantity, in: 0)
+                repository.put(product, quantity: quantity, in: 0)
             }
-            book.advance(0)
-            try book.save()
+            repository.advance(0)
+            try repository.save()
         }
-        return book.entries[0].version
+        return repository.entries[0].version
     }
 }

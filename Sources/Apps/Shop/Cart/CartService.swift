@@ -6,7 +6,7 @@ import ApusSecurity
 final class CartService: Sendable {
     typealias ProductLookup = @Sendable (_ ids: [String]) async throws -> [Product]
 
-    /// After this time, a cart is shown without its shortages.
+    /// The timeout for fetching the stock of the whole shop. After it, the cart is shown without its shortages.
     private static let totalsTimeout: Duration = .milliseconds(500)
 
     let store: CartStore
@@ -44,9 +44,9 @@ final class CartService: Sendable {
         if store.replica == nil, let cart = try await cache?.shown(userID) {
             return try await shown(cart, asksTotals: asksTotals)
         }
-        let (cart, isCutOff) = try await store.reading(of: userID)
+        let (cart, isStale) = try await store.reading(of: userID)
         var response = try await shown(cart, asksTotals: asksTotals)
-        if isCutOff { response.cutOff = true }
+        if isStale { response.cutOff = true }
         return response
     }
 

@@ -8,7 +8,7 @@ extension CartStore {
         let version: Int64
         /// Milliseconds since 1970.
         let now: Int64
-        /// The generation in which the `RetentionGate` has admitted it.
+        /// The retention generation in which `RetentionGate` admitted this checkout.
         var generation: Int64?
     }
 
@@ -31,7 +31,7 @@ extension CartStore {
     @Sendable static func checkOut(_ checkouts: [Checkout], _ connection: any SQLConnection) throws -> [CheckoutOutcome]
     {
         var records = try CheckoutRecords(of: checkouts.map(\.orderID), connection)
-        var book = try CartBook(of: checkouts.map(\.userID), connection)
+        var repository = try CartRepository(of: checkouts.map(\.userID), connection)
         let outcomes = checkouts.enumerated().map { cart, checkout -> CheckoutOutcome in
             if let generation = records.generations[checkout.orderID], generation != checkout.generation {
                 return .retired(generation: generation)
@@ -40,17 +40,17 @@ extension CartStore {
                 guard found.userID == checkout.userID else { return .foreign }
                 return found.state == .restored ? .restored : .taken(found.rows.map(\.line))
             }
-            let entry = book.entries[cart]
+            let entry = repository.entries[cart]
             guard entry.version == checkout.version else { return .changed(version: entry.version) }
             guard !entry.rows.isEmpty else { return .empty }
             records.insert(
                 checkout.orderID, .init(userID: entry.userID, state: .taken, rows: entry.rows), now: checkout.now)
-            book.clear(cart)
-            book.advance(cart)
+            repository.clear(cart)
+            repository.advance(cart)
             return .taken(entry.rows.map(\.line))
         }
         try records.save()
-        try book.save()
+        try repository.save()
         return outcomes
     }
 
@@ -59,7 +59,7 @@ extension CartStore {
         let userID: String
         /// Milliseconds since 1970.
         let now: Int64
-        /// The generation in which the `RetentionGate` has admitted it.
+        /// The retention generation in which `RetentionGate` admitted this restore.
         var generation: Int64?
     }
 
@@ -76,29 +76,30 @@ extension CartStore {
 
     @Sendable static func restore(_ orders: [Restoration], _ connection: any SQLConnection) throws -> [RestoreOutcome] {
         var records = try CheckoutRecords(of: orders.map(\.orderID), connection)
-        var book = try CartBook(of: orders.map(\.userID), connection)
+        var repository = try CartRepository(of: orders.map(\.userID), connection)
         let outcomes = orders.enumerated().map { cart, order -> RestoreOutcome in
             if let generation = records.generations[order.orderID], generation != order.generation {
                 return .retired(generation: generation)
             }
             guard let found = records[order.orderID] else {
                 records.insert(order.orderID, .init(userID: order.userID, state: .restored), now: order.now)
-                return .done(book.entries[cart].cart)
+                return .done(repository.entries[cart].cart)
             }
             guard found.userID == order.userID else { return .foreign }
             if found.state == .taken {
                 records.markRestored(order.orderID)
                 for row in found.rows {
-                    let present = book.entries[cart].quantity(of: row.productID)
-                    guard present != nil || book.entries[cart].rows.count < Cart.maxLines else { continue }
-                    book.put(row.productID, quantity: min(Cart.maxQuantity, (present ?? 0) + row.quantity), in: cart)
+                    let present = repository.entries[cart].quantity(of: row.productID)
+                    guard present != nil || repository.entries[cart].rows.count < Cart.maxLines else { continue }
+                    repository.put(
+                        row.productID, quantity: min(Cart.maxQuantity, (present ?? 0) + row.quantity), in: cart)
                 }
-                book.advance(cart)
+                repository.advance(cart)
             }
-            return .done(book.entries[cart].cart)
+            return .done(repository.entries[cart].cart)
         }
         try records.save()
-        try book.save()
+        try repository.save()
         return outcomes
     }
 }

@@ -30,7 +30,7 @@ final class CartStore: Sendable {
         workingRecords = WorkingRecords(
             database: database, table: "checkouts", linesTable: "checkout_lines", userColumn: "user_id",
             isMoving: { partition?.isMoving == true })
-        read = database.batchedRead { try CartBook(of: $0, $1).entries.map(\.cart) }
+        read = database.batchedRead { try CartRepository(of: $0, $1).entries.map(\.cart) }
     }
 
     static let migrations =
@@ -90,7 +90,7 @@ final class CartStore: Sendable {
         return partitioning
     }
 
-    /// Loads a cart for the cache. A load can outlive its request's pass, and must not cache a moved cart as empty.
+    /// Loads a cart for the cache. The load can outlive its `PartitionPass`, and must not cache a moved cart as empty.
     func cart(of userID: String) async throws -> Cart {
         let cart = try await read(userID)
         guard partition?.serves(userID) ?? true else { throw Problem.keyIsElsewhere }
@@ -98,9 +98,9 @@ final class CartStore: Sendable {
     }
 
     /// Returns the cart, and whether it may lack changes from other replicas.
-    func reading(of userID: String) async throws -> (cart: Cart, isCutOff: Bool) {
-        guard let answer = try await replica?.cart(of: userID) else { return (try await read(userID), false) }
-        return (answer.value, answer.receipt.isDegraded)
+    func reading(of userID: String) async throws -> (cart: Cart, isStale: Bool) {
+        guard let result = try await replica?.cart(of: userID) else { return (try await read(userID), false) }
+        return (result.value, result.receipt.isDegraded)
     }
 
     struct Addition: Sendable {
@@ -123,38 +123,38 @@ final class CartStore: Sendable {
     }
 
     @Sendable static func add(_ additions: [Addition], _ connection: any SQLConnection) throws -> [AddOutcome] {
-        var book = try CartBook(of: additions.map(\.userID), connection)
+        var repository = try CartRepository(of: additions.map(\.userID), connection)
         var keys: CartKeys = try CartKeys(of: additions, connection)
         let outcomes = additions.enumerated().map { cart, addition -> AddOutcome in
             if let line = keys.known[addition.userID] {
                 let isSame: Bool = line == Cart.Line(productID: addition.productID, quantity: addition.quantity)
-                return isSame ? .repeated(book.entries[cart].cart) : .keyReused
+                return isSame ? .repeated(repository.entries[cart].cart) : .keyReused
             }
             var quantity = addition.quantity
-            if let present = book.entries[cart].quantity(of: addition.productID) {
+            if let present = repository.entries[cart].quantity(of: addition.productID) {
                 let (sum, overflow) = quantity.addingReportingOverflow(addition.replaces ? 0 : present)
                 guard !overflow, sum <= Cart.maxQuantity else { return .tooMany(overflow ? .max : sum) }
                 quantity = sum
-            } else if book.entries[cart].rows.count >= Cart.maxLines {
+            } else if repository.entries[cart].rows.count >= Cart.maxLines {
                 return .full
             }
-            book.put(addition.productID, quantity: quantity, in: cart)
-            book.advance(cart)
-            keys.record(addition, version: book.entries[cart].version)
-            return .changed(book.entries[cart].cart)
+            repository.put(addition.productID, quantity: quantity, in: cart)
+            repository.advance(cart)
+            keys.record(addition, version: repository.entries[cart].version)
+            return .changed(repository.entries[cart].cart)
         }
         try keys.save()
-        try book.save()
+        try repository.save()
         return outcomes
     }
 
     @Sendable static func forget(_ users: [String], _ connection: any SQLConnection) throws -> [Void] {
-        var book: CartBook = try CartBook(of: users, connection)
-        for cart in users.indices where !book.entries[cart].rows.isEmpty {
-            book.clear(cart)
-            book.advance(cart)
+        var repository: CartRepository = try CartRepository(of: users, connection)
+        for cart in users.indices where !repository.entries[cart].rows.isEmpty {
+            repository.clear(cart)
+            repository.advance(cart)
         }
-        try book.save()
+        try repository.save()
         try connection.execute(each: users) { "DELETE FROM cart_keys WHERE user_id = \($0)" }
         return users.map { _ in }
     }
@@ -165,14 +165,14 @@ final class CartStore: Sendable {
     }
 
     @Sendable static func remove(_ removals: [Removal], _ connection: any SQLConnection) throws -> [Bool] {
-        var book = try CartBook(of: removals.map(\.userID), connection)
+        var repository = try CartRepository(of: removals.map(\.userID), connection)
         let outcomes = removals.enumerated().map { cart, removal in
-            guard book.entries[cart].quantity(of: removal.productID) != nil else { return false }
-            book.remove(removal.productID, from: cart)
-            book.advance(cart)
+            guard repository.entries[cart].quantity(of: removal.productID) != nil else { return false }
+            repository.remove(removal.productID, from: cart)
+            repository.advance(cart)
             return true
         }
-        try book.save()
+        try repository.save()
         return outcomes
     }
 }

@@ -41,7 +41,7 @@ struct Carts: Component {
         app.serve(CartRPC.records) { try await service.store.workingRecords.page($0) }
         app.serve(CartRPC.removeRecords) { try await service.store.workingRecords.remove($0) }
         app.serve(CartRPC.forget) { user in
-            // Unlike the order service, its caller holds no pass.
+            // The user service, unlike the order service, holds no partition pass when it calls.
             let pass: PartitionPass?
             do { pass = try await partition?.enter(user) } catch is WrongPartition { throw Problem.keyIsElsewhere }
             defer { pass?.end() }
@@ -112,7 +112,7 @@ struct Carts: Component {
 
     private static func checked(_ userID: String, in partition: Partition?) throws -> String {
         guard Identifiers.isRecordID(userID) else { throw FieldErrors.fail("userID", "must be an identifier") }
-        // The order service holds the pass. A nested one would be delayed by a move, and so keep the slot busy.
+        // The order service already holds a partition pass. A nested pass would wait for a move, and block that move.
         guard partition?.serves(userID) ?? true else { throw Problem.keyIsElsewhere }
         return userID
     }

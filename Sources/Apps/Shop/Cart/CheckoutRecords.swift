@@ -11,7 +11,7 @@ struct CheckoutRecords {
         let userID: String
         var state: State
         /// The lines that the order took, oldest first.
-        var rows: [CartBook.Row] = []
+        var rows: [CartRepository.Row] = []
     }
 
     /// The result of `RetentionMarks.extract`.
@@ -35,7 +35,7 @@ struct CheckoutRecords {
         for (orderID, rows) in zip(orderIDs, found) {
             guard let row = rows.first else { continue }
             records[orderID] = Record(
-                userID: try row.decode(at: 3), state: try row.decode(at: 4), rows: try CartBook.Row.sorted(rows))
+                userID: try row.decode(at: 3), state: try row.decode(at: 4), rows: try CartRepository.Row.sorted(rows))
         }
     }
 

@@ -9,15 +9,15 @@ import ApusPrimitives
 /// (`cart_states`), which is then merged into the store; merging is idempotent. `shared_carts` has the last merged
 /// version. Changes from other replicas reach the rows when the cart is next used. Callers hold a pass for the user.
 struct PartitionedCarts: Sendable {
-    typealias Pieces = CartReplica.Pieces
+    typealias Counters = CartReplica.Counters
 
     static let migration: SQLMigration = SQLMigration(
         "states", group: "cart-partition",
         statements: ["CREATE TABLE cart_states (user_id TEXT PRIMARY KEY, state BLOB NOT NULL)"])
 
-    let store: CRDTStore<Pieces>
+    let store: CRDTStore<Counters>
     let database: any SQLDatabase
-    /// Is called when a committed change has not reached the store.
+    /// Called when a committed change has not reached the CRDT store.
     let onUnshared: @Sendable () -> Void
 
     /// Records the values that the rows of an unpartitioned database show.
@@ -30,38 +30,38 @@ struct PartitionedCarts: Sendable {
         let cart = try await sharedCart(of: userID)
         let stored = try await store.value(of: userID, consistency, otherwise: .degrade)
         if let cart, stored.value.isShown(by: cart) { return Answer(cart, stored.receipt) }
-        return Answer(try await change(of: userID) { try CartBook.cart(of: userID, $0) }.outcome, stored.receipt)
+        return Answer(try await change(of: userID) { try CartRepository.cart(of: userID, $0) }.outcome, stored.receipt)
     }
 
     /// Runs a transaction on the current rows of a cart, and returns its outcome and the cart's new value.
     func change<Outcome: Sendable>(
         of userID: String, _ body: @escaping @Sendable (any SQLConnection) throws -> Outcome
-    ) async throws -> (outcome: Outcome, pieces: Pieces) {
-        // It is read first, so that `stored` includes this version.
+    ) async throws -> (outcome: Outcome, counters: Counters) {
+        // The version is read before the store, so that `stored` includes it.
         let sharedVersion = try await sharedCart(of: userID)?.version
         let (stored, replica) = try await store.update(userID, .eventual) { ($0, $1.replica) }.value
-        let (outcome, pieces, version) = try await database.transaction { connection in
-            let cart = try CartBook.cart(of: userID, connection)
-            var pieces = Pieces()
+        let (outcome, counters, version) = try await database.transaction { connection in
+            let cart = try CartRepository.cart(of: userID, connection)
+            var counters = Counters()
             // A state that the store already has is skipped, because it could resurrect garbage-collected entries.
             if cart.version != sharedVersion {
-                pieces = try Self.state(of: userID, connection)
-                pieces.adopt(cart, at: replica)
+                counters = try Self.state(of: userID, connection)
+                counters.adopt(cart, at: replica)
             }
-            pieces.merge(stored)
-            try pieces.show(asCartOf: userID, connection)
+            counters.merge(stored)
+            try counters.show(asCartOf: userID, connection)
             let outcome = try body(connection)
-            try pieces.adopt(CartBook.cart(of: userID, connection), at: replica)
-            let version = try pieces.show(asCartOf: userID, connection)
+            try counters.adopt(CartRepository.cart(of: userID, connection), at: replica)
+            let version = try counters.show(asCartOf: userID, connection)
             try connection.execute(
                 """
-                INSERT INTO cart_states (user_id, state) VALUES (\(userID), \(pieces.encoded()))
+                INSERT INTO cart_states (user_id, state) VALUES (\(userID), \(counters.encoded()))
                 ON CONFLICT (user_id) DO UPDATE SET state = excluded.state
                 """)
-            return (outcome, pieces, version)
+            return (outcome, counters, version)
         }
         do {
-            if pieces != stored { try await store.update(userID, .eventual) { value, _ in value.merge(pieces) } }
+            if counters != stored { try await store.update(userID, .eventual) { value, _ in value.merge(counters) } }
             if version != sharedVersion {
                 try await database.transaction { try CartReplica.markShared(version, of: userID, $0) }
             }
@@ -69,21 +69,21 @@ struct PartitionedCarts: Sendable {
             // The change is committed, so its caller must not repeat it.
             onUnshared()
         }
-        return (outcome, pieces)
+        return (outcome, counters)
     }
 
     /// Returns nil if the cart has changes that the store may lack.
     private func sharedCart(of userID: String) async throws -> Cart? {
         try await database.read { connection in
-            let cart = try CartBook.cart(of: userID, connection)
+            let cart = try CartRepository.cart(of: userID, connection)
             let version: Int64? = try connection.queryValue(
                 "SELECT version FROM shared_carts WHERE user_id = \(userID)")
             return cart.version == version ?? 0 ? cart : nil
         }
     }
 
-    private static func state(of userID: String, _ connection: any SQLConnection) throws -> Pieces {
+    private static func state(of userID: String, _ connection: any SQLConnection) throws -> Counters {
         let bytes: Bytes? = try connection.queryValue("SELECT state FROM cart_states WHERE user_id = \(userID)")
-        return try bytes.map { try Pieces(decoding: $0) } ?? Pieces()
+        return try bytes.map { try Counters(decoding: $0) } ?? Counters()
     }
 }

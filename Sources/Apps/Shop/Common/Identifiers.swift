@@ -9,7 +9,7 @@ enum Identifiers {
     /// The maximum length of a product's ID, which is that of a Shopify handle.
     static let maxProductIDLength: Int = 255
 
-    /// A new identifier that sorts by the time it was made.
+    /// Returns a new identifier that sorts by its creation time.
     static func next(at clock: WallClock) -> String {
         var random = SecureRandom()
         return ULID(unixMilliseconds: UInt64(max(0, clock.milliseconds)), using: &random).description
@@ -28,7 +28,7 @@ enum Identifiers {
         return isProductID(text) ? text : nil
     }
 
-    /// Returns an ID for any SKU, handle or name, always the same one, or nil if the text is blank.
+    /// Derives a product ID deterministically from a SKU, handle or name. Returns nil if the text is blank.
     static func productID(derivedFrom text: String) -> String? {
         if let id = productID(text) { return id }
         let folded = text.folded.trimmed

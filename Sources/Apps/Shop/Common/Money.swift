@@ -14,7 +14,7 @@ struct Money: Hashable, Sendable {
     /// The currency of every price in the shop (ISO 4217).
     static let currency = "EUR"
 
-    /// Such as "12.30 EUR".
+    /// Returns the amount with its currency, such as "12.30 EUR".
     func text(in currency: String) -> String { "\(decimalText) \(currency)" }
 
     /// The amount without a currency, such as "12.30".

@@ -1,6 +1,5 @@
 import ApusRPC
 
-/// The problems that several services of the shop share.
 extension Problem {
     /// Whether an instance of an earlier release has responded, as during a rolling upgrade.
     var isMissingMethod: Bool { [404, 501].contains(status) }

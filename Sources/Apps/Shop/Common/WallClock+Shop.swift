@@ -5,7 +5,7 @@ extension WallClock {
     /// The tolerated clock skew between instances. A stored time further ahead means that the clock was set back.
     static let toleranceMilliseconds: Int64 = 10_000
 
-    /// Returns the time between two results of `text(milliseconds:)`; nil for others, or an end before the start.
+    /// Returns the time between two RFC 3339 timestamps, or nil if one is invalid or the end is before the start.
     static func milliseconds(from start: String, to end: String) -> Int? {
         let style = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
         guard let start = try? style.parse(start), let end = try? style.parse(end), end >= start else { return nil }

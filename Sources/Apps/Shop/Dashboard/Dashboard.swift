@@ -35,7 +35,7 @@ struct Dashboard: Component {
         let operators = PublicPages(
             name: "Apus Shop",
             tabs: [ConsoleTab(title: "Shop", path: path), ConsoleTab(title: "Sale", path: path + "/sale")])
-        // Its policy in the mesh admits plaintext, for the operator's curl.
+        // The dashboard's mesh policy admits plaintext for the operator's curl, so its routes need their own guard.
         if let credentials = try app.cluster.credentials { app.internalMiddleware(OperatorGuard(credentials)) }
         app.internalRoutes { router in
             settings.addRoutes(to: router)
@@ -66,12 +66,12 @@ struct Dashboard: Component {
         app.serveBehindGateway()
     }
 
-    /// Adds the settings of the components that run elsewhere. The others of this process were built before this one.
+    /// Adds the settings of components in other processes. Local components have already added theirs.
     private static func allSettings(in app: ComponentContext) throws -> OperatorSettings {
         let known: OperatorSettings = try app.dependency(operatorSettings)
         for (name, all) in settings where !known.knows(name) {
             let center = ConfigCenter(store: app.store, namespace: name, defaults: all.defaults, logger: app.logger)
-            known.add(center) { name == Orders.name ? OrderSettings.flaw(ofKey: $0, $1) : nil }
+            known.add(center) { name == Orders.name ? OrderSettings.validationError(ofKey: $0, $1) : nil }
             app.run([center])
         }
         if let policies = app.policies { known.add(policies.center) { policies.validationError(of: $1, for: $0) } }

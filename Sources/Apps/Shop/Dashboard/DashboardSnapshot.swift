@@ -1,6 +1,5 @@
 import ApusConsole
 
-/// The state of the platform that the dashboard shows.
 struct DashboardSnapshot: Sendable {
     enum Health: Sendable, Equatable {
         case up(milliseconds: Int)

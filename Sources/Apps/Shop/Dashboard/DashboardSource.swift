@@ -7,7 +7,6 @@ import AsyncHTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// Collects the state of the platform.
 struct DashboardSource: Sendable {
     static let healthTimeout = Duration.milliseconds(500)
     static let maxConcurrent = 16
@@ -100,11 +99,13 @@ struct DashboardSource: Sendable {
         let address = HostPort(host: instance.host, port: instance.port)
         let start = ContinuousClock.now
         do {
-            let answer = try await HTTPClient.shared.execute(
+            let response = try await HTTPClient.shared.execute(
                 HTTPClientRequest(url: "http://\(address)/readyz"),
                 timeout: .nanoseconds(healthTimeout.nanoseconds))
-            let body = try await answer.body.collect(upTo: 16 << 10)
-            guard answer.status == .ok else { return .unready(detail: reasons(body) ?? "status \(answer.status.code)") }
+            let body = try await response.body.collect(upTo: 16 << 10)
+            guard response.status == .ok else {
+                return .unready(detail: reasons(body) ?? "status \(response.status.code)")
+            }
             return .up(milliseconds: Int(start.duration(to: .now) / .milliseconds(1)))
         } catch {
             let isLate: Bool = start.duration(to: .now) >= healthTimeout

@@ -48,9 +48,9 @@ struct OrderOverview: Sendable {
             perSecond: sum(\.perSecond), audit: audit, partial: isPartial ? true : nil)
     }
 
-    /// Tries one partition after the other, because the ID of an order does not name its buyer.
+    /// Tries one partition after the other, because an order's ID does not identify its partition.
     ///
-    /// - Throws: as `OrderService.intervene`; not its 404 while a partition that may have the order is unavailable.
+    /// - Throws: as `OrderService.intervene`, but 503 instead of 404 while a partition is unavailable.
     func intervene(_ asked: OrderService.Intervention) async throws -> RecentOrder {
         let (numbers, isComplete) = orders.partitions
         guard !numbers.isEmpty else { return try await orders.call(OrderRPC.intervene, asked) }

@@ -42,7 +42,7 @@ struct OrderEvent: Codable, Sendable, Equatable {
 
     var orderKey: OrderRPC.OrderKey { OrderRPC.OrderKey(orderID: orderID, userID: userID) }
 
-    /// Stays the same when the event is published again.
+    /// The message ID, which stays the same when the event is published again.
     var id: String { orderID + "." + kind.rawValue }
 
     static func addToOutbox(_ events: [OrderEvent], in connection: any SQLConnection) throws {
@@ -65,16 +65,16 @@ extension OrderEvent {
         do {
             // The slow decoder reads any JSON, ignores fields that were added later, and names what is wrong.
             self = try Self(plainJSON: message.body) ?? JSONDecoder().decode(Self.self, from: Data(message.body))
-        } catch DecodingError.dataCorrupted(let place)
-            where place.codingPath.last?.stringValue == CodingKeys.kind.rawValue
+        } catch DecodingError.dataCorrupted(let context)
+            where context.codingPath.last?.stringValue == CodingKeys.kind.rawValue
         {
             throw UnreadableMessage("an order event of an unknown kind")
         } catch DecodingError.keyNotFound(let key, _) {
             throw PoisonMessage("not an order event: \(key.stringValue) is missing")
-        } catch DecodingError.dataCorrupted(let place), DecodingError.typeMismatch(_, let place),
-            DecodingError.valueNotFound(_, let place)
+        } catch DecodingError.dataCorrupted(let context), DecodingError.typeMismatch(_, let context),
+            DecodingError.valueNotFound(_, let context)
         {
-            throw PoisonMessage("not an order event: invalid \(place.codingPath.last?.stringValue ?? "JSON")")
+            throw PoisonMessage("not an order event: invalid \(context.codingPath.last?.stringValue ?? "JSON")")
         }
         func check(_ isValid: Bool, _ key: CodingKeys) throws {
             if !isValid { throw PoisonMessage("not an order event: invalid \(key.stringValue)") }

@@ -13,7 +13,7 @@ enum Catalogue {
     static let entries = [
         Entry(
             id: "nest-box", name: "Swift nest box",
-            description: "Larch, with a flat entrance under the eaves. Takes a drill, four screws and patience.",
+            description: "Larch, with a flat entrance under the eaves. Takes a drill, four screws and a ladder.",
             price: 4_900, stock: 2_000),
         Entry(
             id: "binoculars", name: "Binoculars 8×42",

@@ -71,7 +71,7 @@ struct Inventory: Component {
         if service.borrower == nil { app.serve(InventoryRPC.restock) { try await service.restock($0) } }
         // A move changes the rows of ended orders, so each check would have to count everything.
         app.serve(InventoryRPC.audit) { service.store.isMoving() ? [] : try await auditor.findings(settledBefore: $0) }
-        app.serve(InventoryRPC.reservations) { try await Books.reservations(of: $0, in: database) }
+        app.serve(InventoryRPC.reservations) { try await AuditExcerpt.reservations(of: $0, in: database) }
         app.serve(InventoryRPC.products) {
             InventoryAPI.ProductList(products: try await service.products(ids: $0, isLocal: true))
         }

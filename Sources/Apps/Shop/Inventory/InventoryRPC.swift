@@ -18,7 +18,7 @@ enum InventoryRPC {
     /// Takes an ID before which all orders have ended.
     static let audit = RPCMethod<String, [Discrepancy]>("shop.Inventory.Audit", .safe)
     /// Takes the IDs of orders.
-    static let reservations = RPCMethod<[String], [Books.Reservation]>("shop.Inventory.Reservations", .safe)
+    static let reservations = RPCMethod<[String], [AuditExcerpt.Reservation]>("shop.Inventory.Reservations", .safe)
     /// The methods of `WorkingRecords`.
     static let records: RPCMethod<WorkingRecords.Bounds, WorkingRecords.Page> = RPCMethod(
         "shop.Inventory.Records", .safe)

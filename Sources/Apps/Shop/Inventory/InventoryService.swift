@@ -1,7 +1,6 @@
 import ApusApp
 import ApusSecurity
 
-/// Manages the products, and the stock that is available, reserved or sold.
 final class InventoryService: Sendable {
     /// The maximum number of different products in one reservation or lookup.
     static let maxLines = 100
@@ -17,7 +16,7 @@ final class InventoryService: Sendable {
     let editor: CatalogEditor
     let clock: WallClock
     let tunables: SettingValues
-    /// Nil for a shop on its own.
+    /// Nil unless the shop runs at several sites.
     private let shares: (any SharedSupply)?
     /// Nil except in the home partition.
     let lender: StockLender<Product>?
@@ -108,7 +107,7 @@ final class InventoryService: Sendable {
         try await shares?.waitUntilSettled(for: request.orderID)
         let now = clock.milliseconds
         let lease = tunables[InventoryTunable.reservationSeconds] * 1000
-        // The only queue is that of the home partition.
+        // Only the home partition queues orders for stock.
         let terms = waits && borrower == nil ? Self.lineTerms(tunables) : nil
         let expiresAt = isTry ? nil : now + lease
         while true {
@@ -251,7 +250,7 @@ final class InventoryService: Sendable {
         }
     }
 
-    /// A saga gets a 409, which neither opens a circuit breaker nor is retried by the client.
+    /// A saga, which waits, gets a 409, because that status neither opens a circuit breaker nor is retried.
     private static func unconfirmed(waits: Bool) -> Problem {
         let detail = "The stock for this order may be in another partition. Please try again shortly."
         guard waits else { return .unavailable(detail, policy: "partition", retryAfter: .seconds(1)) }

@@ -93,23 +93,23 @@ extension InventoryStore {
                 SELECT order_id FROM reservations
                 WHERE state = 'held' AND expires_at <= \(now) ORDER BY expires_at LIMIT \(limit)
                 """, as: String.self)
-            let reservations = try ReservationBook.find(due, connection)
+            let reservations = try ReservationRepository.find(due, connection)
             let productIDs = Set(reservations.flatMap { $0?.lines ?? [] }.map(\.productID))
-            var book = try ReservationBook(of: productIDs, in: table, connection)
+            var repository = try ReservationRepository(of: productIDs, in: table, connection)
             for case (let orderID, let found?) in zip(due, reservations) {
-                try book.stock.move(found.lines, from: .reserved, to: .available)
-                book.put(
+                try repository.stock.move(found.lines, from: .reserved, to: .available)
+                repository.put(
                     Reservation(orderID: orderID, state: .expired, lines: found.lines, expiresAt: nil),
                     token: found.token, isNew: false, now: now)
             }
-            try book.save()
+            try repository.save()
             return due.count
         }
     }
 
     func reservation(orderID: String) async throws -> Reservation? {
         try await database.read { connection in
-            try ReservationBook.find([orderID], connection)[0].map {
+            try ReservationRepository.find([orderID], connection)[0].map {
                 Reservation(orderID: orderID, state: $0.state, lines: $0.lines, expiresAt: $0.expiresAt)
             }
         }

@@ -1,7 +1,6 @@
 import ApusApp
 import ApusPlacement
 
-/// Stores the products, their stock and the reservations.
 final class InventoryStore: Sendable {
     let database: any SQLDatabase
     let table: StockTable
@@ -95,7 +94,7 @@ final class InventoryStore: Sendable {
 
     /// Returns those of `ids` that exist, in the same order.
     ///
-    /// It is not batched: many carts share one call, and a batch with one input would be served last.
+    /// It is not batched, because many carts already share one call, and a batch of one would be served last.
     func products(ids: [String]) async throws -> [Product] {
         let found = try await database.query(
             "SELECT \(Product.columns) FROM products WHERE id IN (\(list: ids))"

@@ -1,6 +1,5 @@
 import ApusApp
 
-/// The settings of the inventory that can be changed at run time.
 enum InventoryTunable {
     /// The lease of a reservation that is neither committed nor released. The try of a TCC has no lease.
     static let reservationSeconds: Setting<Int64> = Setting("reservation_seconds", default: 60, in: 1...86_400)

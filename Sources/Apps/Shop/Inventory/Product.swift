@@ -1,7 +1,7 @@
 import ApusSQL
 
 struct Product: Codable, Hashable, Sendable {
-    /// The columns that only the copying of the catalog needs.
+    /// The columns that only catalog replication needs.
     struct Version: Codable, Hashable, Sendable {
         /// The sort key of lists.
         let position: Int64

@@ -17,21 +17,21 @@ struct ReservationStep: Sendable {
     let now: Int64
     /// If false, a step that needs available units ends as `unconfirmed`.
     var mayTake: Bool = true
-    /// The generation in which the `RetentionGate` has admitted it.
+    /// The retention generation in which `RetentionGate` admitted this step.
     var generation: Int64?
 
     /// Runs the steps of different orders in the order of their arrival, and updates each product once.
     static func run(
         _ steps: [ReservationStep], in table: StockTable, _ connection: any SQLConnection
     ) throws -> [ReservationOutcome] {
-        let (reservations, generations) = try ReservationBook.findWithMarks(steps.map(\.orderID), connection)
+        let (reservations, generations) = try ReservationRepository.findWithMarks(steps.map(\.orderID), connection)
         var productIDs: Set<String> = []
         for (step, found) in zip(steps, reservations) {
             var lines = found?.lines ?? []
             if case .reserve(let wanted, _, _) = step.action { lines = wanted }
             for line in lines { productIDs.insert(line.productID) }
         }
-        var book = try ReservationBook(of: productIDs, in: table, connection)
+        var repository = try ReservationRepository(of: productIDs, in: table, connection)
         let outcomes = try zip(steps, reservations).map { step, found -> ReservationOutcome in
             if let found, found.token > step.token { return .superseded(by: found.token) }
             if let generation = generations[step.orderID], generation != step.generation {
@@ -39,18 +39,19 @@ struct ReservationStep: Sendable {
             }
             switch step.action {
             case .reserve(let lines, let expiresAt, let waiting):
-                return try step.reserve(lines, expiresAt: expiresAt, waiting: waiting, found, in: &book)
-            case .commit: return try step.commit(found, in: &book)
-            case .release: return try step.release(found, in: &book)
+                return try step.reserve(lines, expiresAt: expiresAt, waiting: waiting, found, in: &repository)
+            case .commit: return try step.commit(found, in: &repository)
+            case .release: return try step.release(found, in: &repository)
             }
         }
-        try book.save()
+        try repository.save()
         return outcomes
     }
 
     private func reserve(
-        _ lines: [Reservation.Line], expiresAt: Int64?, waiting: StockQueue.Settings?, _ found: ReservationBook.Found?,
-        in book: inout ReservationBook
+        _ lines: [Reservation.Line], expiresAt: Int64?, waiting: StockQueue.Settings?,
+        _ found: ReservationRepository.Found?,
+        in repository: inout ReservationRepository
     ) throws -> ReservationOutcome {
         if let found {
             guard found.state != .released else { return .released }
@@ -59,44 +60,48 @@ struct ReservationStep: Sendable {
         let state = found?.state
         if !mayTake, state == nil || state == .expired { return .unconfirmed }
         if state == nil || state == .expired,
-            let obstacle = try book.stock.take(lines, for: orderID, to: .reserved, waiting: waiting, now: now)
+            let obstacle = try repository.stock.take(lines, for: orderID, to: .reserved, waiting: waiting, now: now)
         {
             return ReservationOutcome(obstacle)
         }
         let held = state != .committed
         let reservation = Reservation(
             orderID: orderID, state: held ? .held : .committed, lines: lines, expiresAt: held ? expiresAt : nil)
-        book.put(reservation, token: token, isNew: found == nil, now: now)
+        repository.put(reservation, token: token, isNew: found == nil, now: now)
         return .done(reservation)
     }
 
-    private func commit(_ found: ReservationBook.Found?, in book: inout ReservationBook) throws -> ReservationOutcome {
+    private func commit(_ found: ReservationRepository.Found?, in repository: inout ReservationRepository) throws
+        -> ReservationOutcome
+    {
         guard let found else { return .noReservation }
         switch found.state {
-        case .held: try book.stock.move(found.lines, from: .reserved, to: .sold)
+        case .held: try repository.stock.move(found.lines, from: .reserved, to: .sold)
         case .expired where !mayTake: return .unconfirmed
         case .expired:
-            if let obstacle = try book.stock.take(found.lines, for: nil, to: .sold, now: now) {
+            if let obstacle = try repository.stock.take(found.lines, for: nil, to: .sold, now: now) {
                 return ReservationOutcome(obstacle)
             }
         case .committed: break
         case .released: return .released
         }
         let reservation = Reservation(orderID: orderID, state: .committed, lines: found.lines, expiresAt: nil)
-        book.put(reservation, token: token, isNew: false, now: now)
+        repository.put(reservation, token: token, isNew: false, now: now)
         return .done(reservation)
     }
 
-    private func release(_ found: ReservationBook.Found?, in book: inout ReservationBook) throws -> ReservationOutcome {
+    private func release(_ found: ReservationRepository.Found?, in repository: inout ReservationRepository) throws
+        -> ReservationOutcome
+    {
         let lines = found?.lines ?? []
         switch found?.state {
-        case .held: try book.stock.move(lines, from: .reserved, to: .available)
-        case .committed: try book.stock.move(lines, from: .sold, to: .available)
+        case .held: try repository.stock.move(lines, from: .reserved, to: .available)
+        case .committed: try repository.stock.move(lines, from: .sold, to: .available)
         case .expired, .released, nil: break
         }
-        book.stock.leaveQueues(orderID)
+        repository.stock.leaveQueues(orderID)
         let reservation = Reservation(orderID: orderID, state: .released, lines: lines, expiresAt: nil)
-        book.put(reservation, token: token, isNew: found == nil, now: now)
+        repository.put(reservation, token: token, isNew: found == nil, now: now)
         return .done(reservation)
     }
 }

@@ -10,7 +10,7 @@ enum RetiredStock {
 
     /// Returns the units by product.
     static func read(_ connection: any SQLConnection) throws -> [String: Int64] {
-        try Books.Quantities(rows: connection.query("SELECT product_id, sold FROM retired_stock"))
+        try AuditExcerpt.Quantities(rows: connection.query("SELECT product_id, sold FROM retired_stock"))
     }
 
     fileprivate static func add(_ units: [(String, Int64)], _ connection: any SQLConnection) throws {
@@ -40,7 +40,7 @@ extension InventoryStore {
         let id: String = request.orderID
         return try await gate.run(for: id, expecting: .confirmed) { checked in
             try await database.transaction { [table] connection -> ReservationOutcome in
-                let (found, generations) = try ReservationBook.findWithMarks([id], connection)
+                let (found, generations) = try ReservationRepository.findWithMarks([id], connection)
                 if found[0] == nil {
                     guard let generation = generations[id] else { return .noReservation }
                     guard generation == checked else { return .retired(generation: generation) }
@@ -50,11 +50,11 @@ extension InventoryStore {
                     } else {
                         try RetiredStock.add(request.lines.map { ($0.productID, -$0.quantity) }, connection)
                     }
-                    var book: ReservationBook = try ReservationBook(of: [], in: table, connection)
-                    book.put(
+                    var repository: ReservationRepository = try ReservationRepository(of: [], in: table, connection)
+                    repository.put(
                         Reservation(orderID: id, state: .committed, lines: request.lines, expiresAt: nil),
                         token: token, isNew: true, now: now)
-                    try book.save()
+                    try repository.save()
                 }
                 let release: ReservationStep = ReservationStep(action: .release, orderID: id, token: token, now: now)
                 return try ReservationStep.run([release], in: table, connection)[0]

@@ -8,7 +8,7 @@ struct ShownCatalogue: Sendable {
     let inventory: InventoryService
     let cache: Cache<[Product]>?
 
-    /// Returns a page. Only the first one is cached, because visitors choose the keys of all others.
+    /// Returns a page. Only the first is cached, because the cache keys of all others would be user input.
     func page(_ query: ProductQuery) async throws -> InventoryAPI.ProductList {
         if let cache, query.cursor == nil, query.search == nil {
             let rows: [Product] = try await cache.shown("") ?? []

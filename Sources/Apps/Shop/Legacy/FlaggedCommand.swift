@@ -73,7 +73,7 @@ extension ShopFlags {
     }
 }
 
-/// Keeps a cluster off the data of a single process, and ignores the variables that choose and place the instances of one.
+/// Gives a cluster its own default data directory, and drops the variables that apply only to a single process.
 struct ClusterDefaults: ShopFlags {
     func adjust(_ variables: inout AppVariables) {
         if variables["SHOP_DATA"] ?? variables["APUS_DATA"] == nil {

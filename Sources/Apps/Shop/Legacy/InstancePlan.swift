@@ -6,7 +6,7 @@ enum InstancePlan {
     /// More would gain nothing, because the instances of a process share the same cores and database file.
     private static let counts: ClosedRange<Int> = 1...16
 
-    /// Returns the instances that take the place of the one of each component in `settings`.
+    /// Returns the instances that replace the default of one instance for each component in `settings`.
     static func instances(replacing settings: RuntimeSettings) throws -> [ComponentInstance] {
         let (variables, host) = (settings.variables, settings.instances[0].host)
         let first: Int = try variables.number("SHOP_NUMBER", in: 1...999) ?? 1

@@ -1,7 +1,7 @@
 import ApusApp
 
 extension OrderShards {
-    /// Gives `orders` the columns that it has in every partition. A process that still runs on the shards then takes no order.
+    /// Gives `orders` the columns that partitions have. A process that still uses the shards can then insert no order.
     ///
     /// It is in the group of the orders, so that earlier releases reject the data.
     static let mergeMigration: SQLMigration = SQLMigration("merged shards", group: "order") { connection in

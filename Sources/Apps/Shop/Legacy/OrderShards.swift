@@ -119,13 +119,13 @@ struct OrderShards: Sendable {
 
     private static func names(_ count: Int) -> [String] { (1...count).map { "orders-\($0)" } }
 
-    /// Each database rejects requests if it was restored from a copy.
+    /// The database of each shard. A shard that was restored from a copy rejects requests.
     var databases: [any SQLDatabase] {
         get throws { try Self.names(plan.count).map { try set.database(ofShard: $0) } }
     }
 
     /// - Returns: the index in `databases`, and the value of `orders.slot`.
-    func place(of user: String) throws -> (index: Int, slot: Int) {
+    func location(of user: String) throws -> (index: Int, slot: Int) {
         let key = user <= plan.lastBuyer ? "" : user
         guard let name = try set.shardName(for: key), let index = Self.names(plan.count).firstIndex(of: name) else {
             throw SQLError(.unavailable, "the shard of this buyer has not responded yet, or is not trusted")
@@ -136,11 +136,11 @@ struct OrderShards: Sendable {
 
 extension OrderManager {
     /// Returns the index in `services` of the one that has the user's orders.
-    func index(of user: String) throws -> Int { try shards?.place(of: user).index ?? 0 }
+    func index(of user: String) throws -> Int { try shards?.location(of: user).index ?? 0 }
 }
 
 extension OrderService {
-    func slot(of user: String) throws -> Int? { try shards?.place(of: user).slot }
+    func slot(of user: String) throws -> Int? { try shards?.location(of: user).slot }
 }
 
 extension OrderStore.NewOrder {

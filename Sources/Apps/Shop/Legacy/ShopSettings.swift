@@ -5,7 +5,7 @@ import ApusRedis
 import ApusSites
 import Foundation
 
-/// The `SHOP_` variables that stand for no variable of an `App`.
+/// The `SHOP_` variables that have no equivalent among the variables of an `App`.
 struct ShopSettings: Sendable {
     static let dependency: Dependency<ShopSettings> = Dependency("settings") { try ShopSettings($0.variables) }
     /// The value of `cache` that needs no server.
@@ -18,9 +18,9 @@ struct ShopSettings: Sendable {
     let retention: Duration?
     /// Nil keeps the carts as plain rows.
     let carts: CartReplication?
-    /// Nil for a shop on its own.
+    /// Nil unless the shop runs at several sites.
     let site: SiteChoice?
-    /// Nil leaves the orders on as many databases as they have.
+    /// The number of order shards; nil keeps the current number.
     let orderShards: Int?
 
     /// - Throws: `AppError.invalid`, which never quotes a URL, because that may hold a password.
@@ -37,7 +37,7 @@ struct ShopSettings: Sendable {
         }
     }
 
-    /// Makes a start reject data that these settings do not fit, and create or merge the order shards.
+    /// Adds the startup checks that reject data which conflicts with these settings, and creates or merges shards.
     func checkData(at plan: inout RunPlan) throws {
         if plan.runtime.usesPostgresEngines, plan.runtime.instances.contains(where: { $0.component == Mailer.name }) {
             try mail.checkStateless(data: plan.runtime.data.directory)
@@ -98,7 +98,7 @@ struct ShopSettings: Sendable {
         guard url.contains("://") else {
             throw AppError.invalid("\(name): use off, memory, redis, or a URL such as redis://127.0.0.1:6379")
         }
-        // It does not connect before it is used.
+        // This only validates the URL: the client does not connect before it is used.
         do { _ = try RedisClient(url: url) } catch { throw AppError.invalid("\(name): \(error.message)") }
         return url
     }
@@ -128,9 +128,7 @@ extension MailSettings {
 }
 
 extension SiteChoice {
-    /// Nil for a shop on its own.
-    ///
-    /// - Throws: `AppError.invalid`.
+    /// Returns nil if no site is configured, and throws `AppError.invalid` for invalid variables.
     init?(_ variables: AppVariables) throws {
         guard let name = variables["SHOP_SITE"], variables["SHOP_SITES"] != nil,
             let file = variables.values["SHOP_SITES"]

@@ -3,9 +3,9 @@ import ApusObservability
 import ArgumentParser
 import Foundation
 
-/// Gives the shop the flags and the `SHOP_` variables of its releases, in front of the variables of every `App`.
+/// Maps the flags and `SHOP_` variables of the shop's earlier releases to the standard variables of an `App`.
 struct ShopVariables: AppExtension {
-    /// The variable of an `App` that each one stands for.
+    /// The standard variable for each `SHOP_` variable.
     static let standardNames: [String: String] = [
         "SHOP_HOST", "SHOP_PORT", "SHOP_DATA", "SHOP_PUBLIC_URL", "SHOP_CORS_ORIGINS", "SHOP_LOG_LEVEL", "SHOP_ZONE",
         "SHOP_ZONES", "SHOP_INTERNAL_HOST", "SHOP_FAULTS", "SHOP_MESH", "SHOP_HEAL", "SHOP_PLAYBOOKS", "SHOP_RULES",
@@ -95,9 +95,9 @@ struct ShopVariables: AppExtension {
         plan.runtime.data.replicas = try replicas.map { try DataLocation.address(String($0), from: "SHOP_REPLICAS") }
         plan.runtime.data.upgradesData = try variables.flag("SHOP_UPGRADE_DATA") == true
         plan.runtime.data.isPartitioned = try variables.flag("SHOP_PARTITIONED") == true
-        // Its ports must open while the control plane is down, as those of earlier releases do.
+        // The shop's ports must open while the control plane is down, as they did in earlier releases.
         plan.runtime.reservesNames = false
-        // A cluster, which sets APUS_GATEWAY, names its processes, and so do replicas on PostgreSQL alone.
+        // Processes already have names in a cluster (which sets APUS_GATEWAY) and as replicas on PostgreSQL alone.
         let isNamed: Bool = variables["APUS_GATEWAY"] != nil || plan.runtime.usesPostgresEngines
         if !isNamed || Self.instanceNames.contains(where: { variables[$0] != nil }) {
             plan.runtime.instances = try InstancePlan.instances(replacing: plan.runtime)

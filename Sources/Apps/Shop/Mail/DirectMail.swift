@@ -14,13 +14,13 @@ struct DirectMail: Sendable {
         let send: @Sendable (_ message: [UInt8], _ recipient: MailAddress) async -> SMTPError?
     }
 
-    /// Only tests run without a server, and there it drops the mails unless it is faked.
+    /// The SMTP transport. Without a server, which happens only in tests, it drops mails unless it is faked.
     static let transport: Dependency<Transport> = Dependency("mail") { app in
         let settings: MailSettings = try app.dependency(ShopSettings.dependency).mail
         let client: SMTPClient? = settings.server.map { SMTPClient($0) }
         return Transport { await client?.send($0, from: settings.sender, to: [$1]).values.first }
     }
-    /// Long enough for the events that a crash repeats. Every process holds the receipts in memory.
+    /// The lifetime of a receipt. It covers redelivery after a crash, and is short because receipts are kept in memory.
     private static let receiptSeconds: Int64 = 3_600
     /// The time for which a failure counts as current, which covers the longest backoff of an event.
     private static let failureSeconds: Int64 = 120

@@ -114,7 +114,7 @@ struct MailRelay: Sendable {
             try await giveUp(name)
             return Self.countAbandoned(reason: "expired")
         }
-        // A share of the delay is an exponential backoff that needs no count of the attempts.
+        // Waiting for a fraction of the delay so far gives an exponential backoff without counting attempts.
         let backoff: Double = min(max(delay / 4, Self.minDeferralSeconds), Self.maxDeferralSeconds)
         try await spools.target.postpone(name, until: now + backoff)
         logger.warning("a mail was deferred; retrying", metadata: metadata)

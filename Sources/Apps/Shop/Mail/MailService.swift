@@ -14,7 +14,7 @@ struct MailService: Sendable {
     private static let maxCachedRecipients: Int = 20_000
     /// Long enough for both mails of an order, and short because merging replicated accounts can change an address.
     private static let recipientLifetime: Duration = .seconds(60)
-    /// The queue is sent oldest first. A reset link would expire behind the mails of a large sale.
+    /// The priority of account mails in the oldest-first queue. Without it, a reset link could expire during a sale.
     private static let headStartSeconds: Double = 86_400
 
     /// Nil in a process that keeps no files, which has `direct` instead.
@@ -66,7 +66,7 @@ struct MailService: Sendable {
         return failures.mapValues { ($0 as? Problem)?.status == 503 ? HandlerOutage("\($0)") : $0 }
     }
 
-    /// Returns when the mail is durable, or is with a slow server: a retry would revoke the link in it.
+    /// Returns when the mail is durable or still in flight to a slow server, because a retry would revoke its link.
     func send(_ request: MailRPC.Request) async throws {
         let parts: [String] = request.id.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
         guard parts.count <= 3, parts.allSatisfy(Identifiers.isRecordID) else {
@@ -160,7 +160,7 @@ struct MailService: Sendable {
             throw PoisonMessage("the user \(user.id) has no valid e-mail address")
         }
         let recipient: Recipient = Recipient(name: user.name, mailbox: mailbox)
-        // Without spools, no instance hears of erasures, so none may keep an address.
+        // Without spools, instances are not notified of deleted accounts, so they must not cache addresses.
         if spools != nil, forgotten[user.id] == nil { cache.set(recipient, for: user.id, ttl: Self.recipientLifetime) }
         return recipient
     }

@@ -2,7 +2,6 @@ import ApusMail
 import ApusText
 import Foundation
 
-/// The mail server and the sender.
 struct MailSettings: Sendable {
     static let defaultSender: String = "\(ShopMail.defaultShopName) <orders@shop.example>"
 

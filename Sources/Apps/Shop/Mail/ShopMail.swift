@@ -79,7 +79,7 @@ extension ShopMail {
         let outcome: String = event.isRefund && event.total > 0 ? "refunded" : event.kind.rawValue
         let lines: [OrderLine] = event.lines ?? contents?.lines ?? []
         let total: String = Money(event.total).text(in: event.currency)
-        var text: String = "\(Self.news(of: event, total: total, lines: lines))\n\nOrder \(event.orderID):\n"
+        var text: String = "\(Self.summary(of: event, total: total, lines: lines))\n\nOrder \(event.orderID):\n"
         for line in lines {
             text += "  \(line.quantity) x \(Self.oneLine(line.name)): \(Money(line.total).text(in: event.currency))\n"
         }
@@ -94,7 +94,7 @@ extension ShopMail {
             unixSeconds: event.time / 1000)
     }
 
-    private static func news(of event: OrderEvent, total: String, lines: [OrderLine]) -> String {
+    private static func summary(of event: OrderEvent, total: String, lines: [OrderLine]) -> String {
         switch event.kind {
         case .placed: "We have received your order."
         case .confirmed where event.total == 0: "Your order is confirmed. It is free, so there is nothing to pay."

@@ -10,13 +10,13 @@ extension Cluster {
         cluster.routes = GatewayRoute.shop
         cluster.configureGateway = configure
         cluster.meshPolicies = [dashboardPolicy, paymentPolicy]
-        // It keeps the events of the partitions local, and responds to probes while its process owns none.
+        // A local mailer keeps the partitions' events local, and serves probes while the process owns no partition.
         cluster.partitionCompanions = [Mailer.self]
         cluster.greeting = OpeningMessage.text
         return cluster
     }
 
-    /// An operator can reach the dashboard's `/internal` routes with curl.
+    /// Admits plaintext, so that an operator can reach the dashboard's `/internal` routes with curl.
     private static let dashboardPolicy: String = """
         apiVersion: security.istio.io/v1
         kind: PeerAuthentication
@@ -42,7 +42,7 @@ extension Cluster {
         gateway.maxIdlePerInstance = 4 * WaitingRoom.maxRunning
         // Parking saves memory in a flash sale, but costs system calls for every request.
         gateway.parkingThreshold = 4 * WaitingRoom.maxRunning
-        // For imports. The gateway streams bodies, and each component has its own limit.
+        // The limit allows product imports. The gateway streams bodies, and each component has its own limit.
         gateway.maxBodyBytes = ImportSettings.maxFileBytes
         gateway.bodyTimeout = .seconds(8)
         // Every change here needs a token or a password, and OAuth clients may post to the login form.
@@ -50,7 +50,7 @@ extension Cluster {
         let origins: [String] = variables.list("APUS_CORS_ORIGINS")
         guard !origins.isEmpty else { return }
         do {
-            // It allows no credentials: the API takes tokens in a header, and other origins must not read the pages.
+            // Credentials are not allowed: the API takes tokens in a header, and other origins must not read the pages.
             gateway.cors = try CORSPolicy(
                 origins: origins, methods: ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"],
                 headers: ["Authorization", "Content-Type", "If-Match", IdempotencyKey.headerName],

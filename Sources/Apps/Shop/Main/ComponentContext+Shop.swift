@@ -27,17 +27,17 @@ extension ComponentContext {
         -> ConfigCenter
     {
         let center: ConfigCenter = settings(all)
-        // The center of a partition ends with it.
+        // A partition's config center stops with the partition, so the dashboard must not keep it.
         if partition == nil { try dependency(Dashboard.operatorSettings).add(center, check: check) }
         return center
     }
 
-    /// Returns work that runs in every instance, unlike a job.
+    /// Returns a service that repeats `work` in every instance, unlike a job, which runs in only one.
     func repeating(
-        _ name: String, every pause: @autoclosure @escaping @Sendable () -> Duration,
+        _ name: String, every interval: @autoclosure @escaping @Sendable () -> Duration,
         _ work: @escaping @Sendable () async throws -> Void
     ) -> any Service {
-        PeriodicWork(name: name, pause: pause, logger: logger, work: work)
+        PeriodicWork(name: name, pause: interval, logger: logger, work: work)
     }
 
     /// Repeats `work`, but not while the topology is idle.

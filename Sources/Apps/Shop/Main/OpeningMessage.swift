@@ -3,7 +3,7 @@ import ApusCluster
 import ApusDeployment
 import Foundation
 
-/// The first steps with a shop that has opened.
+/// The message that the shop prints at startup, with the first steps for a user.
 enum OpeningMessage {
     static func text(of opening: Opening) -> String? {
         let data: DataSettings = opening.settings.data

@@ -23,7 +23,7 @@ struct ShopProcess: AppExtension {
     }
 
     func configure(_ plan: inout RunPlan) {
-        // The waiting rooms queue requests in place of the hosts.
+        // The shop queues requests in a `WaitingRoom`, so the hosts keep their standard limits.
         let standard = HostSettings()
         plan.runtime.host.maxWaitingRequests = standard.maxWaitingRequests
         plan.runtime.host.maxConcurrentRequests = standard.maxConcurrentRequests

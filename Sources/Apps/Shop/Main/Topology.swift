@@ -35,7 +35,7 @@ protocol SharedOrders: Sendable {
     func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView
     func publishRefund(of id: String, in orders: OrderStore, reason: String, restocks: Bool) async throws
     func forget(_ user: String) async throws
-    /// As `OrderAdmin.whyMissing`.
+    /// Returns a 409 for an order that is known here but not stored here, and otherwise nil.
     func whyMissing(_ id: String) async throws -> Problem?
     /// Returns a service that runs the sagas once the stock is known.
     func delaying(_ sagas: any Service) -> any Service
@@ -56,6 +56,6 @@ protocol SharedSupply: StockSource {
 extension ComponentContext {
     static let topologyKey: Dependency<(any Topology)?> = Dependency("topology") { _ in nil }
 
-    /// Nil for a shop on its own, whose requests then pay only for a nil check.
+    /// Nil for a standalone shop, whose requests then pay only for a nil check.
     var topology: (any Topology)? { try? dependency(Self.topologyKey) }
 }

@@ -9,11 +9,11 @@ struct BuyerLimits: Sendable, Equatable {
     /// The maximum number of orders in the last hour that reserved stock and did not pay for it.
     var maxUnpaidPerHour = 0
     /// By product, the maximum number of units in all of a buyer's orders that are not cancelled.
-    var pieces: [String: Int64] = [:]
+    var maxUnits: [String: Int64] = [:]
 
     /// Parses `wind-vane=1, nest-box=2`. Returns the valid entries, and the error of the first invalid one.
-    static func pieces(in text: String) -> (limits: [String: Int64], flaw: String?) {
-        var (limits, flaw) = ([String: Int64](), String?.none)
+    static func parseMaxUnits(in text: String) -> (limits: [String: Int64], error: String?) {
+        var (limits, error) = ([String: Int64](), String?.none)
         for entry in text.plainCode.split(whereSeparator: { $0 == "," || $0 == ";" || $0.isNewline })
         where !entry.trimmed.isEmpty {
             let sides = entry.split(separator: "=", omittingEmptySubsequences: false).map(\.trimmed)
@@ -22,12 +22,12 @@ struct BuyerLimits: Sendable, Equatable {
             {
                 limits[id] = count
             } else {
-                flaw =
-                    flaw
+                error =
+                    error
                     ?? "'\(entry.trimmed.prefix(100))' is not product=units, with 1 or more units and each product once"
             }
         }
-        return (limits, flaw)
+        return (limits, error)
     }
 
     /// Returns, for each order, the rejection for the first limit that it would exceed.
@@ -67,7 +67,7 @@ struct BuyerLimits: Sendable, Equatable {
         var limited: [(index: Int, line: OrderLine, limit: Int64)] = []
         for (index, new) in orders.enumerated() {
             for line in new.order.lines {
-                if let limit = new.limits.pieces[line.productID] { limited.append((index, line, limit)) }
+                if let limit = new.limits.maxUnits[line.productID] { limited.append((index, line, limit)) }
             }
         }
         let units = try OrderStore.units(

@@ -2,9 +2,9 @@ import ApusRPC
 
 /// The precondition that the cart is still the one that the buyer saw.
 struct CartCondition: Codable, Sendable {
-    /// The entity tags of which the cart must have one; nil for any.
+    /// The accepted entity tags of the cart; nil accepts any.
     let tags: [String]?
-    /// In minor units; nil for any.
+    /// The expected total in minor units; nil accepts any.
     let total: Int64?
 
     /// Returns nil if there is nothing to check.

@@ -52,7 +52,7 @@ final class OpenOrders: Sendable {
         }
     }
 
-    /// Returns false if the queue is that long, or is due to be read.
+    /// Returns whether the cached queue is shorter than `length`, and is either fresh or being refreshed.
     func isKnownToBeShorter(than length: Int) -> Bool {
         let now = Self.now
         return state.withLock { $0.queue.length < length && ($0.isReading || !$0.queue.needsRead(at: now)) }

@@ -33,7 +33,7 @@ struct OrderLine: Codable, Sendable, Equatable {
     let quantity: Int64
     let total: Int64
 
-    /// In the order of their names, which saves the encoder from sorting them.
+    /// The keys are in alphabetical order, which saves the encoder from sorting them.
     enum CodingKeys: String, CodingKey {
         case name
         case productID = "product_id"

@@ -5,7 +5,7 @@ struct OrderEraser: Sendable {
     private static let pageSize: Int = 200
 
     let manager: OrderManager
-    /// Nil for a shop on its own.
+    /// Nil for a standalone shop.
     let shared: (any SharedOrders)?
     let payments: Peer
 
@@ -45,7 +45,7 @@ struct OrderEraser: Sendable {
             SELECT 1 FROM apus_sagas WHERE ended_at_ms IS NULL AND id IN (SELECT id \(own)) UNION ALL
             SELECT 1 FROM refunds WHERE ended_at IS NULL AND order_id IN (SELECT id \(own)) LIMIT 1
             """)
-        // An open saga would save its error again, and only the order's reason shows what to replace in it.
+        // An open saga would save its error again, and only the order's reason shows which text to replace in it.
         guard open == nil else { return true }
         for row in try connection.query("SELECT id, reason \(own) AND reason IS NOT NULL") {
             let id: String = try row.decode(at: 0)

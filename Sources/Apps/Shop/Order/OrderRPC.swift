@@ -11,7 +11,7 @@ enum OrderRPC {
     /// Takes the number of orders, as `recent` does.
     static let overdue = RPCMethod<Int, RecentOrders>("shop.Orders.Overdue", .safe)
     static let intervene = RPCMethod<OrderService.Intervention, RecentOrder>("shop.Orders.Intervene")
-    /// How many events are not published yet.
+    /// Returns the number of events that are not published yet.
     static let outboxLength = RPCMethod<NoContent, Int>("shop.Orders.OutboxLength", .safe)
     static let sale = RPCMethod<NoContent, SaleStatus.Orders>("shop.Orders.Sale", .safe)
     /// Takes the ID of an order, for a `RetentionGate`.

@@ -9,7 +9,7 @@ final class OrderRoutes: Sendable {
 
     let manager: OrderManager
     let waitingRoom: WaitingRoom
-    /// Nil for a shop on its own.
+    /// Nil for a standalone shop.
     let shared: (any SharedOrders)?
     let verifier: TokenVerifier
 

@@ -54,7 +54,7 @@ enum OrderSaga {
 
     private typealias Body = SagaStep<OrderSagaState>.Body
 
-    /// The default timeout of an attempt is that of a call, which therefore needs no task and no timer of its own.
+    /// Returns a step with the default attempt timeout. That equals a call's, so the call needs no task or timer.
     private static func step(_ name: Step, action: @escaping Body, undo: @escaping Body) -> SagaStep<OrderSagaState> {
         SagaStep(
             name.rawValue, retry: retry, deadline: stepTimeout, compensationRetry: untilDone, classify: classify,

@@ -2,7 +2,7 @@ import ApusApp
 import ApusSecurity
 
 extension OrderService {
-    /// The age from which a draft counts as left behind by its request, and the interval of the search for such drafts.
+    /// The age at which a draft counts as abandoned by its request, and the interval of the sweep for such drafts.
     static let draftTimeoutSeconds: Int64 = 2
     private static let maxDraftsPerSweep = 256
 

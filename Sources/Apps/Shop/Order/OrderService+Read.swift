@@ -74,7 +74,7 @@ extension OrderService {
         let time = TimeSource.continuous
         let limit = beginWait(of: wait)
         return try await open.watching(id) { end in
-            var backoff = Backoff(from: Self.firstPause, to: .seconds(1))
+            var backoff = Backoff(from: Self.firstPollInterval, to: .seconds(1))
             while true {
                 let pass: PartitionPass? = try await store.pass(for: user)
                 defer { pass?.end() }
@@ -95,7 +95,7 @@ extension OrderService {
                 try Task.checkCancellation()
                 if let saga {
                     let steps = saga.steps.map(OrderStep.init)
-                    // Only the row has the reason of a cancellation.
+                    // Only the order's row has the reason for a cancellation, so a cancelled order is read again.
                     if saga.phase == .succeeded {
                         record.order.status = .confirmed
                     } else {
@@ -109,7 +109,7 @@ extension OrderService {
         }
     }
 
-    /// Ends the request's pass, so that the user can move meanwhile, and returns the time at which the wait ends.
+    /// Ends the request's partition pass, so that a move is not blocked, and returns the time at which the wait ends.
     private func beginWait(of wait: Duration) -> MonotonicTime {
         let now: MonotonicTime = TimeSource.continuous.now()
         guard store.partition != nil else { return now + wait }
@@ -123,9 +123,9 @@ extension OrderService {
     private static let responseMargin: Duration = .milliseconds(500)
 
     /// The first interval for polling the database, which is necessary because another instance may run the order.
-    private static let firstPause = Duration.milliseconds(150)
+    private static let firstPollInterval = Duration.milliseconds(150)
 
-    /// The coordinator that runs an order knows of progress that it has not saved.
+    /// Returns the saga's status, preferably from memory, where the coordinator has progress that it has not saved.
     func sagaStatus(of order: Order) async throws -> SagaStatus? {
         if order.status == .pending, let running = coordinator.runningStatus(of: order.id) { return running }
         return try await coordinator.status(of: order.id)

@@ -26,7 +26,7 @@ final class OrderService: Sendable {
         fingerprint = CardFingerprint(key: app.key)
         settings = OrderSettings.reader(of: config, sharedAmong: shards?.count ?? 1)
         var limits = SagaCoordinator.Settings()
-        // `OrderRetention` must come first, because it checks a saga against its order.
+        // Sagas are kept longer than `retention`, because `OrderRetention` must first check each against its order.
         limits.retention = Self.sagaRetention + (retention ?? .zero)
         limits.maxConcurrent = settings().maxRunning
         coordinator = SagaCoordinator(
@@ -51,7 +51,7 @@ final class OrderService: Sendable {
 
     /// How long the steps of a finished order remain visible.
     private static let sagaRetention: Duration = .seconds(90 * 86_400)
-    /// How often a request starts again because of concurrent requests of the same user.
+    /// The maximum number of attempts of a request that conflicts with concurrent requests of the same user.
     private static let maxRounds = 8
 
     /// Accepts an order for what is in the user's cart now. Its saga runs on after this returns.
@@ -86,7 +86,7 @@ final class OrderService: Sendable {
 
     // The rare paths are not inlined, because their values would enlarge the async frame of every order.
 
-    /// A retry gets its order even if a new one would be rejected, usually because that order has emptied the cart.
+    /// Returns the existing order for a retry that was rejected, usually because that order has emptied the cart.
     @inline(never)
     private func placeAgain(_ attempt: OrderStore.Attempt?, of user: String, after error: any Error) async throws
         -> Placement
@@ -129,7 +129,7 @@ final class OrderService: Sendable {
             order: order, attempt: attempt, limits: settings.limits, slot: try slot(of: user),
             place: place, address: address)
         guard condition == nil else { return try await acceptAfterCheckOut(new, state) }
-        // Before the commit, because the saga may end before this task continues. Nobody can know the ID of an order that is not stored.
+        // The saga may end right after the commit, so remember the order first. If it is not stored, nobody has its ID.
         if place == nil, address == nil { open.remember(order) }
         if let obstacle = try await starter(id: order.id, state: state, new) {
             return try await resolve(obstacle, attempt)
@@ -143,7 +143,7 @@ final class OrderService: Sendable {
     private func check(_ cart: CartSnapshot, of user: String, against condition: CartCondition?) async throws {
         let rejection = condition?.rejection(of: cart)
         guard rejection == nil, !cart.lines.isEmpty else {
-            // The first of two equal requests may have taken the cart, and not be an order yet.
+            // A concurrent duplicate of this request may have taken the cart and still be a draft.
             if let draft = try await store.database.read({ try OrderDraft.find(of: user, in: $0) }) {
                 try await settle(draft)
             }
@@ -186,7 +186,7 @@ final class OrderService: Sendable {
         coordinator.isSaturated ? try await open.queue().nextPlace : nil
     }
 
-    /// A queued buyer may change the cart, which would cancel the order. The saga repeats the call and handles errors.
+    /// Takes the cart of a queued order now, because a later change would cancel the order. The saga handles errors.
     @inline(never)
     private func checkOutEarly(_ state: OrderSagaState) async {
         try? await Deadline.within(.seconds(1)) { try await sagaSteps.checkOut(state) }

@@ -58,8 +58,8 @@ struct OrderSettings: Sendable, Equatable {
     }
 
     /// Returns the validation error for a setting that needs more than a type check.
-    static func flaw(ofKey key: String, _ text: String) -> String? {
-        key == Key.purchaseLimits.key ? BuyerLimits.pieces(in: text).flaw : nil
+    static func validationError(ofKey key: String, _ text: String) -> String? {
+        key == Key.purchaseLimits.key ? BuyerLimits.parseMaxUnits(in: text).error : nil
     }
 
     init(_ values: SettingValues = .defaults) {
@@ -73,6 +73,6 @@ struct OrderSettings: Sendable, Equatable {
         limits.maxPerMinute = values[Key.maxPerMinute]
         limits.maxUnpaidPerHour = values[Key.maxUnpaid]
         let purchaseLimits = values[Key.purchaseLimits]
-        if !purchaseLimits.isEmpty { limits.pieces = BuyerLimits.pieces(in: purchaseLimits).limits }
+        if !purchaseLimits.isEmpty { limits.maxUnits = BuyerLimits.parseMaxUnits(in: purchaseLimits).limits }
     }
 }

@@ -10,7 +10,7 @@ extension OrderStore {
         let limits: BuyerLimits
         /// The value of `orders.slot`, or nil if the database has no such column.
         let slot: Int?
-        /// Nil unless it has to queue.
+        /// The order's position in the queue, or nil if it starts immediately.
         let place: QueueEstimate.Place?
         let address: Address?
         let trace = TraceContext.active

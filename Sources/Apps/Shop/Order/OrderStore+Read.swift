@@ -1,12 +1,11 @@
 import ApusApp
 
 extension OrderStore {
-    /// - Returns: nil when there is no such order, or it is another user's.
+    /// Returns the order, or nil if it does not exist or belongs to another user.
     func order(_ id: String, of user: String) async throws -> Order? {
         try Self.order(await database.query(Self.withLines(where: "id = \(id) AND user_id = \(user)")))
     }
 
-    /// Returns the order regardless of its user.
     func order(_ id: String) async throws -> Order? {
         try Self.order(await database.query(Self.withLines(where: "id = \(id)")))
     }
@@ -15,7 +14,7 @@ extension OrderStore {
         try Self.attempt(await database.query(Self.withLines(of: user, key: key)))
     }
 
-    /// The user's orders, newest first, older than the order `before`.
+    /// Returns the user's orders that are older than the order `before`, newest first.
     func orders(of user: String, before: String?, limit: Int) async throws -> [Order] {
         let older: SQLQuery = before.map { "AND id < \($0)" } ?? ""
         return try await newest(where: "user_id = \(user) \(older)", limit: limit)
@@ -36,13 +35,12 @@ extension OrderStore {
         try attempt(connection.query(withLines(of: user, key: key)))
     }
 
-    /// Returns an order with its idempotency key.
     static func find(_ id: String, in connection: any SQLConnection) throws -> (order: Order, key: String?)? {
         let rows = try connection.query(withLines(where: "id = \(id)"))
         return try order(rows).map { ($0, try rows[0].decode("idempotency_key")) }
     }
 
-    /// A row for each line of one order.
+    /// Returns a query with a row for each line of one order.
     private static func withLines(where condition: SQLQuery) -> SQLQuery {
         """
         SELECT orders.*, product_id, name, unit_price, quantity, order_lines.total AS line_total

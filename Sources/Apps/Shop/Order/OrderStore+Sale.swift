@@ -14,7 +14,7 @@ extension OrderStore {
             """,
         ])
 
-    /// Oldest first.
+    /// Returns the IDs of the pending orders, oldest first.
     func openIDs(upTo limit: Int) async throws -> [String] {
         if isMoving {
             return try await database.read { connection in
@@ -102,7 +102,7 @@ extension OrderStore {
         }
     }
 
-    /// How many orders have ended in the second before `time`.
+    /// Returns the number of orders that ended in the second before `time`.
     func endedCount(before time: Int64) async throws -> Int {
         try await database.query(
             """

@@ -47,7 +47,6 @@ struct OrderStore: Sendable {
             ])
     ]
 
-    /// An order request with an idempotency key.
     struct Attempt: Sendable {
         let key: IdempotencyKey
         /// Covers the card and the address, to distinguish a retry from a different request with the same key.
@@ -100,7 +99,6 @@ struct OrderStore: Sendable {
             "UPDATE orders SET reason = COALESCE(reason, \(reason)) WHERE id = \(id) AND status = 'pending'")
     }
 
-    /// Returns the reason of the recorded rejection, if any.
     func rejection(of id: String) async throws -> String? {
         try await database.read { connection in
             try connection.queryOne("SELECT reason FROM orders WHERE id = \(id)")?.decode("reason", as: String?.self)

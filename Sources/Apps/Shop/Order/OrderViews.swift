@@ -34,7 +34,7 @@ struct OrderView: Sendable {
     let record: OrderRecord
     var steps: [OrderStep]?
     var queue: QueueEstimate.Place?
-    /// Its home site, if the shop has sites.
+    /// The order's home site, if the shop has sites.
     var site: String?
 
     var json: [UInt8] {
@@ -145,7 +145,7 @@ struct OrderStep: Codable, Sendable, Equatable {
     /// The time of the next attempt, while the step is in backoff.
     var retryAt: String?
 
-    /// In the order of their names, which saves the encoder from sorting them.
+    /// The keys are in alphabetical order, which saves the encoder from sorting them.
     enum CodingKeys: String, CodingKey {
         case attempts
         case endedAt = "ended_at"

@@ -17,12 +17,12 @@ struct Orders: Component {
         OrderShards.allow(in: &schema)
     }
     static let callPolicy: ResiliencePolicy.Configuration = .callsOfOrders
-    /// Of the policy of the steps, only the retry budget can be set.
+    /// Only the retry budget can be configured in the policy `order-steps`.
     static let policyNames: [String] = ["order-waiting-room", "order-steps"]
 
     static func build(_ app: ComponentContext) throws {
         let (carts, inventory, payments) = (app.peer(Carts.self), app.peer(Inventory.self), app.peer(Payments.self))
-        let config: ConfigCenter = try app.operatorSettings(OrderSettings.all, check: OrderSettings.flaw)
+        let config: ConfigCenter = try app.operatorSettings(OrderSettings.all, check: OrderSettings.validationError)
         let retention: Duration? = try app.dependency(ShopSettings.dependency).retention
         let shards: OrderShards? = try app.dependency(OrderShards.dependency)
         let databases: [any SQLDatabase] = try shards?.databases ?? [app.database]
@@ -66,7 +66,7 @@ struct Orders: Component {
             ])
         }
         app.run([
-            app.repeating("the live audit", every: auditor.nextPause) {
+            app.repeating("the live audit", every: auditor.nextInterval) {
                 if OrderSettings(SettingValues(config)).isAuditing { try await auditor.round() }
             }
         ])
@@ -96,7 +96,7 @@ struct Orders: Component {
         app.serveBehindGateway(buyers: verifier)
     }
 
-    /// Follows the settings `max_running` and `overdue_seconds`.
+    /// Applies changes of the settings `max_running` and `overdue_seconds`.
     private static func follow(_ config: ConfigCenter, in services: [OrderService]) async {
         for await _ in config.changes() {
             for service in services {

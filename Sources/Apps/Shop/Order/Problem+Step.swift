@@ -7,7 +7,7 @@ extension Problem {
         if slug == "out-of-stock", case .integer(let position) = extensions["position"] {
             // Orders further back poll less often: they are less likely to get a unit, and there are more of them.
             return SagaWait(
-                "number \(position) in the line for stock", pause: .milliseconds(100 + 10 * min(position, 500)))
+                "number \(position) in the queue for stock", pause: .milliseconds(100 + 10 * min(position, 500)))
         }
         // These statuses are transient, and a stale token only means that another coordinator has the order.
         let isRejection: Bool = ![401, 403, 408, 421, 425, 429].contains(status) && slug != "stale-fencing-token"
@@ -15,10 +15,10 @@ extension Problem {
         return SagaAbort(reasonForBuyer ?? "We could not complete your order. Please order again.", isFinal: false)
     }
 
-    /// Whether it cancels the order for a reason that the buyer is not told, so that only the log can explain it.
+    /// Whether this cancels the order for a reason that is hidden from the buyer, so that only the log can explain it.
     var isUnexpectedRejection: Bool { reasonForBuyer == nil && asStepError is SagaAbort }
 
-    /// The details of most rejections are written for the calling service.
+    /// The reason to show to the buyer, or nil for the many rejections whose detail is meant for the calling service.
     private var reasonForBuyer: String? {
         switch slug {
         case "card-declined", "out-of-stock", "unknown-product": String((detail ?? title).prefix(200))

@@ -1,6 +1,6 @@
 import ApusApp
 
-/// Admits requests that name only an order. They come from outside the partition, so their callers hold no pass.
+/// Acquires the partition pass for requests that name only an order. Their callers are outside the partition.
 struct OrderGate: Sendable {
     /// Nil for data without partitions, which admits every order.
     let partition: Partition?

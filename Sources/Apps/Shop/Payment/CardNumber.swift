@@ -23,10 +23,10 @@ struct CardNumber: Hashable, Sendable, CustomStringConvertible, CustomDebugStrin
 
     private static func passesLuhn(_ digits: String.UTF8View) -> Bool {
         var sum = 0
-        for (place, digit) in digits.reversed().enumerated() {
+        for (position, digit) in digits.reversed().enumerated() {
             guard (48...57).contains(digit) else { return false }
             let value = Int(digit - 48)
-            let doubled = place % 2 == 1 ? value * 2 : value
+            let doubled = position % 2 == 1 ? value * 2 : value
             sum += doubled > 9 ? doubled - 9 : doubled
         }
         return sum % 10 == 0

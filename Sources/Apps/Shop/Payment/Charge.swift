@@ -20,7 +20,7 @@ struct Charge: Encodable, Hashable, Sendable {
     let currency: String
     let lastFour: String
     let cardFingerprint: String
-    /// How often the bank's response was lost after it had taken the money.
+    /// The number of times that the bank's response was lost after it had taken the money.
     var silences: Int
 
     /// The members of a response, which must not have the card's fingerprint.

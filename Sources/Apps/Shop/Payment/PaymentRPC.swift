@@ -9,7 +9,7 @@ enum PaymentRPC {
     /// Takes an order's ID.
     static let refund = RPCMethod<Fenced<String>, Charge.State>("shop.Payments.Refund", .idempotent)
     /// Takes the IDs of orders.
-    static let ledger = RPCMethod<[String], [Books.LedgerEntry]>("shop.Payments.Ledger", .safe)
+    static let ledger = RPCMethod<[String], [AuditExcerpt.LedgerEntry]>("shop.Payments.Ledger", .safe)
     /// Takes the IDs of a deleted user's orders.
     static let forget: RPCMethod<[String], NoContent> = RPCMethod("shop.Payments.Forget", .idempotent)
 }

@@ -105,8 +105,8 @@ final class PaymentService: Sendable {
             try await time.sleep(for: .milliseconds(tunables[PaymentTunable.bankSlowMilliseconds]))
             return .approve
         case .failsAfterCharging:
-            return .loseAnswer(times: Int(tunables[PaymentTunable.bankFailuresAfterCharge]))
-        case .alwaysFailsAfterCharging: return .loseAnswer(times: .max)
+            return .loseResponse(times: Int(tunables[PaymentTunable.bankFailuresAfterCharge]))
+        case .alwaysFailsAfterCharging: return .loseResponse(times: .max)
         }
     }
 
@@ -152,7 +152,7 @@ final class PaymentService: Sendable {
             throw Problem(
                 "unknown-card-token", status: 422, title: "Unknown Card Token",
                 detail: "The card token is unknown, already used or expired.", extensions: ["field": "card_token"])
-        case .calledOff:
+        case .cancelled:
             throw Problem(
                 "charge-called-off", status: 409, title: "Charge Called Off",
                 detail: "The order was cancelled and cannot be charged.", extensions: order)

@@ -9,7 +9,7 @@ enum ChargeOutcome: Hashable, Sendable {
     /// The card's token is unknown, used up or too old.
     case unknownCard
     /// The order was cancelled or refunded, so it may not be charged any more.
-    case calledOff
+    case cancelled
     /// The order was charged with another amount or currency.
     case differs
     /// A coordinator with this higher fencing token has taken the order over.
@@ -29,7 +29,7 @@ extension PaymentStore {
         case approve
         case decline
         /// The bank takes the money and its response is lost, up to this many times for one order.
-        case loseAnswer(times: Int)
+        case loseResponse(times: Int)
     }
 
     /// The input of `begin`. Here and below, `now` is in milliseconds since 1970.
@@ -53,84 +53,85 @@ extension PaymentStore {
     }
 
     @Sendable static func begin(each inputs: [Beginning], in connection: any SQLConnection) throws -> [ChargeOutcome] {
-        var book = ChargeBook(connection)
-        let found = try book.findWithCards(inputs.map(\.request))
+        var repository = ChargeRepository(connection)
+        let found = try repository.findWithCards(inputs.map(\.request))
         let outcomes = try zip(inputs, found).map { input, found -> ChargeOutcome in
             let (request, record) = (input.request, found.record)
             if let rejection = record?.rejection(of: request) { return rejection }
             if let charge = record?.charge, charge.state != .pending { return .settled(charge) }
             guard let card = found.card, card.expiresAt > input.now else {
                 // The bank may have taken the money before the card expired, with only its response lost.
-                guard var charge = record?.charge, try !book.charged([request.orderID]).isEmpty else {
+                guard var charge = record?.charge, try !repository.charged([request.orderID]).isEmpty else {
                     return .unknownCard
                 }
                 charge.state = .approved
-                book.save(charge, token: request.fencingToken, isNew: false, now: input.now)
+                repository.save(charge, token: request.fencingToken, isNew: false, now: input.now)
                 return .settled(charge)
             }
             let pending = Charge(
                 orderID: request.orderID, state: .pending, amount: request.amount, currency: request.currency,
                 lastFour: card.lastFour, cardFingerprint: card.fingerprint, silences: record?.charge.silences ?? 0)
-            book.save(pending, token: request.fencingToken, isNew: record == nil, now: input.now)
+            repository.save(pending, token: request.fencingToken, isNew: record == nil, now: input.now)
             return .ask(card)
         }
-        try book.write()
+        try repository.write()
         return outcomes
     }
 
     @Sendable static func settle(each inputs: [Settlement], in connection: any SQLConnection) throws -> [ChargeOutcome]
     {
-        var book = ChargeBook(connection)
-        let records = try book.find(inputs.map(\.request.orderID))
+        var repository = ChargeRepository(connection)
+        let records = try repository.find(inputs.map(\.request.orderID))
         let outcomes = zip(inputs, records).map { input, record -> ChargeOutcome in
-            guard let record else { return .calledOff }
+            guard let record else { return .cancelled }
             let request: ChargeRequest = input.request
             var charge: Charge = record.charge
             if let rejection = record.rejection(of: request) { return rejection }
             guard charge.state == .pending else { return .settled(charge) }
             if input.verdict != .decline {
-                book.enter(charge.amount, charge.currency, of: charge.orderID, ledgerID: input.ledgerID, now: input.now)
+                repository.enter(
+                    charge.amount, charge.currency, of: charge.orderID, ledgerID: input.ledgerID, now: input.now)
             }
-            if case .loseAnswer(let times) = input.verdict, charge.silences < times {
+            if case .loseResponse(let times) = input.verdict, charge.silences < times {
                 charge.silences += 1
-                book.save(charge, token: request.fencingToken, isNew: false, now: input.now)
+                repository.save(charge, token: request.fencingToken, isNew: false, now: input.now)
                 return .silent
             }
             charge.state = input.verdict == .decline ? .declined : .approved
-            book.save(charge, token: request.fencingToken, isNew: false, now: input.now)
-            book.forgetCard(request.cardTokenDigest)
+            repository.save(charge, token: request.fencingToken, isNew: false, now: input.now)
+            repository.forgetCard(request.cardTokenDigest)
             return .settled(charge)
         }
-        try book.write()
+        try repository.write()
         return outcomes
     }
 
     @Sendable static func refund(each inputs: [Refund], in connection: any SQLConnection) throws -> [ChargeOutcome] {
-        var book = ChargeBook(connection)
-        let records = try book.find(inputs.map(\.orderID))
-        let charged = try book.charged(
+        var repository = ChargeRepository(connection)
+        let records = try repository.find(inputs.map(\.orderID))
+        let charged = try repository.charged(
             records.compactMap { $0?.charge.mayHoldMoney == true ? $0?.charge.orderID : nil })
         let outcomes = zip(inputs, records).map { input, record -> ChargeOutcome in
             guard let record else {
                 let tombstone = Charge(
                     orderID: input.orderID, state: .cancelled, amount: .zero, currency: Money.currency, lastFour: "",
                     cardFingerprint: "", silences: 0)
-                book.save(tombstone, token: input.token, isNew: true, now: input.now)
+                repository.save(tombstone, token: input.token, isNew: true, now: input.now)
                 return .settled(tombstone)
             }
             if record.token > input.token { return .superseded(by: record.token) }
             var charge = record.charge
             if let taken = charged[input.orderID] {
                 let amount = Money(-taken.amount.minorUnits)
-                book.enter(amount, taken.currency, of: input.orderID, ledgerID: input.ledgerID, now: input.now)
+                repository.enter(amount, taken.currency, of: input.orderID, ledgerID: input.ledgerID, now: input.now)
                 charge.state = .refunded
             } else if charge.mayHoldMoney {
                 charge.state = .cancelled
             }
-            book.save(charge, token: input.token, isNew: false, now: input.now)
+            repository.save(charge, token: input.token, isNew: false, now: input.now)
             return .settled(charge)
         }
-        try book.write()
+        try repository.write()
         return outcomes
     }
 }

@@ -23,7 +23,7 @@ struct PaymentStore: Sendable {
         refund = database.batched(key: { $0.orderID }, Self.refund(each:in:))
     }
 
-    /// A card names no buyer. Only those of open orders are stored, and their copies expire with them.
+    /// Cards name no buyer, so they are copied to every partition. That is cheap, because they expire quickly.
     static let partitioning: DatabaseSchema.Partitioning = .init(tables: [
         PartitionedTables("cards", id: "token_digest", key: .everywhere),
         PartitionedTables(
@@ -99,7 +99,7 @@ extension PaymentStore {
         return Array(repeating: (), count: cards.count)
     }
 
-    /// Makes the cards that would be kept beyond `latest`, as after the clock was set back, expire then.
+    /// Caps the expiry of all cards at `latest`, which matters after the clock was set back.
     func boundCards(to latest: Int64) async throws {
         try await database.execute(
             "UPDATE cards SET expires_at = \(latest) WHERE expires_at > \(latest + WallClock.toleranceMilliseconds)")

@@ -1,6 +1,5 @@
 import ApusApp
 
-/// The settings of the payment service that can be changed at run time.
 enum PaymentTunable {
     /// How long the bank takes for the slow card.
     static let bankSlowMilliseconds: Setting<Int64> = Setting("bank_slow_milliseconds", default: 3000, in: 0...60_000)

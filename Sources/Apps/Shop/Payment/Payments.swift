@@ -24,7 +24,7 @@ struct Payments: Component {
         ])
 
         app.hostSettings.admitOrders()
-        app.serve(PaymentRPC.ledger) { try await Books.ledger(of: $0, in: service.store.database) }
+        app.serve(PaymentRPC.ledger) { try await AuditExcerpt.ledger(of: $0, in: service.store.database) }
         app.serve(PaymentRPC.forget) { ids in
             try await service.store.forgetCards(ofOrders: ids)
             return NoContent()

@@ -1,11 +1,11 @@
 import ApusApp
 
 extension ResiliencePolicy.Configuration {
-    /// For displayed data that has a fallback: a short deadline. The calls below have their own policies.
+    /// A short deadline for displayed data that has a fallback. The underlying calls have their own policies.
     static let display: Self = Self(deadline: .seconds(2))
-    /// For the calls to a component that no order waits for.
+    /// The policy for calls to a component that no order waits for.
     static let calls: Self = calls(atMost: 128)
-    /// Both waiting rooms and the running orders call the inventory, and an operator may let 1,000 orders run.
+    /// The policy for calls on the path of an order: from two waiting rooms, and from up to 1,000 running orders.
     static let callsOfOrders: Self = calls(atMost: 4 * WaitingRoom.maxRunning)
 
     /// Adds a bulkhead, and a breaker for the component as a whole, to a client's deadline and retries.

@@ -18,8 +18,8 @@ struct WaitingRoom: Sendable {
     func admit<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
         do {
             return try await policy.run { _ in try await body() }
-        } catch let refusal as ResilienceError {
-            throw Problem(refusal: refusal, of: policy) ?? refusal
+        } catch let rejection as ResilienceError {
+            throw Problem(refusal: rejection, of: policy) ?? rejection
         }
     }
 }

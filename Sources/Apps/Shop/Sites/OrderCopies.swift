@@ -108,7 +108,7 @@ struct OrderCopies: Sendable {
             })
     }
 
-    /// Up to `RowSweep.pageRows`, in the order of their IDs.
+    /// Returns the next copies with this chore, by ID, at most `RowSweep.pageRows`.
     func copies(toDo chore: Chore, after id: String) async throws -> [OrderCopy] {
         try await copies("chore IS NOT NULL AND chore = \(chore) AND id > \(id) ORDER BY id LIMIT \(RowSweep.pageRows)")
     }
@@ -123,7 +123,7 @@ struct OrderCopies: Sendable {
             """, as: String.self)
     }
 
-    /// The earliest confirmed order with the user and key of `copy`.
+    /// Returns the ID of the earliest confirmed order with the user and idempotency key of `copy`.
     func original(of copy: OrderCopy) async throws -> String? {
         try await database.read { try Self.confirmed(like: copy, $0).first }
     }
@@ -146,10 +146,10 @@ struct OrderCopies: Sendable {
         }
     }
 
-    func lostPieces() async throws -> Books.Quantities {
+    func lostUnits() async throws -> AuditExcerpt.Quantities {
         let rows = try await database.query(
             "SELECT product_id, CAST(SUM(quantity) AS BIGINT) FROM lost_lines GROUP BY product_id")
-        return try Books.Quantities(rows: rows)
+        return try AuditExcerpt.Quantities(rows: rows)
     }
 
     static func decoded(_ bytes: Bytes) throws -> OrderCopy {
@@ -193,7 +193,7 @@ struct OrderCopies: Sendable {
         }
     }
 
-    /// Earliest first.
+    /// Returns the IDs of the confirmed orders with the user and idempotency key of `copy`, earliest first.
     private static func confirmed(like copy: OrderCopy, _ connection: any SQLConnection) throws -> [String] {
         guard let key = copy.key else { return [] }
         return try connection.query(

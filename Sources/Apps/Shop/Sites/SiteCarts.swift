@@ -11,12 +11,12 @@ enum SiteCarts {
 
     static func serve(_ carts: CartReplica, at site: LocalSite, in app: ComponentContext) {
         let rpc = RPCService("shop.SiteCarts") { service in
-            service.on(pack) { try await carts.pieces(of: $0).encoded().array }
+            service.on(pack) { try await carts.counters(of: $0).encoded().array }
             service.on(merge) { packed in
                 guard Identifiers.isRecordID(packed.userID),
-                    let pieces = try? CartReplica.Pieces(decoding: Bytes(packed.request))
+                    let counters = try? CartReplica.Counters(decoding: Bytes(packed.request))
                 else { throw Problem.badRequest("The user or the cart is malformed.") }
-                try await carts.merge(pieces, of: packed.userID)
+                try await carts.merge(counters, of: packed.userID)
                 return NoContent()
             }
         }

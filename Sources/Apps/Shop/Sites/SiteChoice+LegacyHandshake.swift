@@ -7,8 +7,8 @@ import ApusSites
 extension SiteChoice {
     private static let storeTimeout = Duration.seconds(5)
 
-    /// Returns the site with the legacy handshake on if it was a site before links had TLS, and off otherwise, unless the site file
-    /// has the setting.
+    /// Returns this choice with the legacy handshake enabled only if the site predates TLS between sites. A setting in
+    /// the site file takes precedence.
     func settingLegacyHandshake(
         from databases: [any SQLDatabase], store: any CoordinationStore, logger: Logger
     ) async throws -> SiteChoice {
@@ -29,7 +29,7 @@ extension SiteChoice {
         return choice
     }
 
-    /// Shares the finding through the store, because a gateway has no database.
+    /// Returns whether the site predates TLS. The result is shared through the store, since a gateway has no database.
     private func predatesTLS(marked: Bool?, store: any CoordinationStore) async throws -> Bool {
         let record = Bytes("shop/sites/\(name)/predates-tls")
         if marked == true {

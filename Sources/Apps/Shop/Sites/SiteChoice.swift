@@ -7,7 +7,7 @@ struct SiteChoice: Sendable, Equatable {
     var map: SiteMap
 
     var isFirst: Bool { map.sites.first?.name == name }
-    var doorCount: Int { map[name]?.links.count ?? 0 }
+    var endpointCount: Int { map[name]?.links.count ?? 0 }
 
     /// Marks the databases as this site's, and runs its network, and its endpoint beside a gateway.
     func attach(to process: inout ProcessContext) async throws {
@@ -23,7 +23,7 @@ struct SiteChoice: Sendable, Equatable {
         process.provide(ComponentContext.topologyKey, site)
         process.services.append(site.network)
         guard let gateway = process.instances.first(where: { $0.component == RunPlan.gateway }),
-            gateway.number <= doorCount
+            gateway.number <= endpointCount
         else { return }
         process.frontServices.append(SiteDoor.ofShop(site, index: gateway.number - 1, in: app))
     }

@@ -21,7 +21,7 @@ struct SiteMark: Decodable, Sendable, Equatable {
         try await database.query("SELECT name FROM shop_site_tls").isEmpty
     }
 
-    /// Nil for the data of a shop on its own.
+    /// Returns nil for the data of a standalone shop.
     static func read(at site: StoredDatabase, _ connection: any SQLConnection) throws -> SiteMark? {
         try site.tables(connection).contains("shop_site") ? read(connection) : nil
     }

@@ -19,7 +19,7 @@ struct SiteMiddleware: RouterMiddleware {
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
         let isRead: Bool = request.method == .get || request.method == .head
-        // Reporting it at the start gives the other sites time to wake up.
+        // Recording the activity at the start of a write gives idle sites time to wake up.
         if !isRead { replica.site.activity.record() }
         defer { if !isRead { replica.site.activity.record() } }
         do {

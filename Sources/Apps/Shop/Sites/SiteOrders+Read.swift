@@ -28,11 +28,11 @@ extension SiteOrders {
                 let refund: Refund? = copy.stage == .duplicate ? Refund(status: .done) : nil
                 return OrderView(record: OrderRecord(order: copy.order, refund: refund), steps: [], site: copy.home)
             }
-            // A copy stays a copy, so the partition's rows are not read again.
+            // Only the copy is polled from here on, so the partition pass is no longer needed.
             PartitionPass.current?.end()
             try await time.sleep(for: RowSweep.interval)
         }
-        // Not from memory: a confirmed order may since have been refunded as a duplicate.
+        // The order is read from the database, because a confirmed order may since have been refunded as a duplicate.
         var view: OrderView = try await service.storedOrder(id, of: user, waiting: max(.zero, limit - time.now()))
         view.site = site.name
         return view

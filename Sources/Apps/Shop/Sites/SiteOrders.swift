@@ -26,15 +26,15 @@ struct SiteOrders: SharedOrders {
         /// False until the order service has caught up.
         var areKnown = false
         /// By product, the units of this site's orders that only other sites still had.
-        var pieces = Books.Quantities()
+        var pieces = AuditExcerpt.Quantities()
         /// Orders that are pending in a backup but confirmed elsewhere. Each will reserve again, or add to `pieces`.
         var reruns: [String]?
     }
 
     static let placeMethod = RPCMethod<Request, Reply>("shop.SiteOrders.Place")
-    /// For requests with a condition, so that an older site rejects them instead of ignoring it.
+    /// The method for requests with a condition, so that an older site rejects them instead of ignoring the condition.
     static let placeIfMethod = RPCMethod<Request, Reply>("shop.SiteOrders.PlaceIf")
-    /// For requests with an address, for the same reason.
+    /// The method for requests with an address, which an older site must not ignore either.
     static let placeToMethod: RPCMethod<Request, Reply> = RPCMethod("shop.SiteOrders.PlaceTo")
     static let placeMethods: [RPCMethod<Request, Reply>] = [placeMethod, placeIfMethod, placeToMethod]
     static let lostMethod = RPCMethod<NoContent, Losses>("shop.SiteOrders.Lost", .idempotent)
@@ -70,7 +70,7 @@ struct SiteOrders: SharedOrders {
                 guard inventory.isReady else { throw site.notCaughtUp }
             }
             stockIsKnown.send()
-            // New orders would wait for the units of these orders, and occupy the slots that those need to run.
+            // Reruns go first: new orders would wait for their units while occupying the slots that the reruns need.
             guard try await copies.reruns().isEmpty else { throw site.notCaughtUp }
         }
     }
@@ -138,7 +138,7 @@ struct SiteOrders: SharedOrders {
         } catch let problem as Problem
             where ["empty-cart", "cart-changed"].contains(problem.slug) && !site.reachable.isEmpty
         {
-            // It may have been changed at another site a moment ago.
+            // The cart may have been changed at another site a moment ago.
             _ = try await call(ShopPart.cart.replicaID.catchUp, NoContent(), of: carts)
             placement = try await service.place(
                 user: request.user, card: card, to: request.address, key: key, if: request.condition)
@@ -148,7 +148,7 @@ struct SiteOrders: SharedOrders {
             place: placement.place)
     }
 
-    /// Returns nil for this site. A repeated request goes where the first one went.
+    /// Returns the site that must take the order, or nil for this site. A retry goes to the same site as the original.
     private func destination(of request: Request, key: IdempotencyKey?) async throws -> String? {
         guard let other = site.destination(of: request.user, home: try await home(of: request.user)) else { return nil }
         guard let key else { return other }

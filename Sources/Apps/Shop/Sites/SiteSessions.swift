@@ -28,7 +28,7 @@ struct SiteSessions: SharedSessions {
     }
 
     func serve(in app: ComponentContext, keys: SigningKeys) async throws {
-        // Before any site can fetch, so that one that has caught up knows the keys.
+        // The keys are shared before serving starts, so that any site that has caught up knows them.
         try await share(keys)
         let sharing: any Service = app.repeatingWhileActive("sharing signing keys", every: .seconds(5)) {
             try await share(keys)
@@ -45,7 +45,7 @@ struct SiteSessions: SharedSessions {
         return keys
     }
 
-    /// Tells the other sites that a session has ended, also if it began at one of them.
+    /// Notifies the other sites that a session has ended, wherever it began.
     ///
     /// - Parameter until: when its last access token expires, in milliseconds since 1970.
     func end(_ sessionID: String, until: Int64) async throws {

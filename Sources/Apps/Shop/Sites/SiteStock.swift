@@ -30,7 +30,7 @@ struct SiteStock: Sendable {
             let supplied = StockLedger(entries).entries[site.name] ?? 0
             entries.merge(incoming)
             let ledger = StockLedger(entries)
-            // Only a restored site hears of its own supply. A change that was pending in the backup must not count twice.
+            // Only a restored site receives its own supply. A change pending in the backup must not count twice.
             if ledger.entries[site.name] ?? 0 != supplied,
                 try change.connection.execute(PendingStock.deletion(for: product)) > 0
             {

@@ -3,7 +3,7 @@ import ApusPlacement
 
 /// Checks that the data of all sites agree with each other, one range of orders at a time. `AuditReport` checks each site.
 struct SitesAudit: Sendable {
-    typealias Excerpt = (books: Books, site: SiteBooks)
+    typealias Excerpt = (records: AuditExcerpt, site: SiteExcerpt)
 
     /// A note for each order that would be lost with its site.
     private(set) var notes: FindingList = FindingList()
@@ -14,9 +14,9 @@ struct SitesAudit: Sendable {
     /// The ledger of each product, with each entry as its author has it.
     private var ledgers: [String: StockLedger] = [:]
     /// The units of the confirmed orders of all sites.
-    private var ordered: Books.Quantities = [:]
+    private var ordered: AuditExcerpt.Quantities = [:]
     /// The units of the confirmed orders that each site has lost.
-    private var lostUnits: [String: Books.Quantities] = [:]
+    private var lostUnits: [String: AuditExcerpt.Quantities] = [:]
 
     /// - Parameters:
     ///   - stock: the stock of each site.
@@ -31,21 +31,21 @@ struct SitesAudit: Sendable {
         }
         for (_, site) in all {
             for (product, ledger) in site.ledgers {
-                for (entry, pieces) in ledger.entries {
+                for (entry, units) in ledger.entries {
                     let author = StockLedger.author(of: entry)
                     guard names.contains(author) || gone.contains(author) else {
                         throw AppError("the site \(author) is missing; add it with --with, or name it with --gone")
                     }
                     guard author == site.name || !names.contains(author) else { continue }
-                    ledgers[product, default: StockLedger()].entries.merge([entry: pieces], uniquingKeysWith: max)
+                    ledgers[product, default: StockLedger()].entries.merge([entry: units], uniquingKeysWith: max)
                 }
             }
         }
     }
 
     var text: String {
-        let available: [Books.Quantities] = all.map {
-            Dictionary($0.books.products.map { ($0.id, $0.available) }) { $1 }
+        let available: [AuditExcerpt.Quantities] = all.map {
+            Dictionary($0.records.products.map { ($0.id, $0.available) }) { $1 }
         }
         let rows: [(id: String, numbers: [Int64])] = ledgers.sorted { $0.key < $1.key }.map { product, ledger in
             let known = all.reduce(Int64(0)) { $0.adding($1.site.ledgers[product]?.share(of: $1.site.name) ?? 0) }
@@ -72,8 +72,8 @@ struct SitesAudit: Sendable {
                 lostUnits[site.name, default: [:]].add(order.quantities)
             }
         }
-        for (books, site) in excerpts {
-            let uncopied = books.orders.filter { order in
+        for (records, site) in excerpts {
+            let uncopied = records.orders.filter { order in
                 !excerpts.contains { $0.site.name != site.name && $0.site.copies[order.id] != nil }
             }
             notes.add(
@@ -84,37 +84,37 @@ struct SitesAudit: Sendable {
 
     /// Checks each site's excerpt of the same range of Idempotency-Keys.
     mutating func addKeys(_ excerpts: [Excerpt]) {
-        let confirmed: [Books.Order] = Self.sold(in: excerpts).filter { $0.status == "confirmed" }
-        orderFindings.add(Books(orders: confirmed).checkKeys(), to: .keys)
+        let confirmed: [AuditExcerpt.Order] = Self.sold(in: excerpts).filter { $0.status == "confirmed" }
+        orderFindings.add(AuditExcerpt(orders: confirmed).checkKeys(), to: .keys)
     }
 
     /// Returns each order whose units count as sold once, sorted by ID.
-    private static func sold(in excerpts: [Excerpt]) -> [Books.Order] {
-        var sold: [Books.Order] = []
-        for (books, site) in excerpts {
-            sold += books.soldOrders.filter { !site.lost.contains($0.id) }
-            sold += site.lost.compactMap { site.copies[$0] }.filter(\.isSold).map(Books.Order.init)
+    private static func sold(in excerpts: [Excerpt]) -> [AuditExcerpt.Order] {
+        var sold: [AuditExcerpt.Order] = []
+        for (records, site) in excerpts {
+            sold += records.soldOrders.filter { !site.lost.contains($0.id) }
+            sold += site.lost.compactMap { site.copies[$0] }.filter(\.isSold).map(AuditExcerpt.Order.init)
         }
         let names = excerpts.map(\.site.name)
         let orphans = excerpts.flatMap(\.site.copies.values).filter { !names.contains($0.home) }
-        // The latest stage counts, because one site may not have heard of a refund.
+        // The latest stage counts, because a refund may not have been replicated to every site.
         let latest = Dictionary(orphans.map { ($0.order.id, $0) }) { $0.stage < $1.stage ? $1 : $0 }
-        sold += latest.values.filter(\.isSold).map(Books.Order.init)
+        sold += latest.values.filter(\.isSold).map(AuditExcerpt.Order.init)
         return sold.sorted { $0.id < $1.id }
     }
 
     private func checkStock() -> [Discrepancy] {
         var found: [Discrepancy] = []
-        for (product, pieces) in ordered.sorted(by: <) where pieces > ledgers[product]?.supply ?? 0 {
-            let text = "is oversold: \(pieces) were ordered of \(ledgers[product]?.supply ?? 0)"
+        for (product, units) in ordered.sorted(by: <) where units > ledgers[product]?.supply ?? 0 {
+            let text = "is oversold: \(units) were ordered of \(ledgers[product]?.supply ?? 0)"
             found.add("product \(product)", text)
         }
-        for (books, site) in all {
-            for product in books.products {
+        for (records, site) in all {
+            for product in records.products {
                 let own = site.ledgers[product.id] ?? StockLedger()
                 // A site that has never been ready sells nothing.
                 guard own.entries[site.name] != nil else { continue }
-                let (subject, lost) = ("product \(product.id) at \(site.name)", site.lostPieces[product.id] ?? 0)
+                let (subject, lost) = ("product \(product.id) at \(site.name)", site.writtenOff[product.id] ?? 0)
                 let due = lostUnits[site.name]?[product.id] ?? 0
                 var held = product.initial.adding(lost)
                 // Lost orders of unknown outcome may have asked for more than the site had.
@@ -135,10 +135,10 @@ struct SitesAudit: Sendable {
     /// A copy may lag behind its order. It is ahead only in the last step of a refund.
     private static func checkCopies(in all: [Excerpt]) -> [Discrepancy] {
         var found: [Discrepancy] = []
-        for (books, home) in all {
-            let own = books.ordersByID
+        for (records, home) in all {
+            let own = records.ordersByID
             // The snapshot of a running site is from another moment.
-            for (_, site) in all where books.ordersLeftOut == nil {
+            for (_, site) in all where records.ordersLeftOut == nil {
                 for (id, copy) in site.copies.sorted(by: { $0.key < $1.key })
                 where copy.home == home.name && !home.lost.contains(id) {
                     guard let order = own[id] else {
@@ -146,8 +146,8 @@ struct SitesAudit: Sendable {
                         continue
                     }
                     let status = copy.order.status.rawValue
-                    let lags = copy.stage == .pending || (copy.stage == .confirmed && books.isRefunded(order))
-                    let leads = copy.stage > .confirmed && books.refunds[id]?.isOpen == true
+                    let lags = copy.stage == .pending || (copy.stage == .confirmed && records.isRefunded(order))
+                    let leads = copy.stage > .confirmed && records.refunds[id]?.isOpen == true
                     if status != order.status, !lags, !leads {
                         found.add(
                             "order \(id)", "is \(status) at \(site.name), and \(order.status) at its home \(home.name)")
@@ -159,7 +159,7 @@ struct SitesAudit: Sendable {
     }
 }
 
-extension Books.Order {
+extension AuditExcerpt.Order {
     fileprivate init(_ copy: OrderCopy) {
         let order = copy.order
         self.init(

@@ -23,16 +23,16 @@ extension StockLedger {
     }
 
     /// By product, the units of the orders that this site lost when it was restored.
-    static func lost(_ connection: any SQLConnection) throws -> Books.Quantities {
-        try Books.Quantities(rows: connection.query("SELECT product_id, pieces FROM lost_stock"))
+    static func lost(_ connection: any SQLConnection) throws -> AuditExcerpt.Quantities {
+        try AuditExcerpt.Quantities(rows: connection.query("SELECT product_id, pieces FROM lost_stock"))
     }
 
     /// Stores the entries, and makes the product's row show the site's share.
     func apply(to product: String, at site: String, isLender: Bool = false, _ connection: any SQLConnection) throws {
-        for (entry, pieces) in entries.sorted(by: <) {
+        for (entry, units) in entries.sorted(by: <) {
             try connection.execute(
                 """
-                INSERT INTO stock_ledger (product_id, entry, pieces) VALUES (\(product), \(entry), \(pieces))
+                INSERT INTO stock_ledger (product_id, entry, pieces) VALUES (\(product), \(entry), \(units))
                 ON CONFLICT (product_id, entry) DO UPDATE SET pieces = excluded.pieces
                 """)
         }
@@ -54,7 +54,7 @@ extension StockLedger {
             of: product, at: site, isLender: isLender, connection)
     }
 
-    /// Until the site has an entry, the row is left alone.
+    /// Sets the product's row to the site's share. It does nothing until the site has an entry in the ledger.
     func showShare(of product: String, at site: String, isLender: Bool, _ connection: any SQLConnection) throws {
         guard entries[site] != nil else { return }
         let lost: Int64 = try connection.queryValue("SELECT pieces FROM lost_stock WHERE product_id = \(product)") ?? 0

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusSQL
 
-/// Chooses a bounded number of products for each round of levelling with one other site.
+/// Chooses a bounded number of products for each round of rebalancing with one other site.
 ///
 /// They are the ones that were recently ordered, displayed or changed, and the next page of the catalog.
 final class StockRotation: Sendable {

@@ -31,15 +31,15 @@ final class StockShares: SharedSupply {
     }
 
     static let askMethod = RPCMethod<Request, Reply>("shop.StockShares.Ask", .idempotent)
-    private static let pause = Duration.seconds(1)
-    /// How long orders do not ask again after the other sites had none of a product.
-    private static let dryPause = Duration.milliseconds(500)
-    /// How long a product is not levelled after an order asked for it. Levelling would take back the borrowed units.
-    private static let gathering = Duration.seconds(5)
+    private static let interval = Duration.seconds(1)
+    /// The time for which orders do not ask again after the other sites had none of a product.
+    private static let soldOutBackoff = Duration.milliseconds(500)
+    /// The time for which a product is not rebalanced after an order asked for it, or it would lose the borrowed units.
+    private static let demandWindow = Duration.seconds(5)
 
     let site: LocalSite
     let stock: SiteStock
-    /// By site.
+    /// Keyed by site.
     private let rotations: [String: StockRotation]
     private let database: any SQLDatabase
     private let orders: Peer
@@ -51,7 +51,7 @@ final class StockShares: SharedSupply {
     private let borrowings = Locked<[String: (ended: MonotonicTime, succeeded: Bool)]>([:])
     /// By product: when an order here or at another site last asked for it.
     private let demands = Locked<[String: MonotonicTime]>([:])
-    private let turn = Semaphore(permits: 1)
+    private let borrowLock = Semaphore(permits: 1)
     private let isSettled = Locked(false)
     private let settling = Signal<Void>()
     /// `SiteOrders.Losses.reruns`. Until they have ended, no other order and no other site gets a unit.
@@ -73,11 +73,11 @@ final class StockShares: SharedSupply {
             prepare: { try await self.settle() })
         let rounds =
             rotations.map { other, rotation in
-                app.repeatingWhileActive("rebalancing stock with \(other)", every: Self.pause) { [self] in
+                app.repeatingWhileActive("rebalancing stock with \(other)", every: Self.interval) { [self] in
                     if site.reachable.contains(other) { _ = try await ask(other, about: rotation.next(in: database)) }
                 }
-            } + [app.repeatingWhileActive("settling stock", every: Self.pause) { try await self.settle() }]
-        app.serve(RPCService("shop.StockShares") { $0.on(Self.askMethod) { try await self.answer($0) } })
+            } + [app.repeatingWhileActive("settling stock", every: Self.interval) { try await self.settle() }]
+        app.serve(RPCService("shop.StockShares") { $0.on(Self.askMethod) { try await self.handle($0) } })
         let catalog = SiteCatalog(
             siteName: site.name, database: database, isPartitioned: recall != nil, clock: app.clock)
         var services: [any Service] = catalog.services(of: app, at: site)
@@ -112,9 +112,8 @@ final class StockShares: SharedSupply {
         isSettled.withLock { $0 } || reruns.withLock { orderID.map($0.contains) ?? false }
     }
 
-    /// Until the stock is settled, the rows may count units that were sold or given away after a backup.
-    ///
-    /// - Throws: `Problem` 503.
+    /// Waits until the stock is settled, or throws `Problem` 503. Until then, the rows may count units that were sold
+    /// or given away after a backup.
     func waitUntilSettled(for orderID: String?) async throws {
         guard !admits(orderID) else { return }
         do { try await Deadline.within(SiteReplica.timeout) { [settling] in try await settling.value } } catch {
@@ -128,10 +127,10 @@ final class StockShares: SharedSupply {
     func borrow(_ wanted: Int64, of product: String) async throws -> Bool {
         let time = TimeSource.continuous
         let began = time.now()
-        return try await turn.withPermit {
+        return try await borrowLock.withPermit {
             if let last = borrowings.withLock({ $0[product] }) {
                 if last.succeeded, last.ended > began { return true }
-                if !last.succeeded, time.now() - last.ended < Self.dryPause { return false }
+                if !last.succeeded, time.now() - last.ended < Self.soldOutBackoff { return false }
             }
             let wasGathering = borrowings.withLock { $0[product]?.succeeded == true } && isInDemand(product)
             demands.withLock { $0[product] = time.now() }
@@ -142,12 +141,12 @@ final class StockShares: SharedSupply {
             let richestFirst = lenders.sorted { known[$0] ?? 0 > known[$1] ?? 0 }
             // A second pass finds units that were in transit between two lenders.
             for pass in 0..<(wasGathering ? 2 : 1) where !succeeded && !isInDoubt {
-                if pass > 0 { try await time.sleep(for: Self.dryPause) }
+                if pass > 0 { try await time.sleep(for: Self.soldOutBackoff) }
                 for other in richestFirst where !succeeded {
                     do { succeeded = try await ask(other, about: [product], wanted: wanted) } catch { isInDoubt = true }
                 }
             }
-            if isInDoubt, !succeeded { try await time.sleep(for: Self.dryPause) }
+            if isInDoubt, !succeeded { try await time.sleep(for: Self.soldOutBackoff) }
             succeeded = succeeded || isInDoubt
             borrowings.withLock { $0[product] = (time.now(), succeeded) }
             return succeeded
@@ -155,10 +154,10 @@ final class StockShares: SharedSupply {
     }
 
     private func isInDemand(_ product: String) -> Bool {
-        demands.withLock { $0[product] }.map { TimeSource.continuous.now() - $0 < Self.gathering } ?? false
+        demands.withLock { $0[product] }.map { TimeSource.continuous.now() - $0 < Self.demandWindow } ?? false
     }
 
-    /// - Parameter wanted: the units that an order lacks, or nil to level the products.
+    /// - Parameter wanted: the units that an order lacks, or nil to rebalance the products.
     /// - Returns: whether units have arrived.
     private func ask(_ other: String, about ids: [String], wanted: Int64? = nil) async throws -> Bool {
         let (rows, ledgers) = try await stock.reconcile(ids)
@@ -178,7 +177,7 @@ final class StockShares: SharedSupply {
         }
     }
 
-    private func answer(_ request: Request) async throws -> Reply {
+    private func handle(_ request: Request) async throws -> Reply {
         guard site.others.contains(request.site) else { throw FieldErrors.fail("site", "must be another site") }
         guard isSettled.withLock({ $0 }) else { return Reply() }
         var ids = request.products ?? []
@@ -211,9 +210,9 @@ final class StockShares: SharedSupply {
         return reply
     }
 
-    /// Gives only from the shelf of this database, after recalling the shares of other partitions if an order needs more.
+    /// Gives units from this database only, after recalling the shares of other partitions if an order needs more.
     ///
-    /// - Parameter wanted: the units that an order lacks, by product; 0 for levelling.
+    /// - Parameter wanted: the units that an order lacks, by product; 0 for rebalancing.
     private func give(
         _ wanted: [String: Int64], to taker: String, _ gift: @escaping @Sendable (StockLedger, CatalogRow) -> Int64
     ) async throws {

@@ -83,7 +83,7 @@ struct Account: Hashable, Sendable {
             setPassword(other.encodedHash, keeping: other.state.keptSessionID, now: other.state.passwordVersion)
         }
         if other.state.passwordVersion == state.passwordVersion {
-            // All replicas must choose the same of two changes that have one version.
+            // Concurrent changes can have the same version, and all replicas must pick the same winner.
             if state.passwordVersion > 0 { encodedHash = max(encodedHash, other.encodedHash) }
             let latest: [String: Reset] = Dictionary((state.resets + other.state.resets).map { ($0.requestID, $0) }) {
                 $0.expiresAt < $1.expiresAt ? $1 : $0

@@ -5,7 +5,7 @@ import ApusSecurity
 struct AccountJob: Sendable, Decodable {
     enum Kind: String, SQLBindable, Decodable {
         case endSessions, erase, replicate, mailReset
-        /// Erases what requests and mails that were under way during `erase` have written since.
+        /// Erases the data that requests and mails in flight during `erase` have written since.
         case eraseAgain
     }
 

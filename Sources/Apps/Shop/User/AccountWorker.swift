@@ -1,9 +1,8 @@
 import ApusApp
 import ApusSecurity
 
-/// Runs the `AccountJob`s.
 struct AccountWorker: Sendable {
-    /// Longer than the deadline of a request.
+    /// The delay before `eraseAgain`, which is longer than the deadline of a request.
     private static let secondErasureMilliseconds: Int64 = 30_000
     private static let maxBackoffMilliseconds: Int64 = 30_000
     private static let timeout: Duration = .milliseconds(AccountJob.leaseMilliseconds - 2_000)
@@ -50,7 +49,7 @@ struct AccountWorker: Sendable {
         switch job.kind {
         case .endSessions: _ = try await auth.call(AuthRPC.endSessions, account.credentials)
         case .erase:
-            // A session could still add data.
+            // Sessions end first, because they could still add data.
             _ = try await auth.call(AuthRPC.endSessions, account.credentials)
             try await erase(account.id, job.addressDigest)
             let later: Int64 = clock.milliseconds + Self.secondErasureMilliseconds
@@ -69,7 +68,7 @@ struct AccountWorker: Sendable {
         _ = try await mailer.call(MailRPC.forget, .init(userID: id, addressDigest: addressDigest))
     }
 
-    /// Creates the token only now, so that no job has to store it.
+    /// Sends the reset mail. The token is created only now, so that no job has to store it.
     private func mailReset(_ job: AccountJob) async throws {
         let now: Int64 = clock.milliseconds
         guard now < job.requestedAt + Account.resetMilliseconds else { return }

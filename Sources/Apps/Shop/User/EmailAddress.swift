@@ -15,7 +15,7 @@ struct EmailAddress: Hashable, Sendable {
     init?(_ typed: String) {
         guard typed.utf8.count <= 4 * Self.maxLength else { return nil }
         let typed = typed.plain.trimmed
-        // The second and third are those of East Asian keyboards.
+        // East Asian keyboards type the full-width and the small form of the @.
         let parts = typed.split(omittingEmptySubsequences: false) { "@＠﹫".contains($0) }
         guard parts.count == 2, !typed.contains(where: \.isWhitespace),
             let host = HostName.canonical(parts[1]), host.contains(".")

@@ -21,7 +21,7 @@ struct UserStore: Sendable {
         accountsMigration,
     ]
 
-    /// False when another user has the address.
+    /// Inserts the account, and returns false if another user has the address.
     func insert(_ user: Account) async throws -> Bool {
         try await database.execute(
             """

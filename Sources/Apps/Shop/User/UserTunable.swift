@@ -1,7 +1,6 @@
 import ApusApp
 import ApusSecurity
 
-/// The settings of the user service that can be changed at run time.
 enum UserTunable {
     /// The cost of new password hashes (`PasswordHash.Cost`): log2 of N, and p; r is 8.
     static let scryptLog2N: Setting<Int64> = Setting(

@@ -5,13 +5,12 @@ import ApusText
 import ArgumentParser
 import Foundation
 
-/// `apus anomaly`: runs the detector on recorded metrics.
 struct AnomalyCommand: ParsableCommand {
     struct Report {
         let analyses: [SeriesAnalysis]
-        /// For standard output.
+        /// The lines for standard output.
         let lines: [String]
-        /// For standard error.
+        /// The lines for standard error.
         let notes: [String]
     }
 
@@ -49,7 +48,7 @@ struct AnomalyCommand: ParsableCommand {
         guard warmUp >= AnomalySettings.minWarmUpSamples else {
             throw ValidationError("--warm-up must be at least \(AnomalySettings.minWarmUpSamples), not \(warmUp)")
         }
-        // This also keeps a forgotten name from overwriting the CSV file.
+        // Requiring the extension also protects the CSV file, which `--plot` would take if its own value was forgotten.
         if let plot, !plot.lowercased().hasSuffix(".svg") {
             throw ValidationError("--plot writes SVG, so the name must end in .svg, unlike \(plot)")
         }

@@ -2,7 +2,6 @@ import ApusAnomaly
 import ApusPrimitives
 import Foundation
 
-/// The detector's verdicts on one series.
 struct SeriesAnalysis {
     /// A sample that has a value, for charts.
     struct Point {

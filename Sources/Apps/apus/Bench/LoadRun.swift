@@ -16,13 +16,13 @@ struct LoadRun: Sendable {
         _ request: @escaping @Sendable (EtcdClient, Int, inout SeededRandom) async throws -> Void
     ) async -> LoadReport {
         let start = TimeSource.continuous.now()
-        let nextTurn: Locked<MonotonicTime> = Locked(start)
+        let nextStart: Locked<MonotonicTime> = Locked(start)
         var report = await withTaskGroup(of: LoadReport.self) { group in
             for client in 0..<clients {
                 let connection = connections[client % connections.count]
                 // On the loop of the connection, a call costs no hop between threads.
                 group.addTask(executorPreference: connection.taskExecutor) {
-                    await ask(connection, client, from: start, nextTurn, request)
+                    await ask(connection, client, from: start, nextStart, request)
                 }
             }
             return await group.reduce(into: LoadReport()) { $0.merge($1) }
@@ -33,7 +33,7 @@ struct LoadRun: Sendable {
     }
 
     private func ask(
-        _ connection: EtcdClient, _ client: Int, from start: MonotonicTime, _ nextTurn: Locked<MonotonicTime>,
+        _ connection: EtcdClient, _ client: Int, from start: MonotonicTime, _ nextStart: Locked<MonotonicTime>,
         _ request: (EtcdClient, Int, inout SeededRandom) async throws -> Void
     ) async -> LoadReport {
         let time = TimeSource.continuous
@@ -42,9 +42,9 @@ struct LoadRun: Sendable {
         while true {
             if let rateLimit {
                 let interval: Duration = .nanoseconds(Int64(1e9 / rateLimit))
-                let turn: MonotonicTime = nextTurn.withLock { exchange(&$0, with: $0 + interval) }
-                if turn >= start + duration { break }
-                try? await time.sleep(until: turn)
+                let due: MonotonicTime = nextStart.withLock { exchange(&$0, with: $0 + interval) }
+                if due >= start + duration { break }
+                try? await time.sleep(until: due)
             }
             let began = time.now()
             if began >= start + duration { break }
@@ -81,12 +81,12 @@ struct LoadReport: Sendable {
     /// Successful calls per second.
     var rate: Double { elapsed > .zero ? Double(latencies.count) / elapsed.seconds : 0 }
 
-    /// In milliseconds.
+    /// Returns a quantile of the latencies, in milliseconds.
     func quantile(_ part: Double) -> Double {
         latencies.isEmpty ? 0 : Double(latencies[min(Int(Double(latencies.count) * part), latencies.count - 1)]) / 1e6
     }
 
-    /// In seconds.
+    /// The standard deviation of the latencies, in seconds.
     var standardDeviation: Double {
         guard latencies.count > 1 else { return 0 }
         let mean = latencies.reduce(0.0) { $0 + Double($1) } / Double(latencies.count)

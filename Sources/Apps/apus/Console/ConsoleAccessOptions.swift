@@ -4,7 +4,6 @@ import ApusText
 import ArgumentParser
 import Foundation
 
-/// The flags that `apus top`, `apus trace` and `apus logs` share.
 struct ConsoleAccessOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -32,12 +31,12 @@ struct ConsoleAccessOptions: ParsableArguments {
             do {
                 return try TextFile.decode(Data(contentsOf: URL(filePath: path)))
             } catch {
-                throw ServerFlaw("cannot read the token in \(path): \(ErrorText.reason(error))")
+                throw CommandError("cannot read the token in \(path): \(ErrorText.reason(error))")
             }
         }
         guard let token = (text ?? variable(name))?.trimmed else { return nil }
         guard !token.isEmpty, token.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
-            throw ServerFlaw("\(file ?? name) must hold a token: one word of ASCII characters")
+            throw CommandError("\(file ?? name) must hold a token: one word of ASCII characters")
         }
         return token
     }
@@ -49,7 +48,7 @@ struct ConsoleAccessOptions: ParsableArguments {
             try FileHandle.standardOutput.write(contentsOf: Data((lines.joined(separator: "\n") + "\n").utf8))
         } catch {
             guard errno == EPIPE else {
-                throw ServerFlaw("cannot write the output: \(String(cString: strerror(errno)))")
+                throw CommandError("cannot write the output: \(String(cString: strerror(errno)))")
             }
             throw ExitCode.success
         }

@@ -33,7 +33,6 @@ struct HealerOptions: ParsableArguments {
         guard supervisor != "" else { throw ValidationError("--supervisor: the path of a directory is missing") }
     }
 
-    /// Nil without `--heal`.
     func settings() throws -> HealerSettings? {
         guard let level = heal.flatMap(HealingLevel.init) else { return nil }
         let deployment: (any Deployment)? =

@@ -1,7 +1,6 @@
 import ApusPromQL
 import ArgumentParser
 
-/// The flag that `apus console` and `apus rules test` share.
 struct PromQLOptions: ParsableArguments {
     @Option(
         name: .customLong("promql-version"),

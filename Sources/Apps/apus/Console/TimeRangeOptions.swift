@@ -2,7 +2,6 @@ import ApusConsole
 import ApusObservability
 import ArgumentParser
 
-/// The time range of `apus trace` and `apus logs`.
 struct TimeRangeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(

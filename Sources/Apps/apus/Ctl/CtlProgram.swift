@@ -29,7 +29,7 @@ struct CtlFailure: Error {
         message = "exit status \(exitStatus)"
     }
 
-    /// For output that could not be written. A closed pipe ends the command silently, with the status of SIGPIPE.
+    /// Creates the failure for unwritable output. A closed pipe ends the command silently, with the status of SIGPIPE.
     init(writing error: any Error) {
         let cause = (error as NSError).userInfo[NSUnderlyingErrorKey] as? NSError
         let code = cause.map { Int32($0.code) } ?? EIO
@@ -50,7 +50,7 @@ enum CtlProgram {
         let words = CtlArguments.normalized(arguments)
         let path: String = Self.path(words, below: root.configuration)
         if let name = words.first, !name.hasPrefix("-"), name != "help", path.isEmpty {
-            complain("unknown command \"\(name)\" for \"\(program)\"\nRun '\(program) --help' for usage.")
+            printError("unknown command \"\(name)\" for \"\(program)\"\nRun '\(program) --help' for usage.")
             throw ExitCode(CtlFailure.Status.error.rawValue)
         }
         do {
@@ -61,15 +61,15 @@ enum CtlProgram {
                 try command.run()
             }
         } catch let failure as CtlFailure {
-            if !failure.message.isEmpty { complain(failure.message) }
+            if !failure.message.isEmpty { printError(failure.message) }
             throw ExitCode(failure.status)
         } catch let error as GRPCError {
-            complain(error.explained)
+            printError(error.explained)
             throw ExitCode((error.isOfLogin ? CtlFailure.Status.badConnection : .error).rawValue)
         } catch {
             guard root.exitCode(for: error) != .success else { return print(root.fullMessage(for: error)) }
             let message = root.message(for: error)
-            complain("\(message)\nRun '\(program) \(path)--help' for usage.")
+            printError("\(message)\nRun '\(program) \(path)--help' for usage.")
             // An invalid flag has a different exit status than an invalid argument.
             let isOfFlag = ["Unknown option", "Missing value", "The value"].contains(where: message.hasPrefix)
             throw ExitCode((isOfFlag ? CtlFailure.Status.error : .badArguments).rawValue)
@@ -87,7 +87,7 @@ enum CtlProgram {
         return path
     }
 
-    private static func complain(_ message: String) {
+    private static func printError(_ message: String) {
         StandardStream.error.print("Error: \(message)")
     }
 }

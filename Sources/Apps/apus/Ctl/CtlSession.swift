@@ -3,7 +3,6 @@ import ApusEtcdAPI
 import ArgumentParser
 import Logging
 
-/// The client and the output of a command.
 struct CtlSession: Sendable {
     let client: EtcdClient
     let output: CtlOutput

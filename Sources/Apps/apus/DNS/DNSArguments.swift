@@ -3,7 +3,6 @@ import ApusSites
 import ArgumentParser
 import Logging
 
-/// The flags that the commands of `apus dns` share.
 struct DNSArguments: ParsableArguments {
     @Option(help: ArgumentHelp("The YAML file with zones, steered names and client networks.", valueName: "file"))
     var config: String?

@@ -76,7 +76,7 @@ struct DNSCommand: AsyncParsableCommand {
             abstract: "Probe the sites, and show where a server on this machine would route a client, and why.")
 
         /// How long to wait for a quorum's verdict on each site.
-        private static let patience = Duration.seconds(5)
+        private static let verdictTimeout = Duration.seconds(5)
 
         @Argument(help: ArgumentHelp("A steered name.", valueName: "name")) var asked: String
         @Option(help: "The IP address of the client or its resolver.") var client: String?
@@ -93,7 +93,7 @@ struct DNSCommand: AsyncParsableCommand {
             _ = try content.explain(asked, client: address, view: view)
             if let network = try DNSArguments.network(of: content, logger: .quiet) {
                 async let _ = network.run()
-                let end = ContinuousClock.now + Self.patience
+                let end = ContinuousClock.now + Self.verdictTimeout
                 repeat {
                     try await Task.sleep(for: .milliseconds(50))
                     view = network.view

@@ -50,7 +50,7 @@ struct ChaosCommand: AsyncParsableCommand {
     private func perform() async throws -> ExperimentReport.Verdict? {
         var experiment = try Experiment(file: file)
         experiment.seed = seed ?? experiment.seed
-        let supervisor = SupervisorClient(folder: options.folder)
+        let supervisor = SupervisorClient(folder: options.dataDirectory)
         let targets = try await experiment.targets(on: supervisor).joined(separator: ", ")
         StandardStream.output.print(
             "\(experiment.name): \(experiment.fault) on \(targets) for \(experiment.duration.text), seed \(experiment.seed)"

@@ -11,10 +11,10 @@ struct SupervisorOptions: ParsableArguments {
             discussion: "Environment: APUS_DATA. Default: ./apus-data.", valueName: "directory"))
     var data: String?
 
-    var folder: String { data ?? ProcessInfo.processInfo.environment["APUS_DATA"] ?? "apus-data" }
+    var dataDirectory: String { data ?? ProcessInfo.processInfo.environment["APUS_DATA"] ?? "apus-data" }
 
     func validate() throws {
-        guard !folder.isEmpty else { throw ValidationError("--data: the path of a directory is missing") }
+        guard !dataDirectory.isEmpty else { throw ValidationError("--data: the path of a directory is missing") }
     }
 }
 
@@ -41,7 +41,7 @@ struct DeploymentOptions: ParsableArguments {
     }
 
     func open() throws -> any Deployment {
-        guard usesKubernetes else { return SupervisorClient(folder: supervisor.folder) }
+        guard usesKubernetes else { return SupervisorClient(folder: supervisor.dataDirectory) }
         var access =
             try kubeconfig.map { try KubernetesAccess.kubeconfig($0, context: context) } ?? .standard(context: context)
         access.namespace = namespace ?? access.namespace

@@ -33,7 +33,7 @@ struct UpCommand: AsyncParsableCommand {
 
     func run() async throws {
         let limit: Duration = try GoDuration.value(timeout, of: "--timeout")
-        let plans = try StackFile.read(file, data: options.folder)
+        let plans = try StackFile.read(file, data: options.dataDirectory)
         guard !check else {
             for plan in plans {
                 let range = "\(plan.replicaRange.lowerBound) to \(plan.replicaRange.upperBound)"
@@ -42,7 +42,7 @@ struct UpCommand: AsyncParsableCommand {
             return
         }
         ApusObservability.bootstrap(service: "up", logLevel: .error)
-        let supervisor = try LocalSupervisor(plans, folder: options.folder, allowsChaos: chaos) {
+        let supervisor = try LocalSupervisor(plans, folder: options.dataDirectory, allowsChaos: chaos) {
             StandardStream.output.print("\($0)")
         }
         let opening: any Service = supervisor.whenReady(within: limit) { _ in

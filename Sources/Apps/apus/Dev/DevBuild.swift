@@ -19,7 +19,8 @@ final class DevBuild: Sendable {
             // The application's own code may print lines before the description.
             let tails = json.split(separator: UInt8(ascii: "\n")).lazy.map { json[$0.startIndex...] }
             guard let app = tails.compactMap({ try? JSONDecoder().decode(AppDescription.self, from: $0) }).first else {
-                throw ServerFlaw("`\(name) describe` printed no description; its @main type must be an App of ApusApp")
+                throw CommandError(
+                    "`\(name) describe` printed no description; its @main type must be an App of ApusApp")
             }
             self.app = app
         } catch {

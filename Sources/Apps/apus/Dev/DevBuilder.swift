@@ -2,7 +2,6 @@ import ApusDeployment
 import ApusStorage
 import Foundation
 
-/// Builds the package in the current directory.
 struct DevBuilder {
     /// The part of `swift package describe` that names the executables.
     private struct PackageOutline: Decodable {
@@ -54,10 +53,10 @@ struct DevBuilder {
                 .filter { $0.type.keys.contains("executable") }.map(\.name)
             manifest = stamp
         }
-        guard !executables.isEmpty else { throw ServerFlaw("the package has no executable") }
+        guard !executables.isEmpty else { throw CommandError("the package has no executable") }
         let chosen = executables.filter { product == nil || $0 == product }
         guard chosen.count == 1 else {
-            throw ServerFlaw("--product must name one of the executables \(executables.joined(separator: ", "))")
+            throw CommandError("--product must name one of the executables \(executables.joined(separator: ", "))")
         }
         return chosen[0]
     }

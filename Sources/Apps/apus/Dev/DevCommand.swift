@@ -43,7 +43,7 @@ struct DevCommand: AsyncParsableCommand {
 
     func run() async throws {
         guard FileManager.default.fileExists(atPath: "Package.swift") else {
-            throw ServerFlaw("this directory has no Package.swift; `apus new NAME` creates an application")
+            throw CommandError("this directory has no Package.swift; `apus new NAME` creates an application")
         }
         if reset { try DevPlatform.checkMayReset(data) }
         let platform = try await DevPlatform(data: data, gatewayPort: Int(port), consolePort: console.map { Int($0) })

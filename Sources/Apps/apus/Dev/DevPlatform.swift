@@ -27,13 +27,12 @@ struct DevPlatform: Sendable {
     /// The address of the control plane; nil if `APUS_ENDPOINTS` names an existing one.
     let ownEndpoint: String?
     let consoleURL: String
-    /// The variables that all processes of the application share.
     let environment: [String: String]
 
-    /// - Throws: `ServerFlaw` if one of the ports is in use.
+    /// - Throws: `CommandError` if one of the ports is in use.
     init(data: String?, gatewayPort: Int, consolePort: Int?) async throws {
         for (flag, port) in [("--port", gatewayPort), ("--console", consolePort ?? 0)] where await Self.isInUse(port) {
-            throw ServerFlaw("port \(port) is in use; choose another with \(flag)")
+            throw CommandError("port \(port) is in use; choose another with \(flag)")
         }
         LoopbackPorts.reserve([gatewayPort, consolePort ?? 0])
         let free: [Int] = try LoopbackPorts.free(3)
@@ -80,13 +79,13 @@ struct DevPlatform: Sendable {
         }
     }
 
-    /// - Throws: `ServerFlaw` if the directory has data, and `apus dev` has never run on it.
+    /// - Throws: `CommandError` if the directory has data, and `apus dev` has never run on it.
     static func checkMayReset(_ data: String?) throws {
         let folder = DiskFolder(path: root(data))
         guard !folder.has(ownDirectory),
             ((try? folder.names()) ?? []).contains(where: { $0.hasSuffix(".db") || $0 == Installation.recordName })
         else { return }
-        throw ServerFlaw("--reset: `apus dev` did not create the data in \(folder.path); delete it yourself")
+        throw CommandError("--reset: `apus dev` did not create the data in \(folder.path); delete it yourself")
     }
 
     private static func root(_ data: String?) -> String {

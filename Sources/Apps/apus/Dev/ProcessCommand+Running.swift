@@ -6,7 +6,7 @@ extension ProcessCommand {
 
     /// Runs the command to its end, with its output in the terminal.
     ///
-    /// - Throws: `ServerFlaw` with `name` if it fails or exceeds `timeout`; `CancellationError`.
+    /// - Throws: `CommandError` with `name` if it fails or exceeds `timeout`; `CancellationError`.
     func run(as name: String, timeout: Duration = .seconds(86_400)) async throws {
         let child = try await ChildProcess.start(self, log: nil)
         let limit = Task {
@@ -24,7 +24,7 @@ extension ProcessCommand {
         }
         limit.cancel()
         try Task.checkCancellation()
-        guard end.exitStatus == 0 else { throw ServerFlaw("`\(name)` \(end)") }
+        guard end.exitStatus == 0 else { throw CommandError("`\(name)` \(end)") }
     }
 
     /// Runs a short command, and returns its standard output, which passes through a file in `directory`.

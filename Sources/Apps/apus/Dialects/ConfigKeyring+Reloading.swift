@@ -15,7 +15,7 @@ extension ConfigKeyring {
         let handler = ReloadHandler("config keys") {
             let (new, path) = (try ConfigKeyring(file: file), ConfigPath(ConfigScope(application: "apus"), "probe"))
             guard new.open(try current.withLock { $0 }.seal(Data(), path), path) != nil else {
-                throw ServerFlaw("\(file) lacks the key that encrypts now; put a new key first, and keep the old one")
+                throw CommandError("\(file) lacks the key that encrypts now; put a new key first, and keep the old one")
             }
             try onReload()
             current.withLock { $0 = new }

@@ -13,7 +13,7 @@ struct DialectOptions: Sendable {
     let busURL: String?
 
     /// Nil if the flags ask for nothing.
-    init?(_ values: FlagValues) throws(ServerFlaw) {
+    init?(_ values: FlagValues) throws(CommandError) {
         keyFile = values.nonEmpty("config-key-file")
         tokenFile = values.nonEmpty("registry-token-file")
         busURL = values.nonEmpty("config-bus")
@@ -21,7 +21,7 @@ struct DialectOptions: Sendable {
             server = try Self.settings(values, address)
         } else if values.nonEmpty("dns") ?? values.nonEmpty("registry-token-file") != nil || values.truth("nacos-grpc")
         {
-            throw ServerFlaw("--dns, --nacos-grpc and --registry-token-file need --dialects")
+            throw CommandError("--dns, --nacos-grpc and --registry-token-file need --dialects")
         }
         if let address = try values.address("console") {
             console = ConsoleSettings(
@@ -30,7 +30,7 @@ struct DialectOptions: Sendable {
         if server == nil && console == nil && busURL == nil { return nil }
     }
 
-    private static func settings(_ values: FlagValues, _ address: ServiceURL) throws(ServerFlaw) -> DialectSettings {
+    private static func settings(_ values: FlagValues, _ address: ServiceURL) throws(CommandError) -> DialectSettings {
         var settings = DialectSettings()
         (settings.host, settings.port) = (address.host, address.port)
         if let dns = try values.address("dns") { (settings.dnsHost, settings.dnsPort) = (dns.host, dns.port) }
@@ -41,7 +41,7 @@ struct DialectOptions: Sendable {
         do {
             settings.registryTokens = try values.nonEmpty("registry-token-file").map(RegistryTokens.init(file:))
         } catch {
-            throw ServerFlaw((error as? CoordinationError)?.message ?? "\(error)")
+            throw CommandError((error as? CoordinationError)?.message ?? "\(error)")
         }
         return settings
     }
@@ -50,19 +50,19 @@ struct DialectOptions: Sendable {
 extension FlagValues {
     fileprivate func nonEmpty(_ name: String) -> String? { text(name).isEmpty ? nil : text(name) }
 
-    fileprivate func address(_ name: String) throws(ServerFlaw) -> ServiceURL? {
+    fileprivate func address(_ name: String) throws(CommandError) -> ServiceURL? {
         guard let text = nonEmpty(name) else { return nil }
         let prefix = text.hasPrefix("http://") ? "" : Int(text) == nil ? "http://" : "http://127.0.0.1:"
         guard let url = try? ServiceURL(prefix + text) else {
-            throw ServerFlaw("--\(name): '\(text)' is not a port or an address such as 127.0.0.1:8500")
+            throw CommandError("--\(name): '\(text)' is not a port or an address such as 127.0.0.1:8500")
         }
         return url
     }
 
-    fileprivate func hostNames(_ name: String) throws(ServerFlaw) -> [String] {
-        try names(name).map { text throws(ServerFlaw) in
+    fileprivate func hostNames(_ name: String) throws(CommandError) -> [String] {
+        try names(name).map { text throws(CommandError) in
             guard let host = HostName.canonical(text) else {
-                throw ServerFlaw("--\(name): '\(text)' is not a domain name")
+                throw CommandError("--\(name): '\(text)' is not a domain name")
             }
             return host
         }

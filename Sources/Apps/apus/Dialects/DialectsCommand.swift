@@ -50,7 +50,7 @@ struct DialectsCommand: AsyncParsableCommand {
             "datacenter": datacenter, "registry-token-file": registryTokenFile,
             "self-preservation": selfPreservation, "console": console, "console-names": consoleNames,
             "config-key-file": configKeyFile, "log-level": logLevel,
-            // It has a password, and other users can read a command line.
+            // The URL may come from the environment, because it has a password and other users can read a command line.
             "config-bus": configBus ?? ProcessInfo.processInfo.environment[ServerFlag.variable("config-bus")],
         ]
         var given = GivenValues()

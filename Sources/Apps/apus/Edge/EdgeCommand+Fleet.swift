@@ -3,7 +3,6 @@ import ApusText
 import ArgumentParser
 import Foundation
 
-/// The flags with which an operator connects to the fleet.
 struct EdgeOperatorOptions: ParsableArguments {
     @Option(help: ArgumentHelp("An operator's credential.", valueName: "file")) var credential = "operator.key"
     @OptionGroup var list: CenterList

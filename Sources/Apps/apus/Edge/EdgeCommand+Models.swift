@@ -81,7 +81,7 @@ extension EdgeCommand {
         func run() async throws { print(try await options.fleet.rollBack()) }
     }
 
-    /// More than the largest model.
+    /// The size limit of a model's file, which is above the size of the largest model.
     private static let maxModelBytes = 64 * 1024
 
     private static func model(in path: String) throws -> EdgeModel {

@@ -36,7 +36,6 @@ struct EdgeSpan: ExpressibleByArgument {
     var defaultValueDescription: String { "\(value.components.seconds)s" }
 }
 
-/// The list of centers, which nodes and operators share.
 struct CenterList: ParsableArguments {
     @Option(help: ArgumentHelp("The addresses of the centers, separated by commas.", valueName: "host:port"))
     var centers = CenterSettings().listen

@@ -13,7 +13,7 @@ import ServiceLifecycle
 struct PolicyOptions: ParsableArguments {
     static let filesHelp: ArgumentHelp = "Policy files, and directories of them (gateway.yaml)."
     /// The timeout for the store in a check or an explanation. A running gateway waits indefinitely.
-    private static let patience = Duration.seconds(5)
+    private static let storeTimeout = Duration.seconds(5)
 
     @Option(name: .shortAndLong, help: "A policy file or directory; can be repeated.") var file: [String] = []
     @Option(
@@ -34,9 +34,9 @@ struct PolicyOptions: ParsableArguments {
                 }
                 if directory != nil {
                     group.addTask {
-                        try await Task.sleep(for: Self.patience)
-                        throw ServerFlaw(
-                            "the store did not respond within \(DurationText.rounded(Self.patience)); check --endpoints"
+                        try await Task.sleep(for: Self.storeTimeout)
+                        throw CommandError(
+                            "the store did not respond within \(DurationText.rounded(Self.storeTimeout)); check --endpoints"
                         )
                     }
                 }
@@ -78,7 +78,7 @@ struct PolicyOptions: ParsableArguments {
         }
     }
 
-    /// Returns systemd's state directory, or else one in the user's that belongs to these files alone.
+    /// Returns systemd's state directory, or else a subdirectory of the user's that is specific to these files.
     private static func stateDirectory(for paths: [String]) -> String? {
         let environment = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
         if let first = environment["STATE_DIRECTORY"]?.split(separator: ":").first { return String(first) }

@@ -1,7 +1,6 @@
 import ApusAgreement
 import ArgumentParser
 
-/// `apus learn`: shows a consensus or commit protocol in the simulator.
 struct LearnCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "learn",
@@ -26,7 +25,7 @@ struct LearnCommand: ParsableCommand {
 
         func lesson() throws -> Lesson {
             let cluster = try SimulatedCluster.twoPhaseCommit(
-                participants: options.nodes, refusing: votes.refusing(of: options.nodes))
+                participants: options.nodes, refusing: votes.noVoters(of: options.nodes))
             return Lesson(subject: .twoPhase, cluster: cluster, kinds: Lesson.twoPhaseKinds)
         }
     }
@@ -48,7 +47,7 @@ struct LearnCommand: ParsableCommand {
 
         func lesson() throws -> Lesson {
             let cluster = try SimulatedCluster.threePhaseCommit(
-                participants: options.nodes, refusing: votes.refusing(of: options.nodes))
+                participants: options.nodes, refusing: votes.noVoters(of: options.nodes))
             return Lesson(subject: .threePhase, cluster: cluster, kinds: Lesson.threePhaseKinds)
         }
     }
@@ -56,7 +55,7 @@ struct LearnCommand: ParsableCommand {
     struct Votes: ParsableArguments {
         @Option(help: ArgumentHelp("This participant cannot commit.", valueName: "node")) var voteNo: [String] = []
 
-        func refusing(of count: Int) throws -> [Peer] {
+        func noVoters(of count: Int) throws -> [Peer] {
             try voteNo.map { try Peer.numbered("p", count).named($0, in: "--vote-no \($0)", as: "participant") }
         }
     }
@@ -108,7 +107,7 @@ struct LearnCommand: ParsableCommand {
             commandName: "raft", abstract: "Raft, as `apus server` runs it: a leader is elected, and replicates a log.",
             discussion: """
                 The nodes are n1, n2, …; n1 campaigns first. The messages are \
-                \(RaftPupil.Letter.kinds.joined(separator: ", ")).
+                \(SimulatedRaftNode.Letter.kinds.joined(separator: ", ")).
 
                   apus learn raft --crash n1@after:append:5
                   apus learn raft --partition n1@5 --heal 60
@@ -122,8 +121,9 @@ struct LearnCommand: ParsableCommand {
         func lesson() throws -> Lesson {
             try require(commands, in: 1...20, "--commands")
             if duel, options.nodes == 1 { throw ValidationError("--duel needs at least two nodes") }
-            let cluster = RaftPupil.cluster(nodes: options.nodes, commands: commands, preVote: preVote, inStep: duel)
-            return Lesson(subject: .raft, cluster: cluster, kinds: RaftPupil.Letter.kinds, isDuel: duel)
+            let cluster = SimulatedRaftNode.cluster(
+                nodes: options.nodes, commands: commands, preVote: preVote, inStep: duel)
+            return Lesson(subject: .raft, cluster: cluster, kinds: SimulatedRaftNode.Letter.kinds, isDuel: duel)
         }
     }
 }

@@ -1,7 +1,6 @@
 import ApusAgreement
 import ArgumentParser
 
-/// The flags that all protocols of `apus learn` have.
 struct LearnOptions: ParsableArguments {
     static let maxTick = 10_000
 
@@ -67,7 +66,8 @@ struct LearnOptions: ParsableArguments {
         let script = try script(of: lesson)
         let (run, verdict) = lesson.run(try faults(in: lesson), seed: seed, ticks: ticks)
         let diagram = RunDiagram(run, showsRepeats: all)
-        let ending = verdict + run.missedIncidents.map { "\(script[$0].flag) had no effect: \(script[$0].excuse)." }
+        let ending =
+            verdict + run.missedIncidents.map { "\(script[$0].flag) had no effect: \(script[$0].reasonForNoEffect)." }
         return mermaid ? diagram.mermaid(ending: ending) : diagram.text(ending: ending)
     }
 

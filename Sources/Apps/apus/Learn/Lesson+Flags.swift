@@ -8,7 +8,7 @@ struct ScriptLine {
     let moment: Faults.Moment
 
     /// The likely reason if the incident had no effect.
-    var excuse: String {
+    var reasonForNoEffect: String {
         switch (incident, moment) {
         case (.restart(let peer), _): "\(peer) was not down then, or the run was stopped earlier"
         case (.heal, _): "there was no partition then, or the run was stopped earlier"
@@ -20,7 +20,7 @@ struct ScriptLine {
     }
 }
 
-// Each throws `ValidationError`.
+// These methods parse flags, and throw `ValidationError`.
 extension Lesson {
     func crash(_ text: String) throws -> ScriptLine {
         let flag = "--crash \(text)"

@@ -11,7 +11,7 @@ struct Lesson {
     static let paxosKinds = ["prepare", "promise", "accept", "accepted", "reject"]
     static let logKinds = ["chosen", "heartbeat", "fetch"]
     /// A run counts as stuck if it has not ended this many ticks after its last timed fault.
-    private static let patience = 2_000
+    private static let stuckAfterTicks = 2_000
 
     let subject: Subject
     let cluster: SimulatedCluster
@@ -24,7 +24,7 @@ struct Lesson {
         if isDuel { faults.extraDelays["accept"] = 2 }
         var lastFault = max(faults.calmTick ?? 0, ticks ?? 0)
         for case (_, .tick(let tick)) in faults.script { lastFault = max(lastFault, tick) }
-        let whole = cluster.run(faults, seed: seed, maxTicks: lastFault + Self.patience)
+        let whole = cluster.run(faults, seed: seed, maxTicks: lastFault + Self.stuckAfterTicks)
         let end = ticks ?? (whole.isSettled ? whole.lastTick : max(lastFault, whole.lastChange) + tail)
         let run = end >= whole.lastTick ? whole : cluster.run(faults, seed: seed, maxTicks: end)
         if let violation = run.violation { return (run, ["Wrong decision: \(violation).", mistake(in: run)]) }
@@ -156,7 +156,7 @@ extension SimulatedRun {
         return nil
     }
 
-    /// In three-phase commit, only a participant that takes over has notes.
+    /// Whether a participant has taken over. In three-phase commit, only such a participant has notes.
     fileprivate var hasTakeOver: Bool {
         trace.contains { if case .noted = $0.event { true } else { false } }
     }

@@ -10,7 +10,7 @@ struct RunDiagram {
     private let peers: [Peer]
     private let entries: [SimulatedRun.Entry]
 
-    /// - Parameter showsRepeats: false leaves out a message that, since the last incident, has gone the same way before.
+    /// - Parameter showsRepeats: false omits a message if the same one has taken the same path since the last incident.
     init(_ run: SimulatedRun, showsRepeats: Bool) {
         self.run = run
         peers = run.nodes.map(\.peer)
@@ -79,13 +79,13 @@ struct RunDiagram {
         if case .message(let from, let to, _, _, _, let fate) = event {
             let (start, direction) = (column(from), column(from) < column(to) ? 1 : -1)
             let tip = column(to) - direction
-            for place in min(start, tip)...max(start, tip) { cells[place] = "─" }
+            for position in min(start, tip)...max(start, tip) { cells[position] = "─" }
             cells[start] = direction > 0 ? "├" : "┤"
             cells[tip] = fate.isFailure ? "x" : direction > 0 ? ">" : "<"
         } else if let (peer, symbol) = mark(of: event) {
             cells[column(peer)] = symbol
         } else {
-            for place in 0...(peers.count - 1) * Self.columnWidth { cells[place] = "═" }
+            for position in 0...(peers.count - 1) * Self.columnWidth { cells[position] = "═" }
         }
         return String(cells)
     }

@@ -16,7 +16,7 @@ extension MeshCommand {
             discussion:
                 "All state is in the store, so any number of these can run. SIGTERM and SIGINT stop it gracefully.")
 
-        @Option(help: "The directory with authority.key.") var dir = KeyFiles.defaultFolder
+        @Option(help: "The directory with authority.key.") var dir = KeyFiles.defaultDirectory
         @Option(help: "host:port to serve on, over TLS.") var listen = IdentitySettings.defaultAuthority
         @Option(help: ArgumentHelp("A Unix socket, on which a process is identified by its user.", valueName: "path"))
         var socket: String?

@@ -42,7 +42,7 @@ extension MeshPolicyCommand {
             print("narrower policies still \(strict ? "accept" : "reject") plaintext:\n\(exceptions.listed)")
         }
         for line in listing.problems {
-            tell("warning: a stored policy is invalid, and blocks updates of its namespace: \(line)")
+            printError("warning: a stored policy is invalid, and blocks updates of its namespace: \(line)")
         }
     }
 }
@@ -75,7 +75,7 @@ extension MeshCommand {
             let unaffected = survey.followersOfFiles(in: namespace)
             if !unaffected.isEmpty { print("not affected, as their policies come from files:\n\(unaffected.listed)") }
             guard leftOut.isEmpty || force else {
-                throw ServerFlaw(
+                throw CommandError(
                     "nothing was changed. Give these callers a sidecar and try again after \(window.within), or with a "
                         + "shorter --within; --force locks them out")
             }

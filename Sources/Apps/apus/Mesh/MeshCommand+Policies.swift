@@ -6,7 +6,6 @@ import ApusMesh
 import ApusText
 import ArgumentParser
 
-/// A command about the policies in the control plane.
 protocol MeshPolicyCommand: AsyncParsableCommand {
     var connection: GlobalOptions { get }
 
@@ -23,7 +22,7 @@ extension MeshPolicyCommand {
             }
         } catch let error as CoordinationError {
             let doubt = error.mayHaveHappened ? "; the change may have been made" : ""
-            tell(
+            printError(
                 "Error: \(error.message)\(doubt); check --endpoints (\(connection.endpointList.joined(separator: ",")))"
             )
             throw ExitCode(2)
@@ -32,11 +31,11 @@ extension MeshPolicyCommand {
         }
     }
 
-    func tell(_ line: String) { StandardStream.error.print(line) }
+    func printError(_ line: String) { StandardStream.error.print(line) }
 
     func read(_ files: [String], namespace: String) throws -> [MeshDocument] {
         let (documents, skipped) = try MeshDocument.read(PolicyText.read(files), namespace: namespace)
-        for line in skipped + documents.flatMap(\.warnings) { tell("warning: \(line)") }
+        for line in skipped + documents.flatMap(\.warnings) { printError("warning: \(line)") }
         guard !documents.isEmpty else {
             throw PolicyError("there is no security policy in it", file: files.joined(separator: ", "))
         }
@@ -96,9 +95,9 @@ extension MeshCommand {
                 print("\(document.policy.title) \(change.rawValue)")
             }
             let listing = try await policies.list()
-            for line in listing.shadowed + listing.missingProviders { tell("warning: \(line)") }
+            for line in listing.shadowed + listing.missingProviders { printError("warning: \(line)") }
             for line in listing.problems {
-                tell("warning: a stored policy is invalid, and blocks updates of its namespace: \(line)")
+                printError("warning: a stored policy is invalid, and blocks updates of its namespace: \(line)")
             }
         }
     }
@@ -155,8 +154,8 @@ extension MeshCommand {
                 return (kind ?? policy.kind, namespace ?? policy.namespace, wanted?.name ?? policy.name)
                     == (policy.kind, policy.namespace, policy.name)
             }
-            for line in listing.problems { tell("warning: \(line)") }
-            if let name, documents.isEmpty { throw ServerFlaw("there is no such policy as \(name)") }
+            for line in listing.problems { printError("warning: \(line)") }
+            if let name, documents.isEmpty { throw CommandError("there is no such policy as \(name)") }
             print(documents.map(\.text).joined(separator: "---\n"), terminator: "")
         }
     }

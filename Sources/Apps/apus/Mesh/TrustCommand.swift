@@ -37,9 +37,9 @@ extension TrustCommand {
 
 extension MeshCommand {
     struct KeyFiles: ParsableArguments {
-        static let defaultFolder = "apus-mesh"
+        static let defaultDirectory = "apus-mesh"
 
-        @Option(help: "The directory with authority.key.") var dir = defaultFolder
+        @Option(help: "The directory with authority.key.") var dir = defaultDirectory
         @Option(
             help: ArgumentHelp(
                 "The key of the root, which can be kept offline. (default: root.key in --dir)", valueName: "file"))

@@ -29,7 +29,7 @@ struct NewCommand: ParsableCommand {
             name: try ProjectName(directory.lastPathComponent, dependingOn: apus), apus: apus)
         let files = template.files.map { (url: directory.appending(path: $0.key), text: $0.value + "\n") }
         if let existing = files.first(where: { FileManager.default.fileExists(atPath: $0.url.path) }) {
-            throw ServerFlaw("\(existing.url.path) already exists; nothing was written")
+            throw CommandError("\(existing.url.path) already exists; nothing was written")
         }
         for (url, text) in files {
             do {
@@ -37,7 +37,7 @@ struct NewCommand: ParsableCommand {
                     at: url.deletingLastPathComponent(), withIntermediateDirectories: true)
                 try Data(text.utf8).write(to: url, options: .withoutOverwriting)
             } catch {
-                throw ServerFlaw("cannot write \(url.path): \(ErrorText.reason(error))")
+                throw CommandError("cannot write \(url.path): \(ErrorText.reason(error))")
             }
         }
         StandardStream.output.print(

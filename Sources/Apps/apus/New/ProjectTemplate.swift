@@ -1,4 +1,3 @@
-/// The files that `apus new` writes.
 struct ProjectTemplate {
     let name: ProjectName
     let apus: ApusDependency

@@ -83,7 +83,7 @@ struct RulesCommand: ParsableCommand {
         return []
     }
 
-    /// Without a prefix, so that editors can jump to `file:line`.
+    /// Prints the problems without a prefix, so that editors can jump to `file:line`.
     private static func finish(_ problems: [String]) throws {
         guard !problems.isEmpty else { return }
         StandardStream.error.print(problems.joined(separator: "\n"))

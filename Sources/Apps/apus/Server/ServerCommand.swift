@@ -20,18 +20,18 @@ struct ServerCommand: AsyncParsableCommand {
             if arguments.wantsVersion { return print(ServerHelp.version) }
             options = try ServerOptions(arguments, environment: ProcessInfo.processInfo.environment)
         } catch {
-            complain(error)
+            printError(error)
             throw ExitCode.validationFailure
         }
         do {
             try await ServerProcess.run(options)
-        } catch let flaw as ServerFlaw {
-            complain(flaw)
-            throw flaw.isUsage ? ExitCode.validationFailure : .failure
+        } catch let error as CommandError {
+            printError(error)
+            throw error.isUsage ? ExitCode.validationFailure : .failure
         }
     }
 
-    private func complain(_ flaw: ServerFlaw) {
-        StandardStream.error.print("apus server: \(flaw)")
+    private func printError(_ error: CommandError) {
+        StandardStream.error.print("apus server: \(error)")
     }
 }

@@ -4,7 +4,6 @@ import ApusSharding
 import ArgumentParser
 import Foundation
 
-/// The flags that name the shards and their databases.
 struct ShardOptions: ParsableArguments {
     @Option(
         name: .customLong("shard"),
@@ -15,7 +14,7 @@ struct ShardOptions: ParsableArguments {
     var given: [String] = []
 
     /// - Throws: `ValidationError`, which never quotes a location: it may hold a password.
-    func places() throws -> [(name: String, place: String)] {
+    func locations() throws -> [(name: String, location: String)] {
         let listed = ProcessInfo.processInfo.environment["APUS_SHARDS"]?.split(whereSeparator: \.isWhitespace) ?? []
         let texts = given.isEmpty ? listed.map(String.init) : given
         guard !texts.isEmpty else {
@@ -30,26 +29,27 @@ struct ShardOptions: ParsableArguments {
     }
 
     func opener() throws -> ShardedDatabase.Open {
-        let places = try places()
+        let all = try locations()
         return { name in
-            guard let place = places.first(where: { $0.name == name })?.place else {
+            guard let location = all.first(where: { $0.name == name })?.location else {
                 throw SQLError(.cannotOpen, "the location of shard \(name) is missing; give --shard \(name)=PLACE")
             }
-            guard place.contains(/:\/\/|@/) else {
+            guard location.contains(/:\/\/|@/) else {
                 // A mistyped path must not become a new, empty database.
-                guard FileManager.default.fileExists(atPath: place) else {
-                    throw SQLError(.cannotOpen, "shard \(name): there is no file \(place)")
+                guard FileManager.default.fileExists(atPath: location) else {
+                    throw SQLError(.cannotOpen, "shard \(name): there is no file \(location)")
                 }
-                return try SQLiteDatabase(path: place)
+                return try SQLiteDatabase(path: location)
             }
-            let parts = place.wholeMatch(of: /(.*)#(\w+)/)
+            let parts = location.wholeMatch(of: /(.*)#(\w+)/)
             var settings = PostgresDatabase.Settings()
             (settings.schema, settings.maxConnections) = (parts.map { String($0.2) }, 2)
-            return try await PostgresDatabase(PostgresAddress(parts.map { String($0.1) } ?? place), settings: settings)
+            return try await PostgresDatabase(
+                PostgresAddress(parts.map { String($0.1) } ?? location), settings: settings)
         }
     }
 
-    func open() async throws -> ShardedDatabase { try await ShardedDatabase(places().map(\.name), open: opener()) }
+    func open() async throws -> ShardedDatabase { try await ShardedDatabase(locations().map(\.name), open: opener()) }
 }
 
 /// Slots as people write them: `3,10-19`.

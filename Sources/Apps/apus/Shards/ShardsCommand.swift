@@ -82,7 +82,7 @@ struct ShardsCommand: AsyncParsableCommand {
                 ? .hash(slots: count)
                 : bound.isEmpty ? .directory(keys: listed, otherSlots: count) : .range(bounds: listed)
             let layout = ShardLayout(tables: tables, keys: kind, scheme: scheme)
-            try await ShardedDatabase.create(layout, on: options.places().map(\.name), open: options.opener())
+            try await ShardedDatabase.create(layout, on: options.locations().map(\.name), open: options.opener())
             print("\(layout.slotCount) slots; \(try await options.open().fillSlots()) rows were given theirs.")
         }
     }
@@ -120,7 +120,7 @@ struct ShardsCommand: AsyncParsableCommand {
         @Argument(help: "Their names.") var names: [String]
         @OptionGroup var options: ShardOptions
 
-        func work() async throws { report(try await options.open().spread(over: names, progress: tell)) }
+        func work() async throws { report(try await options.open().spread(over: names, progress: printProgress)) }
     }
 
     struct Move: ShardsLeaf {
@@ -131,7 +131,7 @@ struct ShardsCommand: AsyncParsableCommand {
         @Option(help: "The name of the shard.") var to: String
         @OptionGroup var options: ShardOptions
 
-        func work() async throws { report(try await options.open().move(slots.slots, to: to, progress: tell)) }
+        func work() async throws { report(try await options.open().move(slots.slots, to: to, progress: printProgress)) }
     }
 
     struct Resume: ShardsLeaf {
@@ -171,7 +171,6 @@ struct ShardsCommand: AsyncParsableCommand {
     private static func message(_ error: any Error) -> String { (error as? SQLError)?.message ?? "\(error)" }
 }
 
-/// A command that works on the shards themselves.
 protocol ShardsLeaf: AsyncParsableCommand {
     func work() async throws
 }
@@ -187,7 +186,7 @@ extension ShardsLeaf {
     }
 
     /// Prints unbuffered, so that the progress of a long move is visible through a pipe.
-    func tell(_ progress: ShardMoveProgress) {
+    func printProgress(_ progress: ShardMoveProgress) {
         StandardStream.output.print("\(progress.slotsDone) of \(progress.slots) slots")
     }
 

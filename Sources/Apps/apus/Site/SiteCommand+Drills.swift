@@ -41,12 +41,12 @@ extension SiteCommand {
         @Flag(help: "Print JSON.") var json = false
 
         func run(_ drill: SiteDrill?, force: Bool) async throws {
-            let (patience, map) = (try SiteCommand.timeout(timeout), try file.map())
+            let (limit, map) = (try SiteCommand.timeout(timeout), try file.map())
             let report: DrillReport
             do {
-                report = try await SiteOperator(map).run(drill, at: name, force: force, patience: patience)
+                report = try await SiteOperator(map).run(drill, at: name, force: force, patience: limit)
             } catch let error as SiteError where error.code == .refused {
-                throw ServerFlaw("rejected: \(error); use --force to proceed")
+                throw CommandError("rejected: \(error); use --force to proceed")
             }
             print(json ? try SiteText.json(report) : SiteText.drill(report))
             if !report.waitingFor.isEmpty { throw ExitCode.failure }

@@ -5,7 +5,6 @@ import ApusSiteHealth
 import ApusSites
 import Foundation
 
-/// What `apus site` prints.
 enum SiteText {
     static func json(_ value: some Encodable) throws -> String {
         String(decoding: try JSONEncoder.forPeople.encode(value), as: UTF8.self)

@@ -23,7 +23,7 @@ struct BrokerCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The directory of the log; created if missing.", valueName: "directory"))
     var dataDir: String
     @Option(help: ArgumentHelp("The address to listen on; port 0 picks a free one.", valueName: "host:port"))
-    var listen = BrokerPlace.defaultAddress
+    var listen = BrokerLocation.defaultAddress
     @OptionGroup var admin: AdminOptions
 
     func validate() throws {
@@ -43,15 +43,15 @@ struct BrokerCommand: AsyncParsableCommand {
                 services, shutdownTimeout: Self.shutdownLimit,
                 cancellationTimeout: Self.shutdownLimit, logger: logger)
         } catch let error as HostError {
-            throw ServerFlaw("--admin: \(error)")
+            throw CommandError("--admin: \(error)")
         } catch {
-            throw ServerFlaw("cannot serve \(dataDir) at \(listen): \(error)")
+            throw CommandError("cannot serve \(dataDir) at \(listen): \(error)")
         }
     }
 
     private func address() throws -> (host: String, port: Int) {
-        guard let address = BrokerPlace.address(listen) else {
-            throw ValidationError("--listen: '\(listen)' is not host:port, such as \(BrokerPlace.defaultAddress)")
+        guard let address = BrokerLocation.address(listen) else {
+            throw ValidationError("--listen: '\(listen)' is not host:port, such as \(BrokerLocation.defaultAddress)")
         }
         return address
     }

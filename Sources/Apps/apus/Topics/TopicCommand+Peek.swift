@@ -29,7 +29,6 @@ extension TopicCommand {
 }
 
 private struct PeekedMessage: Encodable {
-    /// The maximum length of a body in the table.
     private static let maxShownBytes = 48
 
     let offset: Int?
@@ -39,7 +38,7 @@ private struct PeekedMessage: Encodable {
     let key: String?
     let headers: [String: String]
     let body: String?
-    /// Instead of `body`, where that is not UTF-8.
+    /// The body in Base64, which replaces `body` if that is not UTF-8.
     let bodyBase64: Data?
 
     init(_ delivery: Delivery) {

@@ -25,10 +25,10 @@ extension TopicCommand {
             try await options.run(.write) { broker in
                 let receipt = try await broker.publish(message, to: topic)
                 let offset = message.notBefore == nil ? receipt.offset : nil
-                let place = offset.map { " at offset \($0)" } ?? ""
+                let position = offset.map { " at offset \($0)" } ?? ""
                 return TopicReport(
                     Receipt(id: message.id, offset: offset, durability: "\(receipt.durability)"),
-                    text: "Message \(message.id) published\(place) (\(receipt.durability))")
+                    text: "Message \(message.id) published\(position) (\(receipt.durability))")
             }
         }
 

@@ -4,10 +4,10 @@ import ApusText
 import ArgumentParser
 import Foundation
 
-/// The flags of every command below `apus ctl topic`.
 struct TopicOptions: ParsableArguments {
     @Option(
-        help: "host:port, an amqp:// URL, or the directory of a log that is not in use (\(BrokerPlace.defaultAddress))."
+        help:
+            "host:port, an amqp:// URL, or the directory of a log that is not in use (\(BrokerLocation.defaultAddress))."
     )
     var broker: String?
     @Option(
@@ -61,7 +61,7 @@ struct TopicOptions: ParsableArguments {
                 throw CtlFailure.arguments("--broker-cert: \(file) is not a PEM file with a certificate and its key")
             }
         }
-        let opened = try BrokerPlace(value(broker, "BROKER") ?? BrokerPlace.defaultAddress)
+        let opened = try BrokerLocation(value(broker, "BROKER") ?? BrokerLocation.defaultAddress)
             .open(creates: creates, certificate: certificate)
         return try await closing(opened.close) { try await body(opened.broker) }
     }

@@ -1,6 +1,5 @@
 import Foundation
 
-/// The result of a topic command, as JSON or as text.
 struct TopicReport: Sendable {
     private let value: any Encodable & Sendable
     let text: String

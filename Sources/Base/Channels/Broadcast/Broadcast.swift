@@ -53,9 +53,9 @@ public final class Broadcast<Element: Sendable>: Sendable {
     public func publish(_ element: Element) async throws {
         if try tryPublish(element) { return }
         try await state.park { state, parked in
-            if state.isClosed { return .answered(.failure(ChannelClosed(cause: state.cause))) }
+            if state.isClosed { return .completed(.failure(ChannelClosed(cause: state.cause))) }
             guard let actions = state.publish(element) else { return .waiting(state.enqueue(element, parked)) }
-            return .answered(.success(())) { self.act(actions) }
+            return .completed(.success(())) { self.act(actions) }
         } leave: { state, ticket in
             Departure(state.cancel(publisher: ticket))
         }
@@ -91,9 +91,9 @@ public final class Broadcast<Element: Sendable>: Sendable {
     func act(_ actions: State.Actions) {
         for (receiver, reception) in actions.receptions { receiver.resume(with: reception.result) }
         for publisher in actions.published { publisher.resume() }
-        guard !actions.refused.isEmpty else { return }
+        guard !actions.rejected.isEmpty else { return }
         let error = ChannelClosed(cause: state.withLock { $0.cause })
-        for publisher in actions.refused { publisher.resume(throwing: error) }
+        for publisher in actions.rejected { publisher.resume(throwing: error) }
     }
 }
 

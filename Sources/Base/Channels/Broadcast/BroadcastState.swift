@@ -36,7 +36,7 @@ struct BroadcastState<Element, Publisher, Receiver> {
         var published: [Publisher] = []
         /// The publishers whose elements will never be published.
         @usableFromInline
-        var refused: [Publisher] = []
+        var rejected: [Publisher] = []
 
         @inlinable
         init() {}
@@ -54,7 +54,7 @@ struct BroadcastState<Element, Publisher, Receiver> {
         var buffer: Deque<Element>
         /// The waiting receivers. This is empty unless the buffer is.
         @usableFromInline
-        var line = WaitLine<Receiver>()
+        var waiters = WaitQueue<Receiver>()
         @usableFromInline
         var missed = 0
         @usableFromInline
@@ -89,7 +89,7 @@ struct BroadcastState<Element, Publisher, Receiver> {
     @usableFromInline
     var subscribers: [Subscriber] = []
     @usableFromInline
-    var line = WaitLine<(element: Element, publisher: Publisher)>()
+    var waiters = WaitQueue<(element: Element, publisher: Publisher)>()
     @usableFromInline
     var lastNumber: UInt64 = 0
     @usableFromInline
@@ -105,7 +105,7 @@ struct BroadcastState<Element, Publisher, Receiver> {
 
     /// The number of elements that are waiting to be published.
     @inlinable
-    var waiting: Int { line.count }
+    var waiting: Int { waiters.count }
 
     // MARK: Publishing
 
@@ -121,13 +121,13 @@ struct BroadcastState<Element, Publisher, Receiver> {
 
     @inlinable
     mutating func enqueue(_ element: Element, _ publisher: Publisher) -> Ticket {
-        line.join((element, publisher))
+        waiters.join((element, publisher))
     }
 
     /// Withdraws a queued element. The others remain blocked, since they wait for the same subscribers.
     @inlinable
     mutating func cancel(publisher ticket: Ticket) -> Publisher? {
-        line.leave(ticket)?.publisher
+        waiters.leave(ticket)?.publisher
     }
 
     /// Stops publishing; buffered elements can still be received. Only the first call has an effect.
@@ -137,9 +137,9 @@ struct BroadcastState<Element, Publisher, Receiver> {
         guard !isClosed else { return actions }
         isClosed = true
         self.cause = cause
-        actions.refused = line.popAll().map(\.publisher)
+        actions.rejected = waiters.popAll().map(\.publisher)
         for index in subscribers.indices {
-            actions.receptions += subscribers[index].line.popAll().map { ($0, .ended(cause)) }
+            actions.receptions += subscribers[index].waiters.popAll().map { ($0, .ended(cause)) }
         }
         return actions
     }
@@ -159,7 +159,7 @@ struct BroadcastState<Element, Publisher, Receiver> {
         var actions = Actions()
         guard let index = index(of: id) else { return actions }
         var subscriber = subscribers.remove(at: index)
-        actions.receptions = subscriber.line.popAll().map { ($0, .ended(nil)) }
+        actions.receptions = subscriber.waiters.popAll().map { ($0, .ended(nil)) }
         publishWaiting(&actions)
         return actions
     }
@@ -185,12 +185,12 @@ struct BroadcastState<Element, Publisher, Receiver> {
     @inlinable
     mutating func wait(_ id: SubscriberID, _ receiver: Receiver) -> Ticket {
         guard let index = index(of: id) else { preconditionFailure("only a subscriber can wait for an element") }
-        return subscribers[index].line.join(receiver)
+        return subscribers[index].waiters.join(receiver)
     }
 
     @inlinable
     mutating func cancel(receiver ticket: Ticket, of id: SubscriberID) -> Receiver? {
-        index(of: id).flatMap { subscribers[$0].line.leave(ticket) }
+        index(of: id).flatMap { subscribers[$0].waiters.leave(ticket) }
     }
 
     @inlinable
@@ -209,7 +209,7 @@ struct BroadcastState<Element, Publisher, Receiver> {
 
     @inlinable
     mutating func publishWaiting(_ actions: inout Actions) {
-        while !isHeldUp, let next = line.popFirst() {
+        while !isHeldUp, let next = waiters.popFirst() {
             deliver(next.element, &actions)
             actions.published.append(next.publisher)
         }
@@ -218,7 +218,7 @@ struct BroadcastState<Element, Publisher, Receiver> {
     @inlinable
     mutating func deliver(_ element: Element, _ actions: inout Actions) {
         for index in subscribers.indices {
-            if let receiver = subscribers[index].line.popFirst() {
+            if let receiver = subscribers[index].waiters.popFirst() {
                 actions.receptions.append((receiver, .element(element)))
             } else {
                 subscribers[index].add(element)

@@ -36,7 +36,7 @@ public final class BroadcastSubscription<Element: Sendable>: AsyncSequence, Send
         }
         return try await broadcast.state.park { [broadcast] state, parked in
             if let (reception, actions) = state.receive(id) {
-                return .answered(reception.result) { broadcast.act(actions) }
+                return .completed(reception.result) { broadcast.act(actions) }
             }
             return .waiting(state.wait(id, parked))
         } leave: { state, ticket in

@@ -11,7 +11,7 @@ import ApusPrimitives
 /// cancelled: only that caller gets the error, and the next waiter starts over. The work runs on the calling task, so a
 /// computation that asks for its own value deadlocks.
 public final class Once<Value: Sendable>: Sendable {
-    private let state = Locked(OnceState<Value, Parked<OnceTurn<Value>>>())
+    private let state = Locked(OnceState<Value, Parked<OnceStep<Value>>>())
     private let compute: @Sendable () async throws -> Value
 
     public init(_ compute: @escaping @Sendable () async throws -> Value) {
@@ -29,17 +29,17 @@ public final class Once<Value: Sendable>: Sendable {
     /// - Throws: what the computation threw; `CancellationError` when this task is cancelled and there is no outcome yet.
     public var value: Value {
         get async throws {
-            switch try await turn() {
+            switch try await nextStep() {
             case .settled(let result): return try result.get()
             case .compute: return try await run()
             }
         }
     }
 
-    private func turn() async throws -> OnceTurn<Value> {
+    private func nextStep() async throws -> OnceStep<Value> {
         if let step = state.withLock({ $0.enter() }) { return step }
         return try await state.park { state, parked in
-            state.enter().map { .answered(.success($0)) } ?? .waiting(state.wait(parked))
+            state.enter().map { .completed(.success($0)) } ?? .waiting(state.wait(parked))
         } leave: { state, ticket in
             Departure(state.cancel(ticket))
         }

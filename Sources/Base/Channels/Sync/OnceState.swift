@@ -1,5 +1,5 @@
 /// The next step for a task that reads a `Once`.
-enum OnceTurn<Value: Sendable>: Sendable {
+enum OnceStep<Value: Sendable>: Sendable {
     /// Compute the value, and then `settle` or `abandon`.
     case compute
     case settled(Result<Value, any Error>)
@@ -15,16 +15,16 @@ struct OnceState<Value: Sendable, Waiter> {
     }
 
     private var phase = Phase.idle
-    private var line = WaitLine<Waiter>()
+    private var waiters = WaitQueue<Waiter>()
 
     var result: Result<Value, any Error>? {
         if case .settled(let result) = phase { result } else { nil }
     }
 
-    var waiting: Int { line.count }
+    var waiting: Int { waiters.count }
 
     /// Returns nil while another task is computing; the caller then calls `wait`.
-    mutating func enter() -> OnceTurn<Value>? {
+    mutating func enter() -> OnceStep<Value>? {
         switch phase {
         case .idle:
             phase = .running
@@ -35,25 +35,25 @@ struct OnceState<Value: Sendable, Waiter> {
     }
 
     mutating func wait(_ waiter: Waiter) -> Ticket {
-        line.join(waiter)
+        waiters.join(waiter)
     }
 
     /// Returns the waiters to resume, in order. Only the first result counts.
     mutating func settle(_ result: Result<Value, any Error>) -> [Waiter] {
         if case .settled = phase { return [] }
         phase = .settled(result)
-        return line.popAll()
+        return waiters.popAll()
     }
 
     /// Returns the waiter that takes over the computation, if there is one.
     mutating func abandon() -> Waiter? {
         guard case .running = phase else { return nil }
-        let next = line.popFirst()
+        let next = waiters.popFirst()
         if next == nil { phase = .idle }
         return next
     }
 
     mutating func cancel(_ ticket: Ticket) -> Waiter? {
-        line.leave(ticket)
+        waiters.leave(ticket)
     }
 }

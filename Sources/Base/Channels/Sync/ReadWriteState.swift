@@ -7,19 +7,19 @@ struct ReadWriteState<Waiter> {
 
     private(set) var readers = 0
     private(set) var isWriting = false
-    private var line = WaitLine<(access: Access, waiter: Waiter)>()
+    private var waiters = WaitQueue<(access: Access, waiter: Waiter)>()
 
-    var waiting: Int { line.count }
+    var waiting: Int { waiters.count }
 
     mutating func tryLock(_ access: Access) -> Bool {
-        guard line.isEmpty, isFree(for: access) else { return false }
+        guard waiters.isEmpty, isFree(for: access) else { return false }
         take(access)
         return true
     }
 
     /// Returns nil if the lock is acquired immediately.
     mutating func lock(_ access: Access, _ waiter: Waiter) -> Ticket? {
-        tryLock(access) ? nil : line.join((access, waiter))
+        tryLock(access) ? nil : waiters.join((access, waiter))
     }
 
     /// Returns the waiters that now hold the lock: a writer, or all readers up to the next writer.
@@ -33,16 +33,16 @@ struct ReadWriteState<Waiter> {
 
     /// Removes a waiter. If it is a writer, that may unblock the readers behind it.
     mutating func cancel(_ ticket: Ticket) -> (leaver: Waiter?, granted: [Waiter]) {
-        guard let leaver = line.leave(ticket) else { return (nil, []) }
+        guard let leaver = waiters.leave(ticket) else { return (nil, []) }
         return (leaver.waiter, serve())
     }
 
     private mutating func serve() -> [Waiter] {
         var granted: [Waiter] = []
-        while let next = line.first, isFree(for: next.access) {
+        while let next = waiters.first, isFree(for: next.access) {
             take(next.access)
             granted.append(next.waiter)
-            _ = line.popFirst()
+            _ = waiters.popFirst()
         }
         return granted
     }

@@ -21,7 +21,7 @@ struct SingleFlightState<Key: Hashable, Waiter, Call> {
     @usableFromInline
     struct Flight {
         @usableFromInline let key: Key
-        @usableFromInline var line = WaitLine<(ticket: Ticket, waiter: Waiter)>()
+        @usableFromInline var waiters = WaitQueue<(ticket: Ticket, waiter: Waiter)>()
         @usableFromInline var call: Call?
 
         @inlinable
@@ -45,13 +45,13 @@ struct SingleFlightState<Key: Hashable, Waiter, Call> {
         lastNumber += 1
         let ticket = Ticket(number: lastNumber)
         if let id = open[key] {
-            flights[id]?.line.join((ticket, waiter), as: ticket)
+            flights[id]?.waiters.join((ticket, waiter), as: ticket)
             flightOf[ticket] = id
             return .joined(ticket)
         }
         let id = FlightID(number: lastNumber)
         var flight = Flight(key: key)
-        flight.line.join((ticket, waiter), as: ticket)
+        flight.waiters.join((ticket, waiter), as: ticket)
         flights[id] = flight
         open[key] = id
         flightOf[ticket] = id
@@ -70,7 +70,7 @@ struct SingleFlightState<Key: Hashable, Waiter, Call> {
     @inlinable
     mutating func landed(_ id: FlightID) -> [Waiter] {
         guard var flight = remove(id) else { return [] }
-        return flight.line.popAll().map { ticket, waiter in
+        return flight.waiters.popAll().map { ticket, waiter in
             flightOf[ticket] = nil
             return waiter
         }
@@ -79,10 +79,11 @@ struct SingleFlightState<Key: Hashable, Waiter, Call> {
     /// Removes a waiter. If it was the last, ends the flight and returns the work to cancel.
     @inlinable
     mutating func cancel(_ ticket: Ticket) -> (leaver: Waiter?, abandoned: Call?) {
-        guard let id = flightOf.removeValue(forKey: ticket), let leaver = flights[id]?.line.leave(ticket)?.waiter else {
+        guard let id = flightOf.removeValue(forKey: ticket), let leaver = flights[id]?.waiters.leave(ticket)?.waiter
+        else {
             return (nil, nil)
         }
-        guard flights[id]?.line.isEmpty == true else { return (leaver, nil) }
+        guard flights[id]?.waiters.isEmpty == true else { return (leaver, nil) }
         return (leaver, remove(id)?.call)
     }
 

@@ -7,21 +7,21 @@ struct WaitGroupState<Waiter> {
     }
 
     private(set) var count = 0
-    private var line = WaitLine<Waiter>()
+    private var waiters = WaitQueue<Waiter>()
 
     mutating func add(_ change: Int) -> Change {
         let (sum, overflow) = count.addingReportingOverflow(change)
         guard !overflow, sum >= 0 else { return .belowZero }
         count = sum
-        return .counted(sum == 0 ? line.popAll() : [])
+        return .counted(sum == 0 ? waiters.popAll() : [])
     }
 
     /// Returns nil if the count is already zero.
     mutating func wait(_ waiter: Waiter) -> Ticket? {
-        count == 0 ? nil : line.join(waiter)
+        count == 0 ? nil : waiters.join(waiter)
     }
 
     mutating func cancel(_ ticket: Ticket) -> Waiter? {
-        line.leave(ticket)
+        waiters.leave(ticket)
     }
 }

@@ -21,7 +21,7 @@ public func withWaitGroup<Value>(
     do {
         return try await withThrowingDiscardingTaskGroup { group in
             var scope = WaitGroupScope(
-                group: group, places: limit.map { Semaphore(permits: $0) }, failure: failure)
+                group: group, semaphore: limit.map { Semaphore(permits: $0) }, failure: failure)
             return try await body(&scope)
         }
     } catch {
@@ -33,15 +33,15 @@ public func withWaitGroup<Value>(
 /// The handle with which the body of `withWaitGroup` starts tasks.
 public struct WaitGroupScope {
     var group: ThrowingDiscardingTaskGroup<any Error>
-    let places: Semaphore?
+    let semaphore: Semaphore?
     let failure: Locked<(any Error)?>
 
     /// Starts a task, after waiting for a free slot if the group has a limit.
     ///
     /// - Throws: `CancellationError`, without starting `task`, if a task has failed or the caller was cancelled.
     public mutating func go(_ task: sending @escaping @isolated(any) () async throws -> Void) async throws {
-        try await places?.acquire()
-        let (permits, failure) = (places, failure)
+        try await semaphore?.acquire()
+        let (permits, failure) = (semaphore, failure)
         let isStarted = group.addTaskUnlessCancelled {
             defer { permits?.release() }
             do {
@@ -52,7 +52,7 @@ public struct WaitGroupScope {
             }
         }
         guard isStarted else {
-            places?.release()
+            semaphore?.release()
             throw CancellationError()
         }
     }

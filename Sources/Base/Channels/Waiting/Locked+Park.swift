@@ -8,12 +8,12 @@ typealias Parked<Value> = UnsafeContinuation<Value, any Error>
 /// A state machine's response to a task's request. `then` holds further actions, which run outside the lock.
 @usableFromInline
 enum Entrance<Value> {
-    case answered(Result<Value, any Error>, then: (() -> Void)? = nil)
+    case completed(Result<Value, any Error>, then: (() -> Void)? = nil)
     /// The task is queued, and is resumed when its request is granted.
     case waiting(Ticket, then: (() -> Void)? = nil)
 
     @inlinable
-    static func granted() -> Self where Value == Void { .answered(.success(())) }
+    static func granted() -> Self where Value == Void { .completed(.success(())) }
 }
 
 /// The result of removing a cancelled task from its queue.
@@ -56,13 +56,13 @@ extension Locked {
             try await withUnsafeThrowingContinuation { (parked: Parked<Value>) in
                 let entrance: Entrance<Value> = withLock { state in
                     // The handler below may already have run, and found no ticket.
-                    if Task.isCancelled { return .answered(.failure(CancellationError())) }
+                    if Task.isCancelled { return .completed(.failure(CancellationError())) }
                     let entrance = enter(&state, parked)
                     if case .waiting(let ticket, _) = entrance { ticketNumber.store(ticket.number, ordering: .relaxed) }
                     return entrance
                 }
                 switch entrance {
-                case .answered(let result, let then):
+                case .completed(let result, let then):
                     then?()
                     parked.resume(with: result)
                 case .waiting(_, let then):

@@ -7,7 +7,7 @@ public final class Signal<Value: Sendable>: Sendable {
     @usableFromInline
     struct State {
         @usableFromInline var outcome: Result<Value, any Error>?
-        @usableFromInline var line = WaitLine<Parked<Value>>()
+        @usableFromInline var waiters = WaitQueue<Parked<Value>>()
 
         @inlinable
         init() {}
@@ -40,9 +40,9 @@ public final class Signal<Value: Sendable>: Sendable {
         get async throws {
             if let outcome = state.withLock({ $0.outcome }) { return try outcome.get() }
             return try await state.park { state, parked in
-                state.outcome.map { .answered($0) } ?? .waiting(state.line.join(parked))
+                state.outcome.map { .completed($0) } ?? .waiting(state.waiters.join(parked))
             } leave: { state, ticket in
-                Departure(state.line.leave(ticket))
+                Departure(state.waiters.leave(ticket))
             }
         }
     }
@@ -54,7 +54,7 @@ public final class Signal<Value: Sendable>: Sendable {
         let waiting: [Parked<Value>]? = state.withLock { state in
             guard state.outcome == nil else { return nil }
             state.outcome = outcome
-            return state.line.popAll()
+            return state.waiters.popAll()
         }
         for parked in waiting ?? [] { parked.resume(with: outcome) }
         return waiting != nil

@@ -17,9 +17,9 @@ struct Ticket: Hashable, Sendable {
 /// Joining and popping are O(1), and leaving is amortised O(log n). A waiter that leaves from the middle leaves an
 /// empty slot, and the queue is compacted once more than half of it is empty.
 @usableFromInline
-struct WaitLine<Waiter> {
+struct WaitQueue<Waiter> {
     @usableFromInline
-    var places: Deque<(ticket: Ticket, waiter: Waiter?)> = []
+    var slots: Deque<(ticket: Ticket, waiter: Waiter?)> = []
     @usableFromInline
     var lastTicket: UInt64 = 0
     @usableFromInline
@@ -30,13 +30,13 @@ struct WaitLine<Waiter> {
 
     /// The number of slots, including empty ones: at most 8 more than twice `count`.
     @inlinable
-    var placeCount: Int { places.count }
+    var slotCount: Int { slots.count }
 
     @inlinable
     init() {}
 
     @inlinable
-    var first: Waiter? { places.first?.waiter }
+    var first: Waiter? { slots.first?.waiter }
 
     @inlinable
     mutating func join(_ waiter: Waiter) -> Ticket {
@@ -50,13 +50,13 @@ struct WaitLine<Waiter> {
     mutating func join(_ waiter: Waiter, as ticket: Ticket) {
         assert(ticket.number > lastTicket)
         lastTicket = ticket.number
-        places.append((ticket, waiter))
+        slots.append((ticket, waiter))
         count += 1
     }
 
     @inlinable
     mutating func popFirst() -> Waiter? {
-        guard let waiter = places.popFirst()?.waiter else { return nil }
+        guard let waiter = slots.popFirst()?.waiter else { return nil }
         count -= 1
         dropEmptyFront()
         return waiter
@@ -65,37 +65,37 @@ struct WaitLine<Waiter> {
     @inlinable
     mutating func popAll() -> [Waiter] {
         defer {
-            places = []
+            slots = []
             count = 0
         }
-        return places.compactMap { $0.waiter }
+        return slots.compactMap { $0.waiter }
     }
 
     /// Removes a waiter. Returns nil if it has already left the queue.
     @inlinable
     mutating func leave(_ ticket: Ticket) -> Waiter? {
-        guard let index = index(of: ticket), let waiter = places[index].waiter else { return nil }
-        places[index].waiter = nil
+        guard let index = index(of: ticket), let waiter = slots[index].waiter else { return nil }
+        slots[index].waiter = nil
         count -= 1
         dropEmptyFront()
-        if places.count > 2 * count + 8 { places.removeAll { $0.waiter == nil } }
+        if slots.count > 2 * count + 8 { slots.removeAll { $0.waiter == nil } }
         return waiter
     }
 
     /// Keeps the invariant that the first slot is occupied.
     @inlinable
     mutating func dropEmptyFront() {
-        while let slot = places.first, slot.waiter == nil { places.removeFirst() }
+        while let slot = slots.first, slot.waiter == nil { slots.removeFirst() }
     }
 
     /// Uses binary search, since tickets increase along the queue.
     @inlinable
     func index(of ticket: Ticket) -> Int? {
-        var (low, high) = (0, places.count)
+        var (low, high) = (0, slots.count)
         while low < high {
             let middle = (low + high) / 2
-            if places[middle].ticket.number < ticket.number { low = middle + 1 } else { high = middle }
+            if slots[middle].ticket.number < ticket.number { low = middle + 1 } else { high = middle }
         }
-        return low < places.count && places[low].ticket == ticket ? low : nil
+        return low < slots.count && slots[low].ticket == ticket ? low : nil
     }
 }

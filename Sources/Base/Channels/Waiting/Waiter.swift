@@ -14,7 +14,7 @@ public final class Waiter<Value: Sendable>: @unchecked Sendable {
         case waiting
         /// Becomes `resumed`; cancellation no longer has an effect.
         case begun
-        case answered
+        case resumed
     }
 
     private let lock = ShortLock()
@@ -44,7 +44,7 @@ public final class Waiter<Value: Sendable>: @unchecked Sendable {
     public var isGone: Bool {
         lock.lock()
         defer { lock.unlock() }
-        return phase == .answered
+        return phase == .resumed
     }
 
     /// Marks the work as begun. Returns false if the caller was cancelled, so that the work should be skipped.
@@ -81,7 +81,7 @@ public final class Waiter<Value: Sendable>: @unchecked Sendable {
         lock.lock()
         defer { lock.unlock() }
         guard let continuation else { return nil }
-        phase = .answered
+        phase = .resumed
         self.continuation = nil
         return continuation
     }
@@ -91,7 +91,7 @@ public final class Waiter<Value: Sendable>: @unchecked Sendable {
         lock.lock()
         let waiting = phase == .waiting ? continuation : nil
         if phase != .begun {
-            phase = .answered
+            phase = .resumed
             continuation = nil
         }
         lock.unlock()

@@ -17,12 +17,12 @@ public struct ApusTracer: Tracer {
 
     /// While this is false, lookups in the `InstrumentationContext` are skipped.
     static let isUsed = Atomic(false)
-    private static let turn = Locked(())
+    private static let installLock = Locked(())
 
     public init() {}
 
     static func bootstrapUnlessTaken() {
-        turn.withLock { _ in
+        installLock.withLock { _ in
             if InstrumentationSystem.instrument is NoOpInstrument { InstrumentationSystem.bootstrap(ApusTracer()) }
         }
     }

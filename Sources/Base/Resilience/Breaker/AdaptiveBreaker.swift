@@ -77,7 +77,7 @@ public struct AdaptiveBreaker: Sendable {
             let waited = lastPass.map { now - $0 } ?? configuration.probeInterval
             if waited < configuration.probeInterval {
                 window.add(Counts(requests: 1), at: now)
-                throw refusal(counts, probability, wait: configuration.probeInterval - waited)
+                throw rejection(counts, probability, wait: configuration.probeInterval - waited)
             }
         }
         lastPass = now
@@ -123,7 +123,7 @@ public struct AdaptiveBreaker: Sendable {
         return excess / Double(counts.requests + 1) * share
     }
 
-    private func refusal(_ counts: Counts, _ probability: Double, wait: Duration) -> ResilienceError {
+    private func rejection(_ counts: Counts, _ probability: Double, wait: Duration) -> ResilienceError {
         let percent = (probability * 1_000).rounded() / 10
         return ResilienceError(
             code: .throttled,

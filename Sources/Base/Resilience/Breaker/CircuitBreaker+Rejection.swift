@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The errors for rejected calls, which give the observed numbers and the time to retry.
 extension CircuitBreaker {
-    func refusal(_ verdict: Verdict, wait: Duration) -> ResilienceError {
+    func rejection(_ verdict: Verdict, wait: Duration) -> ResilienceError {
         let counts = verdict.counts
         let calls: String =
             switch configuration.window {
@@ -23,16 +23,16 @@ extension CircuitBreaker {
             retryAfter: wait)
     }
 
-    func refusal(_ probes: Probes, at now: MonotonicTime) -> ResilienceError {
+    func rejection(_ probes: Probes, at now: MonotonicTime) -> ResilienceError {
         let ended = probes.ended
         return ResilienceError(
             code: .circuitOpen,
             message: "half-open: \(probes.running) probes are running, "
                 + "\(ended.calls - ended.failures) succeeded and \(ended.failures) failed of \(probes.limit)",
-            policy: name, retryAfter: probes.nextPlace(at: now))
+            policy: name, retryAfter: probes.timeUntilSlot(at: now))
     }
 
-    func refusalByHand() -> ResilienceError {
+    func forcedOpenRejection() -> ResilienceError {
         ResilienceError(code: .circuitOpen, message: "forced open manually", policy: name)
     }
 }

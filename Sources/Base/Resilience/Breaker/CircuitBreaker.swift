@@ -102,7 +102,7 @@ public struct CircuitBreaker: Sendable {
         switch phase {
         case .closed, .forcedClosed: true
         case .open(let since, _): now >= until(since)
-        case .halfOpen(let probes): probes.hasPlace(at: now)
+        case .halfOpen(let probes): probes.hasSlot(at: now)
         case .forcedOpen: false
         }
     }
@@ -113,16 +113,16 @@ public struct CircuitBreaker: Sendable {
     public mutating func acquire(at now: MonotonicTime) throws(ResilienceError) -> Permit {
         switch phase {
         case .closed, .forcedClosed: return Permit(generation: generation, probe: nil, started: now)
-        case .forcedOpen: throw refusalByHand()
+        case .forcedOpen: throw forcedOpenRejection()
         case .open(let since, let verdict):
-            guard now >= until(since) else { throw refusal(verdict, wait: until(since) - now) }
-            enter(.halfOpen(Probes(limit: configuration.halfOpenProbes, patience: configuration.openFor)))
+            guard now >= until(since) else { throw rejection(verdict, wait: until(since) - now) }
+            enter(.halfOpen(Probes(limit: configuration.halfOpenProbes, timeout: configuration.openFor)))
         case .halfOpen: break
         }
         guard case .halfOpen(var probes) = phase else {
             return Permit(generation: generation, probe: nil, started: now)
         }
-        guard let probe = probes.start(at: now) else { throw refusal(probes, at: now) }
+        guard let probe = probes.start(at: now) else { throw rejection(probes, at: now) }
         phase = .halfOpen(probes)
         return Permit(generation: generation, probe: probe, started: now)
     }
@@ -167,7 +167,7 @@ public struct CircuitBreaker: Sendable {
         self.configuration = configuration
         guard case .halfOpen(var probes) = phase else { return nil }
         probes.limit = configuration.halfOpenProbes
-        probes.patience = configuration.openFor
+        probes.timeout = configuration.openFor
         phase = .halfOpen(probes)
         return probes.ended.calls >= probes.limit ? decide(probes, at: now) : nil
     }

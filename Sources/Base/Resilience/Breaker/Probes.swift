@@ -16,43 +16,43 @@ struct Probes: Sendable {
     var limit: Int
     /// A probe that runs this long loses its slot, so that a leaked permit cannot keep the breaker half-open. Its
     /// outcome still counts, because the breaker of a callee that is always this slow would otherwise never close.
-    var patience: Duration
+    var timeout: Duration
     /// The counts of the probes that have reported an outcome.
     private(set) var ended = CircuitBreaker.Counts.zero
     /// The running probes, oldest first. There can be more than `limit` only after it was lowered.
     private var started: [Probe] = []
     /// The probes that lost their slot and may still report. Beyond `maxOverdue`, the oldest are forgotten.
     private var overdue: [UInt64] = []
-    private static let mostOverdue = 1_000
+    private static let maxOverdue = 1_000
     private var lastID: UInt64 = 0
     static let first: UInt64 = 1
 
-    init(limit: Int, patience: Duration) {
+    init(limit: Int, timeout: Duration) {
         self.limit = limit
-        self.patience = patience
+        self.timeout = timeout
     }
 
     var running: Int { started.count }
 
     private var isFull: Bool { ended.calls + started.count >= limit }
 
-    func hasPlace(at now: MonotonicTime) -> Bool {
-        !isFull || nextPlace(at: now) == .zero
+    func hasSlot(at now: MonotonicTime) -> Bool {
+        !isFull || timeUntilSlot(at: now) == .zero
     }
 
     /// Returns the time until the oldest probe loses its slot; never negative.
-    func nextPlace(at now: MonotonicTime) -> Duration {
+    func timeUntilSlot(at now: MonotonicTime) -> Duration {
         guard let oldest = started.first else { return .zero }
-        return max(oldest.started + patience - now, .zero)
+        return max(oldest.started + timeout - now, .zero)
     }
 
     /// Returns the ID of a new probe, or nil if there is no free slot.
     mutating func start(at now: MonotonicTime) -> UInt64? {
         if isFull {
-            guard nextPlace(at: now) == .zero else { return nil }
+            guard timeUntilSlot(at: now) == .zero else { return nil }
             // If the limit was lowered, there may be no running probe to replace.
             if !started.isEmpty { overdue.append(started.removeFirst().id) }
-            if overdue.count > Self.mostOverdue { overdue.removeFirst() }
+            if overdue.count > Self.maxOverdue { overdue.removeFirst() }
         }
         lastID += 1
         started.append(Probe(id: lastID, started: now))

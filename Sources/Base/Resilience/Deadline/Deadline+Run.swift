@@ -56,12 +56,12 @@ extension Deadline {
     @inlinable
     package func runInCurrentTask<Value>(on time: TimeSource, _ body: () async throws -> Value) async throws -> Value {
         try check(at: time.now())
-        let enforcer = DeadlineKeeper()
+        let enforcer = DeadlineEnforcer()
         enforcer.begin()
         defer { enforcer.end() }
         let value: Value
         do {
-            value = try await Self.$current.withValue(Deadline(expires: expires, keeper: enforcer)) { try await body() }
+            value = try await Self.$current.withValue(Deadline(expires: expires, by: enforcer)) { try await body() }
         } catch {
             try check(at: time.now(), cause: error)
             throw error
@@ -78,7 +78,7 @@ extension Deadline {
         var (deadline, isEnforced) = (Deadline(expires: expires), false)
         if let current = Self.current, current <= self {
             deadline = Deadline(expires: current.expires)
-            isEnforced = current.isKeptHere
+            isEnforced = current.isEnforcedHere
         }
         try deadline.check(at: now)
         return (deadline, isEnforced)
@@ -91,7 +91,7 @@ extension Deadline {
     }
 
     /// Whether the current task is cancelled when this deadline passes, as the body of `run` is.
-    var isKeptHere: Bool { keeper?.isCurrentTask ?? false }
+    var isEnforcedHere: Bool { enforcer?.isCurrentTask ?? false }
 
     /// Runs `body` and cancels it when this deadline passes.
     ///
@@ -100,8 +100,8 @@ extension Deadline {
     @inlinable @inline(never)
     func keep<Value: Sendable>(on time: TimeSource, _ body: @Sendable () async throws -> Value) async throws -> Value {
         try await withoutActuallyEscaping(body) { body in
-            let enforcer = DeadlineKeeper()
-            let work = Self.$current.withValue(Deadline(expires: expires, keeper: enforcer)) {
+            let enforcer = DeadlineEnforcer()
+            let work = Self.$current.withValue(Deadline(expires: expires, by: enforcer)) {
                 Task.startImmediately {
                     enforcer.begin()
                     defer { enforcer.end() }

@@ -9,16 +9,16 @@ public struct Deadline: Sendable {
     public let expires: MonotonicTime
 
     /// Identifies the task that is cancelled at `expires`; nil if nothing enforces the deadline.
-    var keeper: DeadlineKeeper?
+    var enforcer: DeadlineEnforcer?
 
     public init(expires: MonotonicTime) {
         self.expires = expires
     }
 
     @usableFromInline
-    init(expires: MonotonicTime, keeper: DeadlineKeeper) {
+    init(expires: MonotonicTime, by enforcer: DeadlineEnforcer) {
         self.expires = expires
-        self.keeper = keeper
+        self.enforcer = enforcer
     }
 
     public init(after duration: Duration, from now: MonotonicTime) {

@@ -6,7 +6,7 @@ import Synchronization
 /// An unstructured `Task` inherits `Deadline.current` but not the cancellation, so code that relies on being cancelled
 /// must check that it runs in this task.
 @usableFromInline
-final class DeadlineKeeper: Sendable {
+final class DeadlineEnforcer: Sendable {
     /// The address of the body's task; zero before it has begun, and `ended` afterwards.
     private let task = Atomic(0)
     private let wasCancelled: Bool

@@ -68,17 +68,17 @@ public struct Hedge: Sendable {
         if wasOvertaken { wins += 1 }
         latencies.record(latency)
         if latencies.count >= Self.memory { latencies.fade() }
-        if quantile == nil || latencies.count % Self.lookup == 0 { lookUp() }
+        if quantile == nil || latencies.count % Self.lookup == 0 { updateQuantile() }
     }
 
     /// Replaces the settings and keeps the latencies and what is left of the budget.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         self.configuration = configuration
         credit = min(credit, configuration.burst * Self.oneCall)
-        lookUp()
+        updateQuantile()
     }
 
-    private mutating func lookUp() {
+    private mutating func updateQuantile() {
         guard case .quantile(let rank) = configuration.delay, latencies.count >= configuration.minimumSamples else {
             return
         }

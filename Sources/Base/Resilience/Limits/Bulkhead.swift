@@ -17,7 +17,7 @@ public final class Bulkhead: Sendable {
     private let time: TimeSource
     private let state: Locked<State>
     /// The free permits, which calls take without locking while the queue is empty. `state` counts them as taken.
-    private let lent: LentPlaces
+    private let pool: PermitPool
 
     public init(
         _ name: String = "bulkhead", configuration: Configuration = Configuration(), time: TimeSource = .continuous
@@ -25,7 +25,7 @@ public final class Bulkhead: Sendable {
         self.name = name
         self.time = time
         var state = State(configuration)
-        lent = LentPlaces(state.lend())
+        pool = PermitPool(state.lend())
         self.state = Locked(state)
     }
 
@@ -39,7 +39,7 @@ public final class Bulkhead: Sendable {
 
     /// Takes a permit if one is free and no call waits, without locking. Return it with `release`.
     public func tryAcquire() -> Bool {
-        lent.take()
+        pool.take()
     }
 
     /// Takes a permit, waiting for one if necessary. Unless this throws, return the permit with `release`.
@@ -48,19 +48,19 @@ public final class Bulkhead: Sendable {
     ///   or an earlier `Deadline.current`; `CancellationError` if the task is cancelled while it waits.
     public func acquire() async throws {
         if tryAcquire() { return }
-        try await waitForPlace()
+        try await waitForPermit()
     }
 
     /// Returns a permit, which goes to the call that has waited longest.
     public func release() {
-        if lent.giveBack() { return }
+        if pool.giveBack() { return }
         hand(
             to: change { state in
-                guard lent.count < state.running else {
+                guard pool.count < state.running else {
                     assertionFailure("a bulkhead released more permits than were acquired")
                     return nil
                 }
-                if lent.takeLull() { state.forgetPace() }
+                if pool.takeLull() { state.discardSample() }
                 return state.release(at: time.now())
             })
     }
@@ -78,7 +78,7 @@ public final class Bulkhead: Sendable {
     public func reconfigure(_ configuration: Configuration) {
         var next = change { state in
             state.reconfigure(configuration)
-            state.takeBack(lent.remove(upTo: state.excess))
+            state.takeBack(pool.remove(upTo: state.excess))
             return state.admitNext()
         }
         while let waiter = next {
@@ -92,12 +92,12 @@ public final class Bulkhead: Sendable {
         state.withLock { state in
             let result = body(&state)
             let free = state.lend()
-            lent.add(free, of: state.running)
+            pool.add(free, of: state.running)
             return result
         }
     }
 
-    private func running(_ state: State) -> Int { state.running - lent.count }
+    private func running(_ state: State) -> Int { state.running - pool.count }
 
     /// Gives a permit to a waiter, or to the next one if that waiter has just given up.
     private func hand(to waiter: Waiter<Void>?) {
@@ -111,23 +111,23 @@ public final class Bulkhead: Sendable {
         }
     }
 
-    private func waitForPlace() async throws {
+    private func waitForPermit() async throws {
         let start = time.now()
         let maxWait = configuration.maxWait
         let timeout = Deadline.current.map { min($0.remaining(at: start), maxWait) } ?? maxWait
         guard timeout > .zero else {
             let why = maxWait > .zero ? "the deadline has passed" : "no free slot"
-            throw state.withLock { refusal($0, why) }
+            throw state.withLock { rejection($0, why) }
         }
         var number: UInt64 = 0
         var cancelAlarm: (@Sendable () -> Void)?
         defer { cancelAlarm?() }
         do {
             try await Waiter<Void>.wait { waiter in
-                switch change({ lent.take() ? .inside : $0.enter(waiter) }) {
-                case .inside: hand(to: waiter)
-                case .refused:
-                    waiter.answer(.failure(state.withLock { refusal($0, "the queue is full") }))
+                switch change({ pool.take() ? .admitted : $0.enter(waiter) }) {
+                case .admitted: hand(to: waiter)
+                case .rejected:
+                    waiter.answer(.failure(state.withLock { rejection($0, "the queue is full") }))
                 case .waiting(let ticket):
                     number = ticket
                     cancelAlarm = time.alarm(at: start + timeout) { [self] in
@@ -137,7 +137,7 @@ public final class Bulkhead: Sendable {
                             timeout < maxWait
                             ? "no free slot before the deadline"
                             : "no free slot within \(DurationText.rounded(timeout))"
-                        waiter.answer(.failure(state.withLock { refusal($0, why) }))
+                        waiter.answer(.failure(state.withLock { rejection($0, why) }))
                     }
                 }
             }
@@ -147,13 +147,13 @@ public final class Bulkhead: Sendable {
         }
     }
 
-    private func refusal(_ state: State, _ why: String) -> ResilienceError {
+    private func rejection(_ state: State, _ why: String) -> ResilienceError {
         let settings = state.configuration
         return ResilienceError(
             code: .bulkheadFull,
             message: "\(why): \(running(state)) calls are running and \(state.waiting) waiting, "
                 + "the limits are \(settings.maxConcurrent) and \(settings.maxWaiting)",
-            policy: name, retryAfter: state.pace)
+            policy: name, retryAfter: state.releaseInterval)
     }
 }
 

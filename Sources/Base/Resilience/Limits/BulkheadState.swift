@@ -4,51 +4,51 @@ import ApusPrimitives
 struct BulkheadState<Waiter: Sendable>: Sendable {
     enum Entrance: Hashable, Sendable {
         /// The call has a permit until `release`.
-        case inside
+        case admitted
         /// The call is queued under this number, until it is admitted or calls `leave`.
         case waiting(UInt64)
-        case refused
+        case rejected
     }
 
     private(set) var configuration: Bulkhead.Configuration
     private(set) var running = 0
     /// The waiters by their ascending numbers. `next` and `last` are the numbers at the head and the tail.
-    private var line: [UInt64: Waiter] = [:]
+    private var waiters: [UInt64: Waiter] = [:]
     private var next: UInt64 = 1
     private var last: UInt64 = 0
     private var lastReleased: MonotonicTime?
     /// The moving average of the time between releases while all permits are taken; nil until it is measured.
-    private(set) var pace: Duration?
+    private(set) var releaseInterval: Duration?
 
     init(_ configuration: Bulkhead.Configuration) {
         self.configuration = configuration
     }
 
-    var waiting: Int { line.count }
+    var waiting: Int { waiters.count }
 
     /// Takes a free permit. Returns false if there is none, or if a call is waiting, which must not be overtaken.
     mutating func tryEnter() -> Bool {
-        guard running < configuration.maxConcurrent, line.isEmpty else { return false }
+        guard running < configuration.maxConcurrent, waiters.isEmpty else { return false }
         running += 1
         return true
     }
 
     mutating func enter(_ waiter: Waiter) -> Entrance {
-        if tryEnter() { return .inside }
-        guard line.count < configuration.maxWaiting else { return .refused }
+        if tryEnter() { return .admitted }
+        guard waiters.count < configuration.maxWaiting else { return .rejected }
         last += 1
-        line[last] = waiter
+        waiters[last] = waiter
         return .waiting(last)
     }
 
     /// Removes a waiter that gave up. Does nothing if it has already been admitted.
     mutating func leave(_ number: UInt64) {
-        line[number] = nil
+        waiters[number] = nil
     }
 
     /// Takes all free permits for the lock-free pool, unless a call waits.
     mutating func lend() -> Int {
-        guard line.isEmpty, running < configuration.maxConcurrent else { return 0 }
+        guard waiters.isEmpty, running < configuration.maxConcurrent else { return 0 }
         defer { running = configuration.maxConcurrent }
         return configuration.maxConcurrent - running
     }
@@ -76,9 +76,9 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
 
     /// Admits and returns the next waiter if a permit is free. Call it until it returns nil.
     mutating func admitNext() -> Waiter? {
-        guard running < configuration.maxConcurrent, !line.isEmpty else { return nil }
+        guard running < configuration.maxConcurrent, !waiters.isEmpty else { return nil }
         while next <= last {
-            let waiter = line.removeValue(forKey: next)
+            let waiter = waiters.removeValue(forKey: next)
             next += 1
             if let waiter {
                 running += 1
@@ -91,22 +91,22 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
     /// Changes the settings, and keeps the running and waiting calls. Call `admitNext` afterwards.
     mutating func reconfigure(_ configuration: Bulkhead.Configuration) {
         self.configuration = configuration
-        forgetPace()
+        discardSample()
     }
 
     /// Discards the current sample, because the time since the last release does not reflect a full bulkhead.
-    mutating func forgetPace() {
+    mutating func discardSample() {
         lastReleased = nil
     }
 
     private mutating func measure(_ now: @autoclosure () -> MonotonicTime) {
         guard running >= configuration.maxConcurrent else {
-            return forgetPace()
+            return discardSample()
         }
         let moment = now()
         if let lastReleased {
             let sample = max(moment - lastReleased, .zero)
-            pace = pace.map { $0 + (sample - $0) / 8 } ?? sample
+            releaseInterval = releaseInterval.map { $0 + (sample - $0) / 8 } ?? sample
         }
         lastReleased = moment
     }

@@ -2,8 +2,8 @@ import ApusPrimitives
 
 /// Reservations that were cancelled before they were due. A call that would otherwise wait longer takes one over, so
 /// that the permits are not wasted and the total rate stays the same.
-struct VacantPlaces: Sendable {
-    private struct Place: Sendable {
+struct CancelledReservations: Sendable {
+    private struct Reservation: Sendable {
         let due: MonotonicTime
         var permits: Int
     }
@@ -12,31 +12,31 @@ struct VacantPlaces: Sendable {
     static let maximum = 64
 
     /// The reservations, earliest first.
-    private var places: [Place] = []
+    private var reservations: [Reservation] = []
 
-    var isEmpty: Bool { places.isEmpty }
+    var isEmpty: Bool { reservations.isEmpty }
 
     mutating func add(_ permits: Int, due: MonotonicTime, at now: MonotonicTime) {
         guard permits > 0, due > now else { return }
         dropPast(now)
-        guard places.count < Self.maximum else { return }
-        let index = places.firstIndex { $0.due > due } ?? places.count
-        places.insert(Place(due: due, permits: permits), at: index)
+        guard reservations.count < Self.maximum else { return }
+        let index = reservations.firstIndex { $0.due > due } ?? reservations.count
+        reservations.insert(Reservation(due: due, permits: permits), at: index)
     }
 
     /// Takes over the earliest reservation with enough permits, if its wait in nanoseconds is below `limit`.
     mutating func take(_ permits: Int, at now: MonotonicTime, before limit: Int64) -> Int64? {
         dropPast(now)
-        guard let index = places.firstIndex(where: { $0.permits >= permits }) else { return nil }
-        let wait = (places[index].due - now).nanoseconds
+        guard let index = reservations.firstIndex(where: { $0.permits >= permits }) else { return nil }
+        let wait = (reservations[index].due - now).nanoseconds
         guard wait < limit else { return nil }
-        places[index].permits -= permits
-        if places[index].permits == 0 { places.remove(at: index) }
+        reservations[index].permits -= permits
+        if reservations[index].permits == 0 { reservations.remove(at: index) }
         return wait
     }
 
     private mutating func dropPast(_ now: MonotonicTime) {
-        let past = places.firstIndex { $0.due > now } ?? places.count
-        places.removeSubrange(..<past)
+        let past = reservations.firstIndex { $0.due > now } ?? reservations.count
+        reservations.removeSubrange(..<past)
     }
 }

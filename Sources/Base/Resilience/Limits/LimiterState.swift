@@ -9,7 +9,7 @@ struct LimiterState: Sendable {
     }
 
     private var algorithm: Algorithm
-    private var vacant = VacantPlaces()
+    private var cancelled = CancelledReservations()
 
     /// Creates a state with all permits available.
     init(_ choice: RateLimiter.Algorithm, _ rate: LimitRate) {
@@ -23,18 +23,18 @@ struct LimiterState: Sendable {
 
     /// Returns the nanoseconds until `count` permits (up to the burst) are available, and takes them if within `limit`.
     mutating func reserve(_ count: Int, _ rate: LimitRate, at now: MonotonicTime, limit: Int64) -> Int64 {
-        guard !vacant.isEmpty else { return take(count, rate, at: now, limit: limit) }
+        guard !cancelled.isEmpty else { return take(count, rate, at: now, limit: limit) }
         let dryRun: Int64 = -1
         let wait = take(count, rate, at: now, limit: dryRun)
         let before = limit < wait ? limit + 1 : wait
-        if wait > 0, let sooner = vacant.take(count, at: now, before: before) { return sooner }
+        if wait > 0, let sooner = cancelled.take(count, at: now, before: before) { return sooner }
         return wait <= limit ? take(count, rate, at: now, limit: limit) : wait
     }
 
     /// Cancels a reservation. One that is due after the end of the queue is ignored: this limiter cannot have made it.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
         guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
-        vacant.add(count, due: due, at: now)
+        cancelled.add(count, due: due, at: now)
     }
 
     /// Changes the settings. A new algorithm starts with the permits that were available under the old one.

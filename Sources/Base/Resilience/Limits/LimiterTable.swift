@@ -11,7 +11,7 @@ struct LimiterTable: Sendable {
     }
 
     /// How many of the least recently used slots `reuse` examines.
-    static let looks = 8
+    static let maxReuseCandidates = 8
 
     @usableFromInline let name: String
     private var limit: RateLimiter.Configuration
@@ -37,7 +37,7 @@ struct LimiterTable: Sendable {
     ) throws(ResilienceError) -> Duration {
         guard permits > 0 else { return .zero }
         guard permits <= rate.burst else { throw .rateLimited(by: name, tooMany: permits, limit) }
-        let allowedWait = rate.patience(until: deadline, at: now)
+        let allowedWait = rate.allowedWait(until: deadline, at: now)
         let wait: Int64
         if let slot {
             touch(slot)
@@ -48,7 +48,7 @@ struct LimiterTable: Sendable {
         }
         guard wait <= allowedWait else {
             var error = ResilienceError.rateLimited(
-                by: name, limit, permits: permits, wait: wait, patience: allowedWait)
+                by: name, limit, permits: permits, wait: wait, allowedWait: allowedWait)
             if slot == nil { error.message += "; shared with other new keys, since \(slots.count) keys are in use" }
             throw error
         }
@@ -81,7 +81,7 @@ struct LimiterTable: Sendable {
     @usableFromInline
     mutating func reuse(at now: MonotonicTime) -> Int? {
         var slot = oldest
-        for _ in 0..<Self.looks where slot >= 0 {
+        for _ in 0..<Self.maxReuseCandidates where slot >= 0 {
             if slots[slot].state.isIdle(rate, at: now) {
                 slots[slot].state = LimiterState(limit.algorithm, rate)
                 return slot

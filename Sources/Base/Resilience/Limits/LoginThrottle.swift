@@ -10,7 +10,7 @@ public struct LoginThrottle: Sendable {
         /// The number of failures that cause no backoff.
         public var freeFailures = 5
         /// The initial backoff, which doubles with each further failure.
-        var firstPause = Duration.seconds(1)
+        var initialBackoff = Duration.seconds(1)
         /// The longest backoff.
         public var maxPause = Duration.seconds(300)
         /// Failures are forgotten when there has been none for this long.
@@ -51,7 +51,7 @@ public struct LoginThrottle: Sendable {
         if record.failures > 0, now < record.blockedUntil { return record.blockedUntil - now }
         record.failures += 1
         record.lastFailure = now
-        record.blockedUntil = now + Self.pause(after: record.failures, limits: limits)
+        record.blockedUntil = now + Self.backoffDuration(after: record.failures, limits: limits)
         nextOrder += 1
         record.order = nextOrder
         records[account] = record
@@ -78,10 +78,10 @@ public struct LoginThrottle: Sendable {
         records[account] = record
     }
 
-    private static func pause(after failures: Int, limits: Limits) -> Duration {
+    private static func backoffDuration(after failures: Int, limits: Limits) -> Duration {
         let excess = failures - limits.freeFailures
         guard excess >= 0 else { return .zero }
-        return Backoff(from: limits.firstPause, to: limits.maxPause).delay(afterFailures: excess + 1)
+        return Backoff(from: limits.initialBackoff, to: limits.maxPause).delay(afterFailures: excess + 1)
     }
 
     private mutating func trim() {

@@ -3,7 +3,7 @@ import Synchronization
 /// A lock-free pool of a bulkhead's free permits.
 ///
 /// It is empty while any call waits, because only the holder of the bulkhead's lock may add to an empty pool.
-struct LentPlaces: ~Copyable, Sendable {
+struct PermitPool: ~Copyable, Sendable {
     private let free: Atomic<Int>
     /// The total number of permits, free or taken.
     private let all: Atomic<Int>

@@ -36,10 +36,10 @@ public struct RateLimiter: Sendable {
     ) throws(ResilienceError) -> Duration {
         guard permits > 0 else { return .zero }
         guard permits <= rate.burst else { throw tooMany(permits) }
-        let allowedWait = rate.patience(until: deadline, at: now)
+        let allowedWait = rate.allowedWait(until: deadline, at: now)
         let wait = state.reserve(permits, rate, at: now, limit: allowedWait)
         if wait == 0 { return .zero }
-        guard wait <= allowedWait else { throw refusal(permits, wait: wait, patience: allowedWait) }
+        guard wait <= allowedWait else { throw rejection(permits, wait: wait, allowedWait: allowedWait) }
         return .nanoseconds(wait)
     }
 
@@ -71,14 +71,14 @@ public struct RateLimiter: Sendable {
         .rateLimited(by: name, tooMany: permits, configuration)
     }
 
-    private func refusal(_ permits: Int, wait: Int64, patience: Int64) -> ResilienceError {
-        .rateLimited(by: name, configuration, permits: permits, wait: wait, patience: patience)
+    private func rejection(_ permits: Int, wait: Int64, allowedWait: Int64) -> ResilienceError {
+        .rateLimited(by: name, configuration, permits: permits, wait: wait, allowedWait: allowedWait)
     }
 }
 
 extension LimitRate {
     /// Returns how long a call may wait, in nanoseconds.
-    func patience(until deadline: Deadline?, at now: MonotonicTime) -> Int64 {
+    func allowedWait(until deadline: Deadline?, at now: MonotonicTime) -> Int64 {
         guard maxWait > 0, let deadline else { return maxWait }
         // A call that starts exactly at its deadline is too late.
         return min(maxWait, max(deadline.remaining(at: now).nanoseconds - 1, 0))
@@ -87,17 +87,17 @@ extension LimitRate {
 
 extension ResilienceError {
     static func rateLimited(
-        by name: String, _ limit: RateLimiter.Configuration, permits: Int, wait: Int64, patience: Int64
+        by name: String, _ limit: RateLimiter.Configuration, permits: Int, wait: Int64, allowedWait: Int64
     ) -> ResilienceError {
         let delay = Duration.nanoseconds(wait)
         let asked = permits == 1 ? "the next permit" : "\(permits) permits"
         var text = "\(asked) in \(DurationText.rounded(delay))"
-        if patience < limit.maxWait.nanoseconds {
+        if allowedWait < limit.maxWait.nanoseconds {
             text += ", after the deadline"
-        } else if patience > 0 {
+        } else if allowedWait > 0 {
             text += ", calls wait at most \(DurationText.rounded(limit.maxWait))"
         }
-        return rateLimited(by: name, limit, text, retryAfter: .nanoseconds(wait - patience))
+        return rateLimited(by: name, limit, text, retryAfter: .nanoseconds(wait - allowedWait))
     }
 
     static func rateLimited(

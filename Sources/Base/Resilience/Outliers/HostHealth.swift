@@ -17,14 +17,14 @@ struct HostHealth: Sendable {
     }
 
     /// The initial weight during slow start.
-    static let leastWeight = 0.1
+    static let minWeight = 0.1
 
     private(set) var phase = Phase.healthy
     /// Incremented at each ejection, which invalidates earlier permits.
     private(set) var period: UInt64 = 0
     /// The multiplier of the ejection time. Each healthy interval decrements it.
     private(set) var ejections = 0
-    private(set) var failuresInARow = 0
+    private(set) var consecutiveFailures = 0
     /// The start of the slow start after an ejection; nil once the host has its full weight.
     private(set) var backSince: MonotonicTime?
     /// The number of calls in the current interval.
@@ -45,7 +45,7 @@ struct HostHealth: Sendable {
         switch phase {
         case .healthy:
             guard let backSince, settings.slowStart > .zero else { return 1 }
-            return min(max((now - backSince).seconds / settings.slowStart.seconds, Self.leastWeight), 1)
+            return min(max((now - backSince).seconds / settings.slowStart.seconds, Self.minWeight), 1)
         case .ejected(let until): return now < until ? 0 : 1
         case .returning(let probe): return isLost(probe, at: now, settings) ? 1 : 0
         }
@@ -67,7 +67,7 @@ struct HostHealth: Sendable {
     mutating func succeeded(_ permit: OutlierPermit, at now: MonotonicTime, _ settings: OutlierConfiguration) {
         switch phase {
         case .healthy where permit.period == period:
-            failuresInARow = 0
+            consecutiveFailures = 0
             calls += 1
             successes += 1
             if let since = backSince, now - since >= settings.slowStart { backSince = nil }
@@ -81,8 +81,8 @@ struct HostHealth: Sendable {
         switch phase {
         case .healthy where permit.period == period:
             calls += 1
-            failuresInARow = min(failuresInARow + 1, settings.consecutiveFailures)
-            return failuresInARow == settings.consecutiveFailures ? .failuresInARow(failuresInARow) : nil
+            consecutiveFailures = min(consecutiveFailures + 1, settings.consecutiveFailures)
+            return consecutiveFailures == settings.consecutiveFailures ? .failuresInARow(consecutiveFailures) : nil
         case .returning(let probe) where isProbe(permit, probe): return .probe
         default: return nil
         }
@@ -96,7 +96,7 @@ struct HostHealth: Sendable {
     mutating func eject(at now: MonotonicTime, _ settings: OutlierConfiguration) -> MonotonicTime {
         ejections += 1
         period += 1
-        failuresInARow = 0
+        consecutiveFailures = 0
         backSince = nil
         let time = min(settings.baseEjection * min(ejections, 1_000_000), settings.maxEjection)
         phase = .ejected(until: now + time)
@@ -107,7 +107,7 @@ struct HostHealth: Sendable {
     mutating func spared(at now: MonotonicTime, _ settings: OutlierConfiguration) {
         guard case .returning = phase else { return }
         comeBack(at: now, settings)
-        failuresInARow = settings.consecutiveFailures - 1
+        consecutiveFailures = settings.consecutiveFailures - 1
     }
 
     /// Resets the counts after `count` intervals have elapsed.
@@ -120,13 +120,13 @@ struct HostHealth: Sendable {
 
     /// Applies the limits of new settings to the current state.
     mutating func limit(at now: MonotonicTime, _ settings: OutlierConfiguration) {
-        failuresInARow = min(failuresInARow, settings.consecutiveFailures - 1)
+        consecutiveFailures = min(consecutiveFailures, settings.consecutiveFailures - 1)
         if case .ejected(let until) = phase { phase = .ejected(until: min(until, now + settings.maxEjection)) }
     }
 
     private mutating func comeBack(at now: MonotonicTime, _ settings: OutlierConfiguration) {
         phase = .healthy
-        failuresInARow = 0
+        consecutiveFailures = 0
         backSince = settings.slowStart > .zero ? now : nil
     }
 

@@ -9,29 +9,29 @@ struct PolicyCall: Sendable {
     /// Whether `expires` is the caller's deadline.
     private var isCallers = false
     /// Whether the caller's deadline already cancels this task at `expires`.
-    private(set) var isKept = false
+    private(set) var isEnforced = false
     /// The policy's settings; nil before the call arrives and after it ends.
     var settings: PolicySettings?
     /// The time at which the call's rate-limit permit is due; nil if it need not wait.
-    var turn: PolicyLeave<MonotonicTime>?
+    var reservation: PolicyPermit<MonotonicTime>?
     /// The call's load-shedding permit.
-    var place: Place?
+    var limitPermit: LimitPermit?
     /// Whether the call has finished waiting, and holds a permit of the bulkhead if there is one.
-    var isInside = false
+    var isAdmitted = false
     var attempts = 0
     /// The backoff before the current attempt.
     var wait = Duration.zero
-    var leave = BreakerLeave()
+    var breakerPermits = BreakerPermits()
     private(set) var begun: MonotonicTime
     /// The time limit of the current attempt.
     private(set) var cutOff = CutOff(moment: nil, isOurs: false)
     var failure: (any Error)?
 
-    typealias Place = PolicyLeave<ConcurrencyLimit.Permit>
+    typealias LimitPermit = PolicyPermit<ConcurrencyLimit.Permit>
 
-    struct BreakerLeave: Sendable {
-        var breaker: PolicyLeave<CircuitBreaker.Permit>?
-        var adaptive: PolicyLeave<AdaptiveBreaker.Permit>?
+    struct BreakerPermits: Sendable {
+        var breaker: PolicyPermit<CircuitBreaker.Permit>?
+        var adaptive: PolicyPermit<AdaptiveBreaker.Permit>?
     }
 
     var deadline: Deadline? { expires.map { Deadline(expires: $0) } }
@@ -51,7 +51,7 @@ struct PolicyCall: Sendable {
         if let outer, own.map({ outer.expires <= $0 }) ?? true {
             expires = outer.expires
             isCallers = true
-            isKept = outer.isKeptHere
+            isEnforced = outer.isEnforcedHere
         } else {
             expires = own
         }
@@ -60,8 +60,8 @@ struct PolicyCall: Sendable {
     private var isHedged: Bool { hedge != nil }
 
     mutating func leaveBulkhead() {
-        guard isInside, let settings = settings.take() else { return }
-        isInside = false
+        guard isAdmitted, let settings = settings.take() else { return }
+        isAdmitted = false
         settings.bulkhead?.release()
     }
 
@@ -72,7 +72,7 @@ struct PolicyCall: Sendable {
             attempts += 1
             cutOff = CutOff(moment: expires, isOurs: false)
         } else {
-            cutOff = CutOff(after: attemptTimeout, within: expires, isKept: isKept, from: now)
+            cutOff = CutOff(after: attemptTimeout, within: expires, isEnforced: isEnforced, from: now)
         }
         return Start(
             attempt: ResiliencePolicy.Attempt(number: attempts, hedge: 1), cutOff: cutOff.own, isHedged: isHedged)
@@ -88,7 +88,7 @@ struct PolicyCall: Sendable {
 
     /// Returns the time limit of a hedged call that starts now, in its own task.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
-        CutOff(after: attemptTimeout, within: expires, isKept: false, from: now)
+        CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }
 
     /// The time at which an attempt is cancelled, and who cancels it.
@@ -103,12 +103,12 @@ struct PolicyCall: Sendable {
         }
 
         /// `expires` is the call's deadline, and `isEnforced` says that the caller already enforces it.
-        init(after timeout: Duration?, within expires: MonotonicTime?, isKept: Bool, from now: MonotonicTime) {
+        init(after timeout: Duration?, within expires: MonotonicTime?, isEnforced: Bool, from now: MonotonicTime) {
             let own = timeout.map { now + $0 }
             if let own, expires.map({ own < $0 }) ?? true {
                 self.init(moment: own, isOurs: true)
             } else {
-                self.init(moment: expires, isOurs: expires != nil && !isKept)
+                self.init(moment: expires, isOurs: expires != nil && !isEnforced)
             }
         }
 

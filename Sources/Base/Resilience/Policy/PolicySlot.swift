@@ -8,11 +8,11 @@ struct PolicySlot<Part: Sendable>: Sendable {
         self.part = part
     }
 
-    func leave<Permit>(_ permit: Permit) -> PolicyLeave<Permit> {
-        PolicyLeave(permit: permit, generation: generation)
+    func tag<Permit>(_ permit: Permit) -> PolicyPermit<Permit> {
+        PolicyPermit(permit: permit, generation: generation)
     }
 
-    func gave<Permit>(_ permit: PolicyLeave<Permit>) -> Bool {
+    func issued<Permit>(_ permit: PolicyPermit<Permit>) -> Bool {
         permit.generation == generation
     }
 
@@ -29,7 +29,7 @@ struct PolicySlot<Part: Sendable>: Sendable {
     }
 }
 
-struct PolicyLeave<Permit: Sendable>: Sendable {
+struct PolicyPermit<Permit: Sendable>: Sendable {
     let permit: Permit
     let generation: UInt32
 }

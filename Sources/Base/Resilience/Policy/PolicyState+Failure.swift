@@ -21,8 +21,8 @@ extension PolicyState {
 
     mutating func failed(_ call: inout PolicyCall, _ failure: Failure, at now: MonotonicTime) -> Step {
         if failure.lateness == .attemptTooLate { counts.attemptTimeouts += 1 }
-        let transition = record(call.leave, failure.outcome, at: now)
-        call.leave = PolicyCall.BreakerLeave()
+        let transition = record(call.breakerPermits, failure.outcome, at: now)
+        call.breakerPermits = PolicyCall.BreakerPermits()
         let next: Next
         if failure.isCancelled {
             next = .pass(.cancelled)
@@ -39,6 +39,6 @@ extension PolicyState {
         }
         return Step(
             next: next, transition: transition,
-            limit: end(ending, attempts: call.attempts, place: call.place, late: failure.isDropped, at: now))
+            limit: end(ending, attempts: call.attempts, permit: call.limitPermit, late: failure.isDropped, at: now))
     }
 }

@@ -45,20 +45,20 @@ struct PolicyState: Sendable {
             throw reject(.rateLimit, error)
         }
         if let wait, wait > .zero {
-            call.turn = rateLimit.leave(now + wait)
+            call.reservation = rateLimit.tag(now + wait)
         } else {
-            try takePlace(&call, at: now)
-            call.isInside = settings.bulkhead?.tryAcquire() ?? true
+            try takeLimitPermit(&call, at: now)
+            call.isAdmitted = settings.bulkhead?.tryAcquire() ?? true
         }
         call.settings = settings
     }
 
     /// Takes a load-shedding permit for a call that has passed the rate limit.
-    mutating func takePlace(_ call: inout PolicyCall, at now: MonotonicTime) throws(PolicyRejection) {
-        call.turn = nil
+    mutating func takeLimitPermit(_ call: inout PolicyCall, at now: MonotonicTime) throws(PolicyRejection) {
+        call.reservation = nil
         if let deadline = call.deadline, deadline.hasPassed(at: now) { throw tooLate(deadline, at: now) }
         do throws(ResilienceError) {
-            if let permit = try limit.part?.acquire(at: now) { call.place = limit.leave(permit) }
+            if let permit = try limit.part?.acquire(at: now) { call.limitPermit = limit.tag(permit) }
         } catch {
             throw reject(.loadShedding, error)
         }
@@ -74,16 +74,16 @@ struct PolicyState: Sendable {
     /// Releases the permits of a call that was cancelled before admission.
     mutating func abandon(_ call: PolicyCall, at now: MonotonicTime) -> Int? {
         counts.abandoned += 1
-        if let held = call.turn, rateLimit.gave(held) { rateLimit.part?.giveBack(due: held.permit, at: now) }
-        return leavePlace(call.place, .ignored, at: now)
+        if let held = call.reservation, rateLimit.issued(held) { rateLimit.part?.giveBack(due: held.permit, at: now) }
+        return releaseLimitPermit(call.limitPermit, .ignored, at: now)
     }
 
     /// Releases the load-shedding permit of a call that the bulkhead rejected.
-    mutating func refuse(
+    mutating func recordRejection(
         _ call: PolicyCall, by part: ResiliencePolicy.Part, _ error: ResilienceError, at now: MonotonicTime
     ) -> Int? {
         counts.reject(part)
-        return leavePlace(call.place, .ignored, at: now)
+        return releaseLimitPermit(call.limitPermit, .ignored, at: now)
     }
 
     /// Starts the next attempt, unless the deadline has passed or a breaker rejects it.
@@ -94,7 +94,7 @@ struct PolicyState: Sendable {
         // Hedged calls ask the breakers individually.
         guard call.hedge == nil else { return nil }
         do throws(PolicyRejection) {
-            call.leave = try askBreakers(after: call.failure, at: now)
+            call.breakerPermits = try askBreakers(after: call.failure, at: now)
         } catch {
             return error
         }
@@ -105,13 +105,13 @@ struct PolicyState: Sendable {
     /// - Parameter failure: the error of the previous attempt.
     mutating func askBreakers(
         after failure: (any Error)?, at now: MonotonicTime
-    ) throws(PolicyRejection) -> PolicyCall.BreakerLeave {
-        var permits = PolicyCall.BreakerLeave()
+    ) throws(PolicyRejection) -> PolicyCall.BreakerPermits {
+        var permits = PolicyCall.BreakerPermits()
         do throws(ResilienceError) {
             if let permit = try adaptive.part?.acquire(at: now, using: &random) {
-                permits.adaptive = adaptive.leave(permit)
+                permits.adaptive = adaptive.tag(permit)
             }
-            if let permit = try breaker.part?.acquire(at: now) { permits.breaker = breaker.leave(permit) }
+            if let permit = try breaker.part?.acquire(at: now) { permits.breaker = breaker.tag(permit) }
         } catch {
             // Return any permit of the adaptive breaker without counting an outcome.
             _ = record(permits, .ignored, at: now)
@@ -124,30 +124,31 @@ struct PolicyState: Sendable {
 
     /// Records an attempt's outcome in the breakers, and returns the transition that it caused.
     mutating func record(
-        _ permits: PolicyCall.BreakerLeave, _ outcome: CircuitBreaker.Outcome, at now: MonotonicTime
+        _ permits: PolicyCall.BreakerPermits, _ outcome: CircuitBreaker.Outcome, at now: MonotonicTime
     ) -> CircuitBreaker.Transition? {
-        if let tagged = permits.adaptive, adaptive.gave(tagged) {
+        if let tagged = permits.adaptive, adaptive.issued(tagged) {
             adaptive.part?.record(tagged.permit, outcome, at: now)
         }
-        guard let tagged = permits.breaker, breaker.gave(tagged) else { return nil }
+        guard let tagged = permits.breaker, breaker.issued(tagged) else { return nil }
         return breaker.part?.record(tagged.permit, outcome, at: now)
     }
 
     /// Ends a call and releases its load-shedding permit. Returns the new limit if it changed.
     mutating func end(
-        _ ending: PolicyEvent.Ending, attempts: Int, place: PolicyCall.Place?, late: Bool = false, at now: MonotonicTime
+        _ ending: PolicyEvent.Ending, attempts: Int, permit: PolicyCall.LimitPermit?, late: Bool = false,
+        at now: MonotonicTime
     ) -> Int? {
         switch ending {
         case .succeeded:
             counts.succeeded += 1
             // The latency of a retried call reflects its backoff, not a queue.
-            return leavePlace(place, attempts > 1 ? .ignored : .completed, at: now)
+            return releaseLimitPermit(permit, attempts > 1 ? .ignored : .completed, at: now)
         case .failed:
             counts.failed += 1
-            return leavePlace(place, late ? .dropped : .ignored, at: now)
+            return releaseLimitPermit(permit, late ? .dropped : .ignored, at: now)
         case .cancelled:
             counts.cancelled += 1
-            return leavePlace(place, .ignored, at: now)
+            return releaseLimitPermit(permit, .ignored, at: now)
         }
     }
 
@@ -170,7 +171,7 @@ struct PolicyState: Sendable {
             call.failure = error
             return .wait(wait)
         case .giveUp(let reason):
-            let rejection = retry.refusal(reason, afterAttempt: call.attempts, cause: error, policy: names.retry)
+            let rejection = retry.rejection(reason, afterAttempt: call.attempts, cause: error, policy: names.retry)
             return rejection.map { .reject(reject(.retry, $0)) } ?? .pass(.failed)
         }
     }
@@ -197,10 +198,10 @@ struct PolicyState: Sendable {
         return reject(.deadline, error)
     }
 
-    private mutating func leavePlace(
-        _ tagged: PolicyCall.Place?, _ outcome: ConcurrencyLimit.Outcome, at now: MonotonicTime
+    private mutating func releaseLimitPermit(
+        _ tagged: PolicyCall.LimitPermit?, _ outcome: ConcurrencyLimit.Outcome, at now: MonotonicTime
     ) -> Int? {
-        guard let tagged, limit.gave(tagged) else { return nil }
+        guard let tagged, limit.issued(tagged) else { return nil }
         return limit.part?.release(tagged.permit, outcome, at: now)
     }
 }

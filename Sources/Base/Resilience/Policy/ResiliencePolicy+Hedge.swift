@@ -31,7 +31,7 @@ extension ResiliencePolicy {
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
         let start = time.now()
-        let permits: PolicyCall.BreakerLeave
+        let permits: PolicyCall.BreakerPermits
         do throws(PolicyRejection) {
             permits = try state.withLock { state throws(PolicyRejection) in
                 try state.askBreakers(after: call.failure, at: start)
@@ -71,7 +71,7 @@ extension ResiliencePolicy {
     }
 
     private func record(
-        _ permits: PolicyCall.BreakerLeave, _ outcome: CircuitBreaker.Outcome, _ lateness: PolicyCall.Lateness,
+        _ permits: PolicyCall.BreakerPermits, _ outcome: CircuitBreaker.Outcome, _ lateness: PolicyCall.Lateness,
         of call: PolicyCall, at now: MonotonicTime
     ) {
         let transition = state.withLock { state in

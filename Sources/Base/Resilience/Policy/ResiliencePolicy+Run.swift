@@ -39,7 +39,7 @@ extension ResiliencePolicy {
                 } else {
                     value = try await body(start.attempt)
                 }
-                if answered(&call) { return value }
+                if endIfInTime(&call) { return value }
             } catch {
                 failure = error
             }

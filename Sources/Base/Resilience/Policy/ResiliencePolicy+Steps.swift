@@ -14,23 +14,23 @@ extension ResiliencePolicy {
         do throws(PolicyRejection) {
             rejection = try state.withLock { state throws(PolicyRejection) in
                 try state.arrive(&call, outer, at: now)
-                return call.isInside ? state.admit(&call, at: now) : nil
+                return call.isAdmitted ? state.admit(&call, at: now) : nil
             }
         } catch {
             report(.rejected(by: error.part, error.error))
             throw error.error
         }
-        return call.isInside ? try admitted(&call, rejection, at: now) : nil
+        return call.isAdmitted ? try admitted(&call, rejection, at: now) : nil
     }
 
     /// Waits for the rate limit and the bulkhead, and then starts the first attempt.
     @usableFromInline
     func enter(_ call: inout PolicyCall) async throws -> PolicyCall.Start {
         do {
-            if let reservation = call.turn {
+            if let reservation = call.reservation {
                 try await time.sleep(until: reservation.permit)
                 let now = time.now()
-                try state.withLock { try $0.takePlace(&call, at: now) }
+                try state.withLock { try $0.takeLimitPermit(&call, at: now) }
             }
             if let bulkhead = call.bulkhead, !bulkhead.tryAcquire() {
                 try await Deadline.$current.withValue(call.deadline) { try await bulkhead.acquire() }
@@ -40,7 +40,7 @@ extension ResiliencePolicy {
             throw rejection.error
         } catch let error as ResilienceError {
             let now = time.now()
-            limited(state.withLock { $0.refuse(call, by: .bulkhead, error, at: now) })
+            limited(state.withLock { $0.recordRejection(call, by: .bulkhead, error, at: now) })
             report(.rejected(by: .bulkhead, error))
             throw error
         } catch {
@@ -49,7 +49,7 @@ extension ResiliencePolicy {
             report(.abandoned)
             throw error
         }
-        call.isInside = true
+        call.isAdmitted = true
         let now = time.now()
         let rejection = state.withLock { $0.admit(&call, at: now) }
         return try admitted(&call, rejection, at: now)
@@ -75,19 +75,19 @@ extension ResiliencePolicy {
             report(.rejected(by: rejection.part, rejection.error))
             throw ended(&call, .failed, at: now, rejection.error)
         }
-        reportProbing(call.leave)
+        reportProbing(call.breakerPermits)
         return call.begin(at: now)
     }
 
     /// Ends the call after its body has returned. Returns false, and does nothing, if the body was too late.
     @usableFromInline
-    func answered(_ call: inout PolicyCall) -> Bool {
+    func endIfInTime(_ call: inout PolicyCall) -> Bool {
         let now = time.now()
         guard call.lateness(call.cutOff, at: now) == .inTime else { return false }
         let (transition, limit) = state.withLock { state in
             (
-                state.record(call.leave, .success, at: now),
-                state.end(.succeeded, attempts: call.attempts, place: call.place, at: now)
+                state.record(call.breakerPermits, .success, at: now),
+                state.end(.succeeded, attempts: call.attempts, permit: call.limitPermit, at: now)
             )
         }
         call.leaveBulkhead()
@@ -150,7 +150,7 @@ extension ResiliencePolicy {
     func ended(
         _ call: inout PolicyCall, _ ending: PolicyEvent.Ending, at now: MonotonicTime, _ error: any Error
     ) -> any Error {
-        let limit = state.withLock { $0.end(ending, attempts: call.attempts, place: call.place, at: now) }
+        let limit = state.withLock { $0.end(ending, attempts: call.attempts, permit: call.limitPermit, at: now) }
         call.leaveBulkhead()
         limited(limit)
         report(.ended(ending, attempts: call.attempts, took: now - call.started))
@@ -165,12 +165,12 @@ extension ResiliencePolicy {
             report(.rejected(by: rejection.part, rejection.error))
             throw ended(&call, .failed, at: now, rejection.error)
         }
-        reportProbing(call.leave)
+        reportProbing(call.breakerPermits)
         return call.begin(at: now)
     }
 
     /// Reports the transition to half-open when the first probe gets its permit.
-    func reportProbing(_ permits: PolicyCall.BreakerLeave) {
+    func reportProbing(_ permits: PolicyCall.BreakerPermits) {
         guard onEvent != nil, let permit = permits.breaker?.permit, permit.isFirstProbe else { return }
         report(.breakerChanged(CircuitBreaker.Transition(from: .open(until: permit.started), to: .halfOpen)))
     }

@@ -65,13 +65,13 @@ extension RetryPolicy {
     }
 
     private func failure(_ reason: Reason, afterAttempt n: Int, cause: any Error) -> any Error {
-        refusal(reason, afterAttempt: n, cause: cause) ?? cause
+        rejection(reason, afterAttempt: n, cause: cause) ?? cause
     }
 }
 
 extension RetryPolicy {
     /// Returns the error for giving up, or nil if `cause` should be thrown unchanged.
-    func refusal(
+    func rejection(
         _ reason: Reason, afterAttempt n: Int, cause: any Error, policy: String = "retry"
     ) -> ResilienceError? {
         let attempts = n == 1 ? "1 attempt" : "\(n) attempts"

@@ -33,7 +33,7 @@ extension ConcurrencyLimit {
     }
 
     /// Whether the limit constrained the load. If not, the latencies are assumed to include no queueing.
-    private var isBusy: Bool { window.refused > 0 || window.peak * 2 >= limit }
+    private var isBusy: Bool { window.rejected > 0 || window.peak * 2 >= limit }
 
     private mutating func move(towards median: Duration?) {
         let drops = window.dropShare

@@ -34,7 +34,7 @@ public struct ConcurrencyLimit: Sendable {
         var started: MonotonicTime
         var latencies = LatencyHistogram()
         var dropped = 0
-        var refused = 0
+        var rejected = 0
         /// The most requests that were in flight at a time.
         var peak = 0
 
@@ -45,7 +45,7 @@ public struct ConcurrencyLimit: Sendable {
             started = now
             latencies.removeAll()
             dropped = 0
-            refused = 0
+            rejected = 0
             peak = inFlight
         }
     }
@@ -115,8 +115,8 @@ public struct ConcurrencyLimit: Sendable {
         _ priority: RequestPriority = .current, at now: MonotonicTime
     ) throws(ResilienceError) -> Permit {
         guard inFlight < limit(for: priority) else {
-            window.refused += 1
-            throw refusal(priority)
+            window.rejected += 1
+            throw rejection(priority)
         }
         inFlight += 1
         window.peak = max(window.peak, inFlight)
@@ -152,7 +152,7 @@ public struct ConcurrencyLimit: Sendable {
         self.probe = probe
     }
 
-    func refusal(_ priority: RequestPriority) -> ResilienceError {
+    func rejection(_ priority: RequestPriority) -> ResilienceError {
         var message = "\(inFlight) requests are in flight, the limit is \(limit)"
         if priority != .critical { message += ", \(limit(for: priority)) for \(priority) ones" }
         if let latency, let baseline {
@@ -165,7 +165,7 @@ public struct ConcurrencyLimit: Sendable {
     /// Estimates when there will be room, given that about `limit` requests finish in each latency.
     private var roomAfter: Duration {
         let duration = latency ?? baseline ?? .milliseconds(100)
-        let rounds = 1 + Double(max(window.refused - 1, 0)) / Double(max(limit, 1))
+        let rounds = 1 + Double(max(window.rejected - 1, 0)) / Double(max(limit, 1))
         return min(max(duration, .milliseconds(1)) * rounds, .seconds(30))
     }
 }

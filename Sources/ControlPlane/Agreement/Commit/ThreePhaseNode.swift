@@ -82,7 +82,7 @@ public struct ThreePhaseNode: AgreementNode {
         case .prepare:
             return vote(to: sender)
         case .query:
-            return answerQuery(of: sender)
+            return handleQuery(of: sender)
         case .precommit where outcome == nil && (doubt == .uncertain || doubt == .precommitted):
             doubt = .precommitted
             return CommitEffects(sending: .ack, to: [sender])
@@ -130,7 +130,7 @@ public struct ThreePhaseNode: AgreementNode {
         return effects
     }
 
-    private mutating func answerQuery(of sender: Peer) -> CommitEffects {
+    private mutating func handleQuery(of sender: Peer) -> CommitEffects {
         var effects = CommitEffects()
         if outcome == nil, doubt == nil, rank > 0 {
             effects = decide(.abort, because: "\(sender) is in doubt, and without this vote nobody can commit")
@@ -145,7 +145,7 @@ public struct ThreePhaseNode: AgreementNode {
     }
 
     private mutating func count(_ sender: Peer) -> CommitEffects {
-        poll.answered(by: sender)
+        poll.recordResponse(by: sender)
         return poll.silent.isEmpty ? conclude() : CommitEffects()
     }
 

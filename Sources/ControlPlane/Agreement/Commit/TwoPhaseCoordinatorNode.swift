@@ -38,12 +38,12 @@ public struct TwoPhaseCoordinatorNode: AgreementNode {
     public mutating func receive(_ message: CommitMessage, from sender: Peer) -> CommitEffects {
         switch (message, outcome) {
         case (.yes, nil):
-            poll.answered(by: sender)
+            poll.recordResponse(by: sender)
             if poll.silent.isEmpty { return decide(.commit, because: "every participant voted yes") }
         case (.no, nil):
             return decide(.abort, because: "\(sender) voted no")
         case (.ack, .some):
-            poll.answered(by: sender)
+            poll.recordResponse(by: sender)
         case (.query, let outcome?):
             return CommitEffects(sending: .outcome(outcome), to: [sender])
         default:

@@ -30,7 +30,7 @@ struct Campaign: Sendable {
 
     /// - Returns: whether this promise completes the majority.
     mutating func promised(_ ballot: Ballot, by sender: Peer, accepted: [Proposal]) -> Bool {
-        guard ballot == self.ballot, !isPrepared, promises.answered(by: sender) else { return false }
+        guard ballot == self.ballot, !isPrepared, promises.recordResponse(by: sender) else { return false }
         for proposal in accepted where inherited[proposal.slot].map({ $0.ballot < proposal.ballot }) ?? true {
             inherited[proposal.slot] = proposal
         }
@@ -49,7 +49,7 @@ struct Campaign: Sendable {
         guard ballot == self.ballot, let place = open.firstIndex(where: { $0.proposal.slot == slot }) else {
             return nil
         }
-        open[place].poll.answered(by: sender)
+        open[place].poll.recordResponse(by: sender)
         guard open[place].poll.answers >= majority else { return nil }
         let (proposal, poll) = open.remove(at: place)
         let voters = acceptors.filter { !poll.silent.contains($0) }
@@ -73,7 +73,7 @@ public enum Rivalry: Sendable {
     static let maxDoublings = 5
 
     /// Returns the backoff, in ticks.
-    func pause(afterDefeats defeats: Int, using random: inout SeededRandom) -> Int {
+    func backoff(afterDefeats defeats: Int, using random: inout SeededRandom) -> Int {
         self == .duels ? 0 : Int.random(in: 1...Timing.resend << min(defeats, Self.maxDoublings), using: &random)
     }
 }

@@ -25,11 +25,11 @@ public struct PaxosAcceptor: AgreementNode {
         var effects = PaxosEffects()
         switch message {
         case .prepare(let ballot, let firstSlot):
-            if let rejection = refusal(of: ballot, to: sender) { return rejection }
+            if let rejection = rejection(of: ballot, to: sender) { return rejection }
             if promised != ballot { write(.promised(ballot), &effects) }
             effects.send(.promise(ballot, accepted: proposals(from: firstSlot)), to: [sender])
         case .accept(let proposal):
-            if let refusal = refusal(of: proposal.ballot, to: sender) { return refusal }
+            if let rejection = rejection(of: proposal.ballot, to: sender) { return rejection }
             if accepted[proposal.slot] != proposal { write(.accepted(proposal), &effects) }
             effects.send(.accepted(proposal.ballot, slot: proposal.slot), to: [sender])
         default:
@@ -38,7 +38,7 @@ public struct PaxosAcceptor: AgreementNode {
         return effects
     }
 
-    func refusal(of ballot: Ballot, to sender: Peer) -> PaxosEffects? {
+    func rejection(of ballot: Ballot, to sender: Peer) -> PaxosEffects? {
         guard let promised, ballot < promised else { return nil }
         var effects = PaxosEffects()
         effects.send(.reject(ballot, promised: promised), to: [sender])

@@ -14,7 +14,7 @@ public struct PaxosProposer: AgreementNode {
     /// The highest round that it has used or seen.
     private var round: Int
     private var campaign: Campaign?
-    private var pause: Int
+    private var ticksLeft: Int
     private var defeats = 0
 
     /// - Parameters:
@@ -26,7 +26,7 @@ public struct PaxosProposer: AgreementNode {
         records: [PaxosRecord] = [], random: SeededRandom
     ) {
         (self.id, self.value, self.acceptors) = (id, value, acceptors)
-        (self.rivalry, self.pause, self.random) = (rivalry, pause, random)
+        (self.rivalry, self.ticksLeft, self.random) = (rivalry, pause, random)
         round = records.lastRound
         for case .chosen(_, let value) in records { chosen = value }
     }
@@ -56,8 +56,8 @@ public struct PaxosProposer: AgreementNode {
         case .reject(let ballot, let promised) where ballot == campaign?.ballot:
             (campaign, round) = (nil, max(round, promised.round))
             defeats += 1
-            pause = rivalry.pause(afterDefeats: defeats, using: &random)
-            if pause > 0 { effects.notes = ["is overtaken, and backs off"] }
+            ticksLeft = rivalry.backoff(afterDefeats: defeats, using: &random)
+            if ticksLeft > 0 { effects.notes = ["is overtaken, and backs off"] }
             beginIfDue(&effects)
         default:
             break
@@ -68,13 +68,13 @@ public struct PaxosProposer: AgreementNode {
     public mutating func tick() -> PaxosEffects {
         var effects = PaxosEffects()
         campaign?.tick(&effects)
-        pause = max(pause - 1, 0)
+        ticksLeft = max(ticksLeft - 1, 0)
         beginIfDue(&effects)
         return effects
     }
 
     private mutating func beginIfDue(_ effects: inout PaxosEffects) {
-        guard chosen == nil, campaign == nil, pause <= 0 else { return }
+        guard chosen == nil, campaign == nil, ticksLeft <= 0 else { return }
         round += 1
         campaign = Campaign(Ballot(round: round, proposer: id), firstSlot: 0, acceptors: acceptors, &effects)
     }

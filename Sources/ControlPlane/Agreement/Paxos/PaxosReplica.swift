@@ -29,7 +29,7 @@ public struct PaxosReplica: AgreementNode {
     private var campaign: Campaign?
     private var nextSlot = 1
     /// Ticks until it campaigns, or as leader until its next heartbeat.
-    private var pause: Int
+    private var ticksLeft: Int
 
     /// - Parameters:
     ///   - replicas: All replicas, including `id`.
@@ -40,7 +40,7 @@ public struct PaxosReplica: AgreementNode {
         records: [PaxosRecord] = [], random: SeededRandom
     ) {
         (self.id, self.replicas) = (id, replicas)
-        (self.rivalry, self.pause, self.random) = (rivalry, pause, random)
+        (self.rivalry, self.ticksLeft, self.random) = (rivalry, pause, random)
         acceptor = PaxosAcceptor(records: records)
         round = max(records.lastRound, acceptor.promised?.round ?? 0)
         for case .chosen(_, let value) in records { log.append(value) }
@@ -64,7 +64,7 @@ public struct PaxosReplica: AgreementNode {
     public mutating func start() -> PaxosEffects {
         var effects = PaxosEffects()
         effects.decisions = log.enumerated().map { Decision($1, slot: $0 + 1, because: "it is on its disk") }
-        if pause <= 0 { begin(&effects) }
+        if ticksLeft <= 0 { begin(&effects) }
         return settled(effects)
     }
 
@@ -76,15 +76,15 @@ public struct PaxosReplica: AgreementNode {
 
     public mutating func tick() -> PaxosEffects {
         var effects = PaxosEffects()
-        pause = max(pause - 1, 0)
+        ticksLeft = max(ticksLeft - 1, 0)
         campaign?.tick(&effects)
         if let campaign, campaign.isPrepared {
             proposePending(&effects)
-            if pause == 0 {
-                pause = Timing.resend
+            if ticksLeft == 0 {
+                ticksLeft = Timing.resend
                 effects.send(.heartbeat(campaign.ballot, length: log.count), to: replicas.filter { $0 != id })
             }
-        } else if campaign == nil, pause == 0 {
+        } else if campaign == nil, ticksLeft == 0 {
             begin(&effects)
         }
         return settled(effects)
@@ -93,8 +93,8 @@ public struct PaxosReplica: AgreementNode {
     /// Handles messages to itself immediately, which is safe because all records are written before anything is sent.
     private mutating func settled(_ effects: PaxosEffects) -> PaxosEffects {
         var effects = effects
-        while let place = effects.messages.firstIndex(where: { $0.to == id }) {
-            let message = effects.messages.remove(at: place).message
+        while let position = effects.messages.firstIndex(where: { $0.to == id }) {
+            let message = effects.messages.remove(at: position).message
             handle(message, from: id, &effects)
         }
         return effects
@@ -103,12 +103,12 @@ public struct PaxosReplica: AgreementNode {
     private mutating func handle(_ message: PaxosMessage, from sender: Peer, _ effects: inout PaxosEffects) {
         switch message {
         case .prepare, .accept:
-            let answer = acceptor.receive(message, from: sender)
-            effects.records += answer.records
-            effects.messages += answer.messages
+            let response = acceptor.receive(message, from: sender)
+            effects.records += response.records
+            effects.messages += response.messages
             if let promised = acceptor.promised, promised.proposer == sender { yield(to: promised) }
         case .heartbeat(let ballot, let length):
-            if let rejection = acceptor.refusal(of: ballot, to: sender) {
+            if let rejection = acceptor.rejection(of: ballot, to: sender) {
                 effects.messages += rejection.messages
             } else {
                 yield(to: ballot)
@@ -141,13 +141,13 @@ public struct PaxosReplica: AgreementNode {
         round = max(round, ballot.round)
         guard ballot.proposer != id else { return }
         campaign = nil
-        pause = rivalry == .duels ? 0 : Timing.timeout + rivalry.pause(afterDefeats: 2, using: &random)
+        ticksLeft = rivalry == .duels ? 0 : Timing.timeout + rivalry.backoff(afterDefeats: 2, using: &random)
     }
 
     private mutating func lead(_ effects: inout PaxosEffects) {
         guard let inherited = campaign?.inherited else { return }
         effects.notes.append("leads: phase 1 is done for all slots")
-        (nextSlot, pause) = (max(log.count, inherited.keys.max() ?? 0) + 1, Timing.resend)
+        (nextSlot, ticksLeft) = (max(log.count, inherited.keys.max() ?? 0) + 1, Timing.resend)
         for slot in log.count + 1..<nextSlot {
             campaign?.propose(inherited[slot]?.value ?? Self.noOp, slot: slot, &effects)
         }

@@ -30,10 +30,10 @@ extension SimulatedCluster {
         let values = proposers.indices.map { "v\($0 + 1)" }
         return SimulatedCluster(peers: proposers + acceptors) {
             (id, records, random) -> any AgreementNode<PaxosMessage, PaxosRecord> in
-            guard let place = proposers.firstIndex(of: id) else { return PaxosAcceptor(records: records) }
+            guard let position = proposers.firstIndex(of: id) else { return PaxosAcceptor(records: records) }
             return PaxosProposer(
-                id: id, value: values[place], acceptors: acceptors, rivalry: rivalry,
-                pause: records.isEmpty ? place * stagger : 0, records: records, random: random)
+                id: id, value: values[position], acceptors: acceptors, rivalry: rivalry,
+                pause: records.isEmpty ? position * stagger : 0, records: records, random: random)
         } isDone: { id, decided in
             !decided.isEmpty || acceptors.contains(id)
         } objection: { id, decision, disks in
@@ -56,13 +56,13 @@ extension SimulatedCluster {
         let commands = (0..<max(commands, 0)).map { "v\($0 + 1)" }
         return SimulatedCluster(peers: replicas) {
             (id, records, random) -> any AgreementNode<PaxosMessage, PaxosRecord> in
-            let place = replicas.firstIndex(of: id) ?? 0
-            let pause = (records.isEmpty ? place : place + 1) * Timing.timeout
+            let position = replicas.firstIndex(of: id) ?? 0
+            let delay = (records.isEmpty ? position : position + 1) * Timing.timeout
             // Each replica gets another order, so that two leaders propose different values for one slot.
             return ReplicaWithClient(
                 replica: PaxosReplica(
-                    id: id, replicas: replicas, rivalry: rivalry, pause: pause, records: records, random: random),
-                commands: commands.dropFirst(place) + commands.prefix(place), pace: max(pace, 1))
+                    id: id, replicas: replicas, rivalry: rivalry, pause: delay, records: records, random: random),
+                commands: commands.dropFirst(position) + commands.prefix(position), pace: max(pace, 1))
         } isDone: { _, decided in
             commands.allSatisfy(decided.contains)
         } objection: { _, decision, disks in

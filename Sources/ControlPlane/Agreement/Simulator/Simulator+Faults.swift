@@ -110,8 +110,8 @@ extension Simulator {
 
     private mutating func fate(of kind: String, from sender: Peer, to receiver: Peer) -> SimulatedRun.Fate {
         if groups.contains(where: { $0.contains(sender) != $0.contains(receiver) }) { return .cutOff }
-        if let place = faults.losses.firstIndex(where: { $0.kind == kind && ($0.to ?? receiver) == receiver }) {
-            faults.losses.remove(at: place)
+        if let position = faults.losses.firstIndex(where: { $0.kind == kind && ($0.to ?? receiver) == receiver }) {
+            faults.losses.remove(at: position)
             return .lost
         }
         if faults.losesInARow { return happens(faults.lossPercent) ? .lost : .underWay }

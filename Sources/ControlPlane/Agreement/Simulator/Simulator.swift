@@ -98,7 +98,7 @@ struct Simulator<Message: AgreementMessage, Record: Sendable & CustomStringConve
         }
         let sent = (crashPoint ?? actions) - effects.records.count
         if sent >= 0 {
-            for decision in effects.decisions { judge(decision, of: peer) }
+            for decision in effects.decisions { check(decision, of: peer) }
             for (receiver, message) in effects.messages.prefix(sent) where nodes[peer] != nil {
                 send(message, from: peer, to: receiver)
             }
@@ -106,7 +106,7 @@ struct Simulator<Message: AgreementMessage, Record: Sendable & CustomStringConve
         if crashPoint != nil { crashByChance(peer) }
     }
 
-    private mutating func judge(_ decision: Decision, of peer: Peer) {
+    private mutating func check(_ decision: Decision, of peer: Peer) {
         decidedSinceStart[peer, default: []].append(decision.value)
         guard !decisions[peer, default: []].contains(where: { ($0.slot, $0.value) == (decision.slot, decision.value) })
         else { return }
@@ -115,11 +115,11 @@ struct Simulator<Message: AgreementMessage, Record: Sendable & CustomStringConve
         guard violation == nil else { return }
         let first = firstDecisions[decision.slot] ?? (peer: peer, value: decision.value)
         firstDecisions[decision.slot] = first
-        let place = decision.slot == 0 ? "" : " in slot \(decision.slot)"
+        let slotText = decision.slot == 0 ? "" : " in slot \(decision.slot)"
         if first.value != decision.value {
-            violation = "\(first.peer) decided \(first.value)\(place), and \(peer) decided \(decision.value)"
+            violation = "\(first.peer) decided \(first.value)\(slotText), and \(peer) decided \(decision.value)"
         } else if let objection = objection(peer, decision, disks) {
-            violation = "\(peer) decided \(decision.value)\(place), but \(objection)"
+            violation = "\(peer) decided \(decision.value)\(slotText), but \(objection)"
         }
     }
 }

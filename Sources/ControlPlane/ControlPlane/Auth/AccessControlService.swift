@@ -64,7 +64,7 @@ struct AccessControlService: Sendable {
         service.unary("UserGet", by: member) { (request: EtcdAuthUserGetRequest, caller) async throws(EtcdError) in
             try Self.check(request.name)
             return try await member.read(linearizable: true) { machine throws(EtcdError) in
-                try machine.auth.check(caller, lookAtUser: request.name)
+                try machine.auth.check(caller, readingUser: request.name)
                 guard let user = machine.auth.users[request.name] else { throw .userNotFound }
                 return EtcdAuthUserGetResponse.with {
                     $0.header = member.header(machine.store.revision)
@@ -112,7 +112,7 @@ struct AccessControlService: Sendable {
         service.unary("RoleGet", by: member) { (request: EtcdAuthRoleGetRequest, caller) async throws(EtcdError) in
             try Self.check(request.role)
             return try await member.read(linearizable: true) { machine throws(EtcdError) in
-                try machine.auth.check(caller, lookAtRole: request.role)
+                try machine.auth.check(caller, readingRole: request.role)
                 guard let role = machine.auth.roles[request.role] else { throw .roleNotFound }
                 return EtcdAuthRoleGetResponse.with {
                     $0.header = member.header(machine.store.revision)

@@ -66,7 +66,7 @@ extension AuthState {
     }
 
     /// Users may read their own record.
-    func check(_ caller: Caller?, lookAtUser name: String) throws(EtcdError) {
+    func check(_ caller: Caller?, readingUser name: String) throws(EtcdError) {
         do {
             try checkRoot(caller)
         } catch {
@@ -75,7 +75,7 @@ extension AuthState {
     }
 
     /// Users may read the roles that they have.
-    func check(_ caller: Caller?, lookAtRole name: String) throws(EtcdError) {
+    func check(_ caller: Caller?, readingRole name: String) throws(EtcdError) {
         do {
             try checkRoot(caller)
         } catch {

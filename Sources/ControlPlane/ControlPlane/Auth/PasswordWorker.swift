@@ -13,12 +13,12 @@ final class PasswordWorker: Sendable {
     private let queue: BlockingQueue = BlockingQueue(
         "apus.bcrypt", count: System.coreCount, maxWaiting: max(1, maximumWaiting / System.coreCount))
     /// A dummy hash, so that checking an unknown user takes as long as checking a real one.
-    private let nobody: Bytes
+    private let unknownUserHash: Bytes
 
     init(cost: Int) {
         self.cost = Bcrypt.costs.contains(cost) ? cost : Bcrypt.defaultCost
         let digits = self.cost < 10 ? "0\(self.cost)" : "\(self.cost)"
-        nobody = Bytes("$2a$\(digits)$" + String(repeating: ".", count: 53))
+        unknownUserHash = Bytes("$2a$\(digits)$" + String(repeating: ".", count: 53))
     }
 
     /// - Throws: `.tooManyRequests`, `.stopped`.
@@ -33,7 +33,7 @@ final class PasswordWorker: Sendable {
     /// A nil `hash` stands for an unknown user, and matches no password.
     /// - Throws: `.tooManyRequests`, `.stopped`.
     func verify(_ password: String, against hash: Bytes?) async throws(EtcdError) -> Bool {
-        let dummyHash = nobody
+        let dummyHash = unknownUserHash
         return try await run { Bcrypt.verify(password, against: hash ?? dummyHash) && hash != nil }
     }
 

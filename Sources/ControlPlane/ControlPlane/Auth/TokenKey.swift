@@ -5,11 +5,11 @@ import NIOSSL
 
 /// The algorithm and key that sign and verify tokens.
 struct TokenKey: Sendable {
-    struct Flaw: Error, CustomStringConvertible {
+    struct KeyError: Error, CustomStringConvertible {
         let description: String
 
-        static let missing = Flaw(description: "a key is missing")
-        static let mismatch = Flaw(description: "the public and the private key don't match")
+        static let missing = KeyError(description: "a key is missing")
+        static let mismatch = KeyError(description: "the public and the private key don't match")
     }
 
     typealias Sign = @Sendable (Data) throws -> Data
@@ -59,8 +59,8 @@ extension TokenKey {
     ) throws -> (Private?, Public) {
         let own = try keys.private.map { try readPrivate(privateBlock($0)) }
         let known = try keys.public.map { try readPublic(publicBytes($0)) }
-        guard let derived = own.map(publicHalf) ?? known else { throw Flaw.missing }
-        if let known, bytes(known) != bytes(derived) { throw Flaw.mismatch }
+        guard let derived = own.map(publicHalf) ?? known else { throw KeyError.missing }
+        if let known, bytes(known) != bytes(derived) { throw KeyError.mismatch }
         return (own, derived)
     }
 
@@ -75,7 +75,7 @@ extension TokenKey {
 
     private static func privateBlock(_ text: String) throws -> String {
         guard let block = block("PRIVATE KEY", in: text) else {
-            throw Flaw(description: "the file has no private key")
+            throw KeyError(description: "the file has no private key")
         }
         return block.joined(separator: "\n")
     }
@@ -88,7 +88,7 @@ extension TokenKey {
         }
         guard let block = block("PUBLIC KEY", in: text),
             let bytes = Data(base64Encoded: block.dropFirst().dropLast().joined())
-        else { throw Flaw(description: "the file has no public key") }
+        else { throw KeyError(description: "the file has no public key") }
         return Array(bytes)
     }
 
@@ -147,7 +147,7 @@ extension TokenKey {
     }
 
     private static func hmac<Hash: HashFunction>(_: Hash.Type, _ secret: Data?) throws -> TokenKey {
-        guard let secret, !secret.isEmpty else { throw Flaw.missing }
+        guard let secret, !secret.isEmpty else { throw KeyError.missing }
         let key = SymmetricKey(data: secret)
         return TokenKey(
             sign: { Data(HMAC<Hash>.authenticationCode(for: $0, using: key)) },

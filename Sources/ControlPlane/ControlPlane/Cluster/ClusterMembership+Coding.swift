@@ -3,7 +3,7 @@ import ApusPrimitives
 enum ClusterCommand: Hashable, Sendable {
     /// A member that has started announces its name and client URLs.
     case publish(UInt64, name: String, clientURLs: [String])
-    case add(ClusterBook.Member)
+    case add(ClusterMembership.Member)
     case remove(UInt64)
     case update(UInt64, peerURLs: [String])
     case promote(UInt64)
@@ -14,10 +14,10 @@ enum ClusterCommand: Hashable, Sendable {
 enum ClusterResponse: Hashable, Sendable {
     case published
     /// The members after the change.
-    case members([ClusterBook.Member])
+    case members([ClusterMembership.Member])
 }
 
-extension ClusterBook {
+extension ClusterMembership {
     private static let formatVersion: UInt8 = 1
 
     func encode(to writer: inout ByteWriter) {
@@ -100,7 +100,7 @@ extension ByteWriter {
         for text in texts { write(text) }
     }
 
-    fileprivate mutating func write(_ member: ClusterBook.Member) {
+    fileprivate mutating func write(_ member: ClusterMembership.Member) {
         writeVariable(member.id)
         write(member.name)
         write(member.peerURLs)
@@ -116,8 +116,8 @@ extension ByteReader {
         return texts
     }
 
-    fileprivate mutating func readMember() throws -> ClusterBook.Member {
-        ClusterBook.Member(
+    fileprivate mutating func readMember() throws -> ClusterMembership.Member {
+        ClusterMembership.Member(
             id: try readVariable(), name: try readString(), peerURLs: try readStrings(),
             clientURLs: try readStrings(), isLearner: try readBool())
     }

@@ -3,7 +3,7 @@ import ApusEtcdAPI
 /// The replicated list of members, with etcd's rules for changes (server/etcdserver/api/membership).
 ///
 /// `MembershipReconciler` makes Raft's configuration match it.
-struct ClusterBook: Hashable, Sendable {
+struct ClusterMembership: Hashable, Sendable {
     struct Member: Hashable, Sendable {
         var id: UInt64
         /// Empty until the member has started.
@@ -82,8 +82,7 @@ struct ClusterBook: Hashable, Sendable {
 }
 
 /// etcd's strict reconfiguration check: the started members must still form a quorum after a change.
-extension ClusterBook {
-    /// - Throws: `.notEnoughStartedMembers`.
+extension ClusterMembership {
     func checkVoterMayJoin() throws(EtcdError) {
         let started = voters.count(where: \.hasStarted)
         // A single member may always add a second, or the cluster could never grow.
@@ -91,14 +90,12 @@ extension ClusterBook {
         try Self.check(started: started, of: voters.count + 1)
     }
 
-    /// - Throws: `.notEnoughStartedMembers`.
     func checkMayLeave(_ id: UInt64) throws(EtcdError) {
         if self[id]?.isLearner == true { return }
         let rest = voters.filter { $0.id != id }
         try Self.check(started: rest.count(where: \.hasStarted), of: rest.count)
     }
 
-    /// - Throws: `.notEnoughStartedMembers`.
     func checkMayBePromoted(_ id: UInt64) throws(EtcdError) {
         try Self.check(started: voters.count(where: \.hasStarted) + 1, of: voters.count + 1)
     }

@@ -10,12 +10,12 @@ import SwiftProtobuf
 /// etcd's Cluster service. As in etcd, its responses have no revision.
 struct ClusterService: Sendable {
     let member: LocalMember
-    let keeper: ClusterKeeper
+    let reconciler: MembershipReconciler
 
     var service: GRPCService {
         GRPCService(EtcdService.cluster) { service in
             service.unary("MemberAdd", by: member) { (request: EtcdMemberAddRequest, caller) async throws(EtcdError) in
-                let new = ClusterBook.Member(added: request, atUnixSeconds: Int64(Date().timeIntervalSince1970))
+                let new = ClusterMembership.Member(added: request, atUnixSeconds: Int64(Date().timeIntervalSince1970))
                 guard let new else { throw .badMemberURLs }
                 let members = try await add(new, caller)
                 return EtcdMemberAddResponse.with {
@@ -50,7 +50,7 @@ struct ClusterService: Sendable {
             }
             // Clients list the members before they authenticate.
             service.unary("MemberList") { (request: EtcdMemberListRequest, _) in
-                let membership: ClusterBook = try await EtcdError.asStatus {
+                let membership: ClusterMembership = try await EtcdError.asStatus {
                     try await member.read(linearizable: request.linearizable) { machine in machine.cluster }
                 }
                 return EtcdMemberListResponse.with {
@@ -62,9 +62,9 @@ struct ClusterService: Sendable {
     }
 
     private func add(
-        _ new: ClusterBook.Member, _ caller: Caller?
-    ) async throws(EtcdError) -> [ClusterBook.Member] {
-        let membership = try await book(for: caller)
+        _ new: ClusterMembership.Member, _ caller: Caller?
+    ) async throws(EtcdError) -> [ClusterMembership.Member] {
+        let membership = try await readMembership(for: caller)
         if member.settings.strictReconfigurationCheck {
             if !new.isLearner { try membership.checkVoterMayJoin() }
             try await checkHealth(of: membership.voters)
@@ -72,8 +72,8 @@ struct ClusterService: Sendable {
         return try await change(.add(new))
     }
 
-    private func remove(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterBook.Member] {
-        let membership = try await book(for: caller)
+    private func remove(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterMembership.Member] {
+        let membership = try await readMembership(for: caller)
         // The last voter cannot be removed, because no member could commit its removal.
         if member.settings.strictReconfigurationCheck || membership.voters.count == 1 {
             try membership.checkMayLeave(id)
@@ -84,20 +84,20 @@ struct ClusterService: Sendable {
 
     private func update(
         _ id: UInt64, peerURLs: [String], _ caller: Caller?
-    ) async throws(EtcdError) -> [ClusterBook.Member] {
-        _ = try await book(for: caller)
-        guard let urls = ClusterBook.Member.checked(peerURLs) else { throw .badMemberURLs }
+    ) async throws(EtcdError) -> [ClusterMembership.Member] {
+        _ = try await readMembership(for: caller)
+        guard let urls = ClusterMembership.Member.checked(peerURLs) else { throw .badMemberURLs }
         return try await change(.update(id, peerURLs: urls))
     }
 
     /// Changes Raft's configuration first, because only the leader knows whether the learner has caught up.
-    private func promote(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterBook.Member] {
-        let membership = try await book(for: caller)
+    private func promote(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterMembership.Member] {
+        let membership = try await readMembership(for: caller)
         guard let candidate = membership[id] else { throw .memberNotFound }
         guard candidate.isLearner else { throw .memberNotLearner }
         if member.settings.strictReconfigurationCheck { try membership.checkMayBePromoted(id) }
         // The learner may not be in Raft's configuration yet.
-        try await keeper.settle(looks: 30)
+        try await reconciler.reconcile(attempts: 30)
         do {
             try await member.node.change([.promote(NodeID(id))])
         } catch let error as NodeError where error.code == .learnerBehind {
@@ -112,20 +112,20 @@ struct ClusterService: Sendable {
         return try await change(.promote(id))
     }
 
-    private func book(for caller: Caller?) async throws(EtcdError) -> ClusterBook {
+    private func readMembership(for caller: Caller?) async throws(EtcdError) -> ClusterMembership {
         try await member.read(linearizable: true) { machine throws(EtcdError) in
             try machine.auth.checkRoot(caller)
             return machine.cluster
         }
     }
 
-    private func change(_ command: ClusterCommand) async throws(EtcdError) -> [ClusterBook.Member] {
+    private func change(_ command: ClusterCommand) async throws(EtcdError) -> [ClusterMembership.Member] {
         guard case .member(.members(let members)) = try await member.propose(.member(command)).0 else { return [] }
         // Adding a second voter cannot commit until that voter runs, and it starts only after this response. So
         // `MembershipReconciler` changes the configuration in the background.
         if case .add = command { return members }
         do {
-            try await keeper.settle()
+            try await reconciler.reconcile()
         } catch {
             // The change is committed. If the removed member was the leader, the next leader completes the change.
             member.logger.info(
@@ -137,14 +137,17 @@ struct ClusterService: Sendable {
     /// A change while members are unavailable could lose the quorum. Only the leader knows which members are available.
     ///
     /// - Throws: `.unhealthy`.
-    private func checkHealth(of voters: [ClusterBook.Member], without leaving: UInt64? = nil) async throws(EtcdError) {
+    private func checkHealth(of voters: [ClusterMembership.Member], without leaving: UInt64? = nil)
+        async throws(EtcdError)
+    {
         guard (try? await checkActivity(of: voters, without: leaving)) == nil else { return }
         // The leader resets its activity flags once in each election timeout, so wait for new heartbeats.
         try? await Task.sleep(for: member.settings.heartbeatInterval * 3)
         try await checkActivity(of: voters, without: leaving)
     }
 
-    private func checkActivity(of voters: [ClusterBook.Member], without leaving: UInt64?) async throws(EtcdError) {
+    private func checkActivity(of voters: [ClusterMembership.Member], without leaving: UInt64?) async throws(EtcdError)
+    {
         guard let peers = try? await member.node.status.raft.peers, !peers.isEmpty else { return }
         let active = voters.filter { voter in
             peers.contains { $0.id.rawValue == voter.id && ($0.isRecentlyActive || voter.id == member.id) }
@@ -159,7 +162,7 @@ struct ClusterService: Sendable {
     }
 }
 
-extension ClusterBook.Member {
+extension ClusterMembership.Member {
     /// Nil for invalid URLs.
     init?(added request: EtcdMemberAddRequest, atUnixSeconds time: Int64) {
         guard let urls = Self.checked(request.peerUrls) else { return nil }
@@ -176,7 +179,7 @@ extension ClusterBook.Member {
 }
 
 extension EtcdMember {
-    init(_ member: ClusterBook.Member) {
+    init(_ member: ClusterMembership.Member) {
         self.init()
         id = member.id
         name = member.name

@@ -6,7 +6,7 @@ import ServiceLifecycle
 
 /// On the leader, makes Raft's configuration match the member list. The list is changed first, so that invalid changes are
 /// rejected in one place, and the next leader can complete a change that was interrupted.
-struct ClusterKeeper: Service {
+struct MembershipReconciler: Service {
     private static let interval = Duration.milliseconds(500)
 
     let member: LocalMember
@@ -16,7 +16,7 @@ struct ClusterKeeper: Service {
             while !Task.isCancelled {
                 if member.node.standing.role == .leader {
                     do throws(EtcdError) {
-                        try await settle()
+                        try await reconcile()
                     } catch {
                         member.logger.debug(
                             "Raft's configuration does not match the member list yet", metadata: ["error": "\(error)"])
@@ -32,8 +32,8 @@ struct ClusterKeeper: Service {
     ///
     /// - Parameter attempts: The number of attempts, a heartbeat apart, while another change is in progress.
     /// - Throws: `.timeout` or another transient error; `run` retries later.
-    func settle(looks: Int = 1) async throws(EtcdError) {
-        for _ in 0..<looks {
+    func reconcile(attempts: Int = 1) async throws(EtcdError) {
+        for _ in 0..<attempts {
             if try await change() { return }
             // Another change is in progress, usually towards the same configuration.
             try? await Task.sleep(for: member.settings.heartbeatInterval)
@@ -47,7 +47,7 @@ struct ClusterKeeper: Service {
         let status: NodeStatus = try await member.status()
         // Apply the changes one by one, because a combined change would need a joint configuration.
         for change in ClusterChanges.between(membership, status.raft.configuration, status.members) {
-            if case .remove(let leaving) = change { await relieve(leaving, status.raft) }
+            if case .remove(let leaving) = change { await transferLeadership(leaving, status.raft) }
             do {
                 try await member.node.change([change])
             } catch let error as NodeError where error.code == .changeUnderWay {
@@ -61,7 +61,7 @@ struct ClusterKeeper: Service {
 
     /// Transfers leadership if `leaving` is the leader. Otherwise it would stop before the other members learn of its
     /// removal, and they and the caller would have to wait for an election.
-    private func relieve(_ leaving: NodeID, _ status: Status) async {
+    private func transferLeadership(_ leaving: NodeID, _ status: Status) async {
         guard status.standing.leader == leaving else { return }
         let candidates = status.configuration.voters.filter { $0 != leaving }
         let own = NodeID(member.id)
@@ -81,7 +81,7 @@ enum ClusterChanges {
     /// Returns the changes that make the configuration match `membership`. It omits promotions, which need a learner
     /// that has caught up.
     static func between(
-        _ membership: ClusterBook, _ configuration: Configuration, _ addresses: [Member]
+        _ membership: ClusterMembership, _ configuration: Configuration, _ addresses: [Member]
     ) -> [MemberChange] {
         guard !configuration.isJoint else { return [] }
         var changes: [MemberChange] = []
@@ -98,7 +98,7 @@ enum ClusterChanges {
     }
 }
 
-extension ClusterBook.Member {
+extension ClusterMembership.Member {
     /// Nil for a member without an address.
     var node: Member? {
         guard let first = peerURLs.min(), let url = try? ServiceURL(first) else { return nil }

@@ -91,7 +91,7 @@ struct ConcurrencyRecipes: Sendable {
         request.rangeEnd = range.rangeEnd.data
         request.startRevision = revision.rawValue
         try await member.read(linearizable: false) { [request] machine throws(EtcdError) in
-            hub.create(request, on: stream, machine.store, refusal: nil)
+            hub.create(request, on: stream, machine.store, rejection: nil)
         }
         return try await body(outbox)
     }

@@ -7,8 +7,8 @@ import NIOCore
 struct ClusterIntroduction: Hashable {
     let clusterID: UInt64
     /// The members as they were before the first change: every member's state begins with them.
-    let founders: ClusterBook
-    let members: ClusterBook
+    let founders: ClusterMembership
+    let members: ClusterMembership
 
     private static let formatVersion: UInt8 = 1
 
@@ -30,8 +30,8 @@ extension ClusterIntroduction {
             throw ByteReader.Malformed(offset: 0, expected: "an introduction of a known version")
         }
         clusterID = try reader.read(UInt64.self)
-        founders = try ClusterBook(from: &reader)
-        members = try ClusterBook(from: &reader)
+        founders = try ClusterMembership(from: &reader)
+        members = try ClusterMembership(from: &reader)
     }
 }
 
@@ -45,7 +45,7 @@ final class ClusterHost: Sendable {
     }
 
     /// The interval for polling whether this member has replayed its log.
-    private static let pause = TimeAmount.milliseconds(50)
+    private static let pollInterval = TimeAmount.milliseconds(50)
 
     private let plan: ClusterPlan
     private let member = Locked<Member?>(nil)
@@ -66,7 +66,7 @@ final class ClusterHost: Sendable {
             // Until its log is replayed, this member knows only the founders, and its response would let a member that
             // lost its data bootstrap again.
             guard member.observer.view.appliedIndex >= member.recovered else {
-                member.observer.watches.eventLoop.scheduleTask(in: Self.pause) { self.introduce(reply) }
+                member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return
             }
             reply(

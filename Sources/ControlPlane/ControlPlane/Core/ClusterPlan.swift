@@ -10,18 +10,20 @@ import Logging
 struct ClusterPlan: Hashable, Sendable {
     let identity: ClusterIdentity
     /// The members before the first change; every member's state starts with them.
-    let founders: ClusterBook
+    let founders: ClusterMembership
     /// The `host:port` that peers connect to.
     let advertisedPeer: String
     /// The members known at the start.
-    private let known: ClusterBook
+    private let known: ClusterMembership
 
     var beginning: Beginning {
         let members = known.members.compactMap(\.node)
         return founders[identity.memberID] == nil ? .joining(members) : .founding(members)
     }
 
-    private init(_ identity: ClusterIdentity, founders: ClusterBook, known: ClusterBook) throws(ControlPlaneError) {
+    private init(_ identity: ClusterIdentity, founders: ClusterMembership, known: ClusterMembership)
+        throws(ControlPlaneError)
+    {
         self.identity = identity
         self.founders = founders
         self.known = known
@@ -35,7 +37,7 @@ struct ClusterPlan: Hashable, Sendable {
     ///   membership change yet.
     /// - Throws: `ControlPlaneError`.
     static func make(
-        _ settings: ControlPlaneSettings, patience: Duration = .seconds(30), logger: Logger
+        _ settings: ControlPlaneSettings, timeout: Duration = .seconds(30), logger: Logger
     ) async throws -> ClusterPlan {
         let folder = DataFolder(path: settings.dataFolder)
         try folder.checkParts()
@@ -45,7 +47,7 @@ struct ClusterPlan: Hashable, Sendable {
         }
         try folder.checkIsFree(for: settings)
         try folder.checkIsMounted()
-        let addresses = PeerAddresses(patience: patience, logger: logger)
+        let addresses = PeerAddresses(timeout: timeout, logger: logger)
         let plan: ClusterPlan
         if settings.isNew {
             plan = try await founding(settings, addresses)
@@ -53,7 +55,7 @@ struct ClusterPlan: Hashable, Sendable {
             try folder.checkIsCarriedOver(for: settings)
         } else {
             do {
-                plan = try await joining(settings, addresses, patience, logger)
+                plan = try await joining(settings, addresses, timeout, logger)
             } catch let error as ControlPlaneError {
                 // Mention unmigrated etcd data only on failure, since a successful join gets the cluster's data anyway.
                 try folder.checkIsCarriedOver(for: settings)
@@ -71,7 +73,7 @@ extension ClusterPlan {
     /// - Throws: `ControlPlaneError` `.badSettings` if this member is not in `initialCluster`, or has other URLs there.
     static func founding(
         _ settings: ControlPlaneSettings,
-        _ addresses: PeerAddresses = PeerAddresses(patience: .seconds(30), logger: Logger(label: "apus.control-plane"))
+        _ addresses: PeerAddresses = PeerAddresses(timeout: .seconds(30), logger: Logger(label: "apus.control-plane"))
     ) async throws -> ClusterPlan {
         let named = try NamedMembers(settings)
         let advertised = settings.initialAdvertisePeerURLs
@@ -81,7 +83,7 @@ extension ClusterPlan {
                     + "\"\(settings.name)\" in --initial-cluster: \(named.own.joined(separator: ","))")
         }
         let token = settings.clusterToken
-        var members: [ClusterBook.Member] = []
+        var members: [ClusterMembership.Member] = []
         for (name, peers) in named.members {
             let id = ClusterIdentity.memberID(peerURLs: peers, token: token)
             members.append(.init(id: id, name: name, peerURLs: peers.sorted()))
@@ -89,7 +91,7 @@ extension ClusterPlan {
         let identity = ClusterIdentity(
             clusterID: ClusterIdentity.clusterID(founders: members.map(\.id)),
             memberID: ClusterIdentity.memberID(peerURLs: named.own, token: token))
-        let membership = ClusterBook(members)
+        let membership = ClusterMembership(members)
         return try ClusterPlan(identity, founders: membership, known: membership)
     }
 
@@ -151,7 +153,7 @@ extension ClusterPlan {
             var owners: [String: String] = [:]
             for entry in entries {
                 let url = try ServiceURL(entry.peerURL)
-                if url.port != 0 || url.isUnix, let owner = owners.updateValue(entry.name, forKey: url.place) {
+                if url.port != 0 || url.isUnix, let owner = owners.updateValue(entry.name, forKey: url.canonicalForm) {
                     throw .badSettings("--initial-cluster: \(url) is given for both '\(owner)' and '\(entry.name)'")
                 }
                 if let position = members.firstIndex(where: { $0.name == entry.name }) {
@@ -258,7 +260,7 @@ extension ClusterPlan {
         }
         let identity = ClusterIdentity(
             clusterID: try reader.read(UInt64.self), memberID: try reader.read(UInt64.self))
-        let founders = try ClusterBook(from: &reader)
-        try self.init(identity, founders: founders, known: ClusterBook(from: &reader))
+        let founders = try ClusterMembership(from: &reader)
+        try self.init(identity, founders: founders, known: ClusterMembership(from: &reader))
     }
 }

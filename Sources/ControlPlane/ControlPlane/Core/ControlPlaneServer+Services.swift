@@ -8,9 +8,9 @@ import ServiceLifecycle
 
 extension ControlPlaneServer {
     /// Returns the services that run beside the node, in start order. They stop in reverse order.
-    func services(of member: LocalMember, _ watches: WatchHub, _ leases: LeaseKeeper) -> [any Service] {
+    func services(of member: LocalMember, _ watches: WatchHub, _ leases: LeaseManager) -> [any Service] {
         let monitor = LeaderMonitor(node: member.node, interval: settings.electionTimeout)
-        let reconciler = ClusterKeeper(member: member)
+        let reconciler = MembershipReconciler(member: member)
         // One budget for the buffered requests and responses of all ports.
         let memory = GRPCMemoryBudget(limitBytes: settings.maxHeldBytes)
         // As in etcd, a member that has joined reports SERVING as long as it runs, with or without a leader.
@@ -21,13 +21,13 @@ extension ControlPlaneServer {
         let all = [
             KVService(member: member, quota: quota, memory: memory).service,
             WatchService(member: member, hub: watches, monitor: monitor).service,
-            LeaseService(member: member, keeper: leases, quota: quota, monitor: monitor, stopping: stopping).service,
+            LeaseService(member: member, manager: leases, quota: quota, monitor: monitor, stopping: stopping).service,
             LockService(member: member, recipes: recipes).service,
             ElectionService(member: member, recipes: recipes, monitor: monitor).service,
             AccessControlService(
                 member: member, tokens: member.tokens, passwords: PasswordWorker(cost: settings.bcryptCost)
             ).service,
-            ClusterService(member: member, keeper: reconciler).service,
+            ClusterService(member: member, reconciler: reconciler).service,
             MaintenanceService(member: member, monitor: monitor).service,
             health.service,
         ]
@@ -47,7 +47,7 @@ extension ControlPlaneServer {
         ]
         let last: [any Service] = [
             Listening(servers: servers, listening: listening, joined: joined),
-            Upkeep(member: member, watches: watches, leases: leases, health: health, stopping: stopping),
+            PeriodicTasks(member: member, watches: watches, leases: leases, health: health, stopping: stopping),
         ]
         return regular + servers + last
     }

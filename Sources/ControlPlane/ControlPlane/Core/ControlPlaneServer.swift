@@ -82,12 +82,12 @@ public final class ControlPlaneServer: Service {
         try DataFolder(path: settings.dataFolder).recordParts()
         let tokens = AuthTokens(ttl: settings.authTokenTTL, signer: signer)
         let machine = ControlMachine(
-            cluster: plan.founders, tokens: tokens, quota: QuotaKeeper(quotaBytes: settings.effectiveQuotaBytes),
+            cluster: plan.founders, tokens: tokens, quota: QuotaMonitor(quotaBytes: settings.effectiveQuotaBytes),
             minimumLeaseTTLSeconds: settings.minimumLeaseTTLSeconds)
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let observer = MemberObserver(
             watches: WatchHub(eventLoop: eventLoop, identity: plan.identity, settings: settings),
-            leases: LeaseKeeper(notices: machine.leaseNotices, logger: logger), memberID: plan.identity.memberID)
+            leases: LeaseManager(notices: machine.leaseNotices, logger: logger), memberID: plan.identity.memberID)
         let node = ReplicatedNode(
             NodeID(plan.identity.memberID), machine: machine, beginning: plan.beginning,
             storage: storage, transport: MeasuredTransport(try transport(plan, host)), settings: nodeSettings,

@@ -22,12 +22,12 @@ extension DataFolder {
         let mounted = Set(Self.points(mounted))
         return Self.points(table).first { point in
             point != "/" && !mounted.contains(point)
-                && places.contains { $0 == point || $0.hasPrefix("\(point)/") }
+                && candidatePaths.contains { $0 == point || $0.hasPrefix("\(point)/") }
         }
     }
 
     /// The path as given, and with its links resolved.
-    private var places: [String] {
+    private var candidatePaths: [String] {
         let own = URL(filePath: path).standardizedFileURL.path(percentEncoded: false)
         var (above, rest) = (own, "")
         while above.count > 1 {

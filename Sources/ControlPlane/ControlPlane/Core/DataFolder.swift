@@ -88,7 +88,7 @@ package struct DataFolder {
         if let folder = settings.formerLogFolder,
             try Self.names(in: folder)?.contains(where: { $0.hasSuffix(".wal") }) == true
         {
-            throw .ofEtcd(self, settings, found: folder)
+            throw .etcdDataFound(self, settings, found: folder)
         }
         let names = try Self.names(in: path) ?? []
         if names.contains("proxy") {
@@ -97,10 +97,10 @@ package struct DataFolder {
                 "\(path) belongs to an etcd proxy, which has no data of its own: connect clients to the cluster, or remove "
                     + "\(path)/proxy to create an empty store")
         }
-        if names.contains("wal") || names.contains("snap") { throw .ofEtcd(self, settings, found: path) }
+        if names.contains("wal") || names.contains("snap") { throw .etcdDataFound(self, settings, found: path) }
         if names.contains(Self.logName) {
             let log = try Self.names(in: logPath) ?? []
-            if log.contains("wal") || Self.isFolder(guardPath) { throw .ofEtcd(self, settings, found: path) }
+            if log.contains("wal") || Self.isDirectory(guardPath) { throw .etcdDataFound(self, settings, found: path) }
             guard log.allSatisfy({ $0 == Self.guardName }) else {
                 throw ControlPlaneError(
                     .badData,
@@ -125,8 +125,8 @@ package struct DataFolder {
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsCarriedOver(for settings: ControlPlaneSettings) throws(ControlPlaneError) {
-        guard let setAside = setAsides.last, Self.isFolder(DataFolder(path: setAside).guardPath) else { return }
-        throw .ofEtcd(self, settings, found: setAside)
+        guard let setAside = setAsides.last, Self.isDirectory(DataFolder(path: setAside).guardPath) else { return }
+        throw .etcdDataFound(self, settings, found: setAside)
     }
 
     /// The directories to which etcd's data were moved for a migration, the latest last.
@@ -139,7 +139,7 @@ package struct DataFolder {
 
     /// Whether the directory has the data of an `apus server` or etcd member.
     private var hasMember: Bool {
-        Self.isFolder(guardPath) || Self.isFolder(logPath) && !Self.isMissing("\(path)/\(MemberFile.name)")
+        Self.isDirectory(guardPath) || Self.isDirectory(logPath) && !Self.isMissing("\(path)/\(MemberFile.name)")
     }
 
     // MARK: File system
@@ -164,7 +164,7 @@ package struct DataFolder {
         return lstat(path, &status) != 0 && (errno == ENOENT || errno == ENOTDIR)
     }
 
-    private static func isFolder(_ path: String) -> Bool {
+    private static func isDirectory(_ path: String) -> Bool {
         var isFolder: ObjCBool = false
         return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && isFolder.boolValue
     }
@@ -172,7 +172,7 @@ package struct DataFolder {
 
 extension ControlPlaneError {
     /// The error for a directory with etcd's data. It includes a shell command that migrates them.
-    fileprivate static func ofEtcd(
+    fileprivate static func etcdDataFound(
         _ folder: DataFolder, _ settings: ControlPlaneSettings, found: String
     ) -> ControlPlaneError {
         let isSetAside = folder.setAsides.contains(found)

@@ -8,7 +8,7 @@ import ServiceLifecycle
 
 /// Like etcd, ends streams that require a leader (`hasleader: true`) after three election timeouts without one.
 final class LeaderMonitor: Service {
-    private static let patience = 3
+    private static let maxIntervalsWithoutLeader = 3
 
     private let node: ReplicatedNode<ControlMachine>
     private let interval: Duration
@@ -23,7 +23,7 @@ final class LeaderMonitor: Service {
     var hasLeader: Bool { node.standing.leader != nil }
 
     /// Whether the last three checks found no leader.
-    var isLeaderLost: Bool { intervalsWithoutLeader.withLock { $0 >= Self.patience } }
+    var isLeaderLost: Bool { intervalsWithoutLeader.withLock { $0 >= Self.maxIntervalsWithoutLeader } }
 
     private func waitForLoss() async throws {
         try await lost.withLock { $0 }.value

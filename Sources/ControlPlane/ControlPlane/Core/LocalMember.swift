@@ -60,7 +60,7 @@ final class LocalMember: Sendable {
     /// Replicates a command, and calls `then` once with the result: on the node's event loop if the command was
     /// applied, and otherwise on any thread.
     func propose(
-        _ command: ControlCommand, then: @escaping @Sendable (Result<ControlAnswer, EtcdError>) -> Void
+        _ command: ControlCommand, then: @escaping @Sendable (Result<ControlOutcome, EtcdError>) -> Void
     ) {
         node.propose(command.encoded()) { [failedProposals] result in
             then(
@@ -73,7 +73,7 @@ final class LocalMember: Sendable {
 
     /// Also throws if the command was applied and its result is an error.
     func propose(_ command: ControlCommand) async throws(EtcdError) -> (ControlResponse, Revision) {
-        let result: Result<ControlAnswer, EtcdError> = await withCheckedContinuation { continuation in
+        let result: Result<ControlOutcome, EtcdError> = await withCheckedContinuation { continuation in
             propose(command) { continuation.resume(returning: $0) }
         }
         return try result.applied()
@@ -112,7 +112,7 @@ final class LocalMember: Sendable {
     }
 
     /// Reads the local state, which may still be empty. Use it for health and metrics, not for serving data.
-    func glance<Value: Sendable>(
+    func readLocally<Value: Sendable>(
         _ body: @escaping @Sendable (ControlMachine) -> Value
     ) async throws(EtcdError) -> Value {
         do {

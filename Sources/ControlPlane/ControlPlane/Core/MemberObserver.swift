@@ -16,11 +16,11 @@ struct MemberView: Sendable {
 /// Drives the watches and lease timers from the node's event loop.
 final class MemberObserver: NodeObserver {
     let watches: WatchHub
-    let leases: LeaseKeeper
+    let leases: LeaseManager
     private let memberID: UInt64
     private let shared = Locked(MemberView())
 
-    init(watches: WatchHub, leases: LeaseKeeper, memberID: UInt64) {
+    init(watches: WatchHub, leases: LeaseManager, memberID: UInt64) {
         self.watches = watches
         self.leases = leases
         self.memberID = memberID
@@ -35,19 +35,19 @@ final class MemberObserver: NodeObserver {
     var view: MemberView { shared.withLock { $0 } }
 
     func applied(_ machine: ControlMachine, through index: LogIndex, term: Term) {
-        see(machine, index)
+        updateView(machine, index)
         machine.quota.settle(machine, memberID, leases.node)
         leases.applied(machine.store, term)
         watches.applied(machine.store)
     }
 
     func restored(_ machine: ControlMachine, at index: LogIndex) {
-        see(machine, index)
+        updateView(machine, index)
         leases.restored(machine.store)
         watches.applied(machine.store)
     }
 
-    private func see(_ machine: ControlMachine, _ index: LogIndex) {
+    private func updateView(_ machine: ControlMachine, _ index: LogIndex) {
         let view = MemberView(
             revision: machine.store.revision, appliedIndex: index,
             isLearner: machine.cluster[memberID]?.isLearner ?? false,
@@ -61,6 +61,6 @@ final class MemberObserver: NodeObserver {
     }
 
     func answer(_ request: [UInt8], _ reply: @escaping @Sendable (Result<[UInt8], NodeError>) -> Void) {
-        leases.answer(request, reply)
+        leases.handle(request, reply)
     }
 }

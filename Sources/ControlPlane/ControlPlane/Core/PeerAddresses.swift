@@ -19,11 +19,11 @@ struct PeerAddresses: Sendable {
     private let logger: Logger
 
     init(
-        patience: Duration, logger: Logger,
+        timeout: Duration, logger: Logger,
         resolve: @escaping @Sendable (String) async throws -> Set<String> = lookUp
     ) {
         self.resolve = resolve
-        end = .now + patience
+        end = .now + timeout
         self.logger = logger
     }
 
@@ -33,8 +33,8 @@ struct PeerAddresses: Sendable {
     func position(of urls: [String], in lists: [[String]]) async throws -> Int? {
         let urls = try urls.map { url throws(ControlPlaneError) in try ServiceURL(url) }
         let lists = try lists.map { try $0.map { url throws(ControlPlaneError) in try ServiceURL(url) } }
-        let forms = urls.map(\.place).sorted()
-        if let found = lists.firstIndex(where: { $0.map(\.place).sorted() == forms }) { return found }
+        let forms = urls.map(\.canonicalForm).sorted()
+        if let found = lists.firstIndex(where: { $0.map(\.canonicalForm).sorted() == forms }) { return found }
         while true {
             var names: [String: Result<Set<String>, any Error>] = [:]
             for name in (urls + lists.flatMap { $0 }).filter({ !$0.isUnix && $0.addresses == nil }).map(\.host)
@@ -69,7 +69,7 @@ struct PeerAddresses: Sendable {
         var rest = others
         return some.allSatisfy { url in
             let match = rest.firstIndex { other in
-                other.place == url.place
+                other.canonicalForm == url.canonicalForm
                     || other.scheme == url.scheme && other.port == url.port && !url.isUnix
                         && !addresses(other).isDisjoint(with: addresses(url))
             }
@@ -113,7 +113,7 @@ extension ServiceURL {
     }
 
     /// A canonical form of the URL that needs no name resolution.
-    var place: String {
+    var canonicalForm: String {
         if isUnix { return description }
         let name = host.hasSuffix(".") ? String(host.dropLast()) : host
         return "\(scheme.rawValue)://\(addresses?.min() ?? name.lowercased()) \(port)"

@@ -7,22 +7,22 @@ import ServiceLifecycle
 
 /// Runs periodic maintenance on the node's event loop: lease expiry and watch progress notifications. On shutdown, it
 /// ends the clients' streams so that they do not delay it.
-struct Upkeep: Service {
+struct PeriodicTasks: Service {
     let member: LocalMember
     let watches: WatchHub
-    let leases: LeaseKeeper
+    let leases: LeaseManager
     let health: GRPCHealth
     let stopping: Signal<Void>
 
     func run() async throws {
         let loop = watches.eventLoop
         let leaseTask = loop.scheduleRepeatedTask(
-            initialDelay: TimeAmount(LeaseKeeper.tick), delay: TimeAmount(LeaseKeeper.tick)
-        ) { _ in leases.tellTime() }
+            initialDelay: TimeAmount(LeaseManager.tick), delay: TimeAmount(LeaseManager.tick)
+        ) { _ in leases.revokeExpired() }
         let progress = TimeAmount(watches.progressTick)
         let progressTask = loop.scheduleRepeatedTask(initialDelay: progress, delay: progress) { _ in
             member.node.readLocally { machine in
-                if case .success(let machine) = machine { watches.tellProgress(machine.store) }
+                if case .success(let machine) = machine { watches.notifyProgress(machine.store) }
             }
         }
         try? await gracefulShutdown()

@@ -1,4 +1,4 @@
-extension AlarmBook {
+extension AlarmTable {
     /// The alarms that are raised, by etcd's names.
     var names: [String] { AlarmKind.allCases.filter(isRaised).map(\.name) }
 }

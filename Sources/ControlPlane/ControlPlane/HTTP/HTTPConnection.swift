@@ -15,14 +15,14 @@ final class HTTPConnection: ChannelDuplexHandler {
         /// Reading the body. Moves to `responding` or `rejecting`.
         case receiving(HTTPRequestHead)
         /// A task is responding. Moves to `idle`, unless the connection closes.
-        case answering
+        case responding
         /// The request was rejected early. Further input is dropped until the connection closes.
-        case refusing
+        case rejecting
 
         var takesInput: Bool {
             switch self {
             case .idle, .receiving: true
-            case .answering, .refusing: false
+            case .responding, .rejecting: false
             }
         }
     }
@@ -31,7 +31,7 @@ final class HTTPConnection: ChannelDuplexHandler {
     private static let maxHeadBytes = 80 << 10
 
     private let limits: HTTPFrontend.Limits
-    private let answer: @Sendable (HTTPRequest, HTTPReplier) async throws -> Void
+    private let handler: @Sendable (HTTPRequest, HTTPReplier) async throws -> Void
     private var state = State.idle
     private var reader: RequestReader
     private var body = ByteBuffer()
@@ -47,9 +47,9 @@ final class HTTPConnection: ChannelDuplexHandler {
     private var isQuiescing = false
 
     /// `respond` must finish by ending the response. If it throws, the connection is closed.
-    init(limits: HTTPFrontend.Limits, answer: @escaping @Sendable (HTTPRequest, HTTPReplier) async throws -> Void) {
+    init(limits: HTTPFrontend.Limits, handler: @escaping @Sendable (HTTPRequest, HTTPReplier) async throws -> Void) {
         self.limits = limits
-        self.answer = answer
+        self.handler = handler
         reader = RequestReader(
             maxTargetBytes: Self.maxHeadBytes, maxHeaderBytes: Self.maxHeadBytes, maxBodyBytes: limits.bodyBytes)
     }
@@ -67,14 +67,14 @@ final class HTTPConnection: ChannelDuplexHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        if case .refusing = state { return }
+        if case .rejecting = state { return }
         reader.append(unwrapInboundIn(data))
         decode(context)
     }
 
     /// Stops reading during a response, so that pipelined requests wait in the socket.
     func read(context: ChannelHandlerContext) {
-        isReadHeld = if case .answering = state { reader.bufferedBytes > 0 } else { false }
+        isReadHeld = if case .responding = state { reader.bufferedBytes > 0 } else { false }
         if !isReadHeld { context.read() }
     }
 
@@ -84,7 +84,7 @@ final class HTTPConnection: ChannelDuplexHandler {
                 switch (part, state) {
                 case (.head, _): begin(HTTPRequestHead(reader.head), context)
                 case (.data(let bytes), _): body.writeImmutableBuffer(bytes)
-                case (.end, .receiving(let head)): answer(head, context)
+                case (.end, .receiving(let head)): respond(head, context)
                 case (.end, _): break
                 }
             }
@@ -93,14 +93,14 @@ final class HTTPConnection: ChannelDuplexHandler {
             let head = HTTPRequestHead(
                 version: reader.head.isHTTP10 ? .http1_0 : .http1_1, method: reader.head.method == .head ? .HEAD : .GET,
                 uri: "")
-            refuse(head, known ?? .badRequest, context)
+            reject(head, known ?? .badRequest, context)
             if known == nil { context.close(promise: nil) }
         }
     }
 
     private func begin(_ head: HTTPRequestHead, _ context: ChannelHandlerContext) {
         wait(limits.request, context)
-        if let rejection = HTTPResponse(refusing: head) { return refuse(head, rejection, context) }
+        if let rejection = HTTPResponse(refusing: head) { return reject(head, rejection, context) }
         state = .receiving(head)
         if reader.head.expectsContinue {
             context.writeAndFlush(
@@ -108,8 +108,8 @@ final class HTTPConnection: ChannelDuplexHandler {
         }
     }
 
-    private func refuse(_ head: HTTPRequestHead, _ response: HTTPResponse, _ context: ChannelHandlerContext) {
-        state = .refusing
+    private func reject(_ head: HTTPRequestHead, _ response: HTTPResponse, _ context: ChannelHandlerContext) {
+        state = .rejecting
         var headers = response.headers
         headers.replaceOrAdd(name: "Content-Length", value: String(response.body.readableBytes))
         let start = HTTPResponseHead(response.status, headers, answering: head, keepsOpen: false)
@@ -120,15 +120,15 @@ final class HTTPConnection: ChannelDuplexHandler {
         wait(.seconds(1), context)
     }
 
-    private func answer(_ head: HTTPRequestHead, _ context: ChannelHandlerContext) {
-        state = .answering
+    private func respond(_ head: HTTPRequestHead, _ context: ChannelHandlerContext) {
+        state = .responding
         timer?.cancel()
         let request = HTTPRequest(
             head: head, body: body, isSecure: isSecure, remote: context.channel.remoteAddress,
             local: context.channel.localAddress)
         body = ByteBuffer()
         let channel = context.channel
-        let respond = answer
+        let respond = handler
         let connection = NIOLoopBound(self, eventLoop: context.eventLoop)
         let bound = NIOLoopBound(context, eventLoop: context.eventLoop)
         number += 1
@@ -139,14 +139,14 @@ final class HTTPConnection: ChannelDuplexHandler {
             } catch {
                 succeeded = false
             }
-            channel.eventLoop.execute { [succeeded] in connection.value.answered(number, succeeded, bound.value) }
+            channel.eventLoop.execute { [succeeded] in connection.value.didRespond(number, succeeded, bound.value) }
         }
     }
 
     /// Detects the end of a response, and then continues with the next pipelined request.
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         if case .head(let head) = unwrapOutboundIn(data) { keepsOpen = head.isKeepAlive }
-        guard case .end = unwrapOutboundIn(data), case .answering = state else {
+        guard case .end = unwrapOutboundIn(data), case .responding = state else {
             return context.write(data, promise: promise)
         }
         guard keepsOpen, !isQuiescing else {
@@ -166,11 +166,11 @@ final class HTTPConnection: ChannelDuplexHandler {
         context.write(data, promise: sent)
     }
 
-    private func answered(_ number: Int, _ succeeded: Bool, _ context: ChannelHandlerContext) {
+    private func didRespond(_ number: Int, _ succeeded: Bool, _ context: ChannelHandlerContext) {
         guard number == self.number else { return }
         task = nil
         // Closing is the only way to signal an incomplete response.
-        if case .answering = state, context.channel.isActive { return context.close(promise: nil) }
+        if case .responding = state, context.channel.isActive { return context.close(promise: nil) }
         if !succeeded || isQuiescing { context.close(promise: nil) }
     }
 

@@ -15,7 +15,7 @@ struct HealthCounts: Sendable {
 extension HTTPFrontend {
     /// `/health` as etcd 3.5 has it: a JSON object whose `health` is a string, and 503 when it is "false".
     func health(_ request: HTTPRequest) async -> HTTPResponse {
-        let reason = await complaint(
+        let reason = await unhealthyReason(
             excluding: request.queryValues("exclude"), serializable: request.queryValues("serializable").first == "true"
         )
         counts.withLock { counts in
@@ -26,9 +26,9 @@ extension HTTPFrontend {
         return HTTPResponse(.ok, type: "text/plain; charset=utf-8", ByteBuffer(string: text))
     }
 
-    private func complaint(excluding alarms: [String], serializable: Bool) async -> String? {
+    private func unhealthyReason(excluding alarms: [String], serializable: Bool) async -> String? {
         do throws(EtcdError) {
-            let raised = try await member.glance { $0.alarms.names }
+            let raised = try await member.readLocally { $0.alarms.names }
             if let alarm = raised.first(where: { !alarms.contains($0) }) { return "ALARM \(alarm)" }
             if member.storage.isFull, !alarms.contains("NOSPACE") { return "DISK FULL" }
             if !serializable, member.node.standing.leader == nil { return "RAFT NO LEADER" }

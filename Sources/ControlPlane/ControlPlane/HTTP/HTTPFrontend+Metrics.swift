@@ -13,7 +13,7 @@ extension HTTPFrontend {
     func metrics() async -> HTTPResponse {
         var text = MetricsText()
         if let status = try? await member.node.status { write(status, to: &text) }
-        let machine: String? = try? await member.glance { self.exposition(of: $0) }
+        let machine: String? = try? await member.readLocally { self.exposition(of: $0) }
         let body = text.text + (machine ?? "") + (ApusObservability.current?.exposition() ?? "")
         return HTTPResponse(.ok, type: PrometheusRegistry.contentType, ByteBuffer(string: body))
     }

@@ -43,10 +43,10 @@ final class HTTPFrontend: Sendable {
 
     /// Serves HTTP/1.1 on `channel`. Call it on the channel's event loop.
     func configure(_ channel: any Channel) throws {
-        try HTTPConnection(limits: limits) { try await self.answer($0, $1) }.join(channel)
+        try HTTPConnection(limits: limits) { try await self.respond($0, $1) }.join(channel)
     }
 
-    func answer(_ request: HTTPRequest, _ replier: HTTPReplier) async throws {
+    func respond(_ request: HTTPRequest, _ replier: HTTPReplier) async throws {
         var replier = replier
         if !request.isSecure, !allows(host: request.host) {
             return try await replier.send(
@@ -67,7 +67,7 @@ final class HTTPFrontend: Sendable {
             return try await replier.send(.init(.ok, type: "text/plain; charset=utf-8", ByteBuffer()))
         }
         let path = request.path.hasPrefix("/v3beta/") ? "/v3/" + request.path.dropFirst(8) : request.path
-        if let gateway, path.hasPrefix("/v3/") { return try await gateway.answer(request, path, replier) }
+        if let gateway, path.hasPrefix("/v3/") { return try await gateway.respond(request, path, replier) }
         replier.headers.add(name: ApusVersion.headerName, value: ApusVersion.text)
         try await replier.send(await page(request, path))
     }

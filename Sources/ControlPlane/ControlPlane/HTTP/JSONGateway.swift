@@ -11,7 +11,7 @@ struct JSONGateway: Sendable {
     let messageBytes: Int
     let memory: GRPCMemoryBudget
 
-    func answer(_ request: HTTPRequest, _ path: String, _ replier: HTTPReplier) async throws {
+    func respond(_ request: HTTPRequest, _ path: String, _ replier: HTTPReplier) async throws {
         guard let route = JSONGatewayRoute.byPath[path] else {
             return try await replier.send(.text(.notFound, "Not Found\n"))
         }
@@ -34,10 +34,10 @@ struct JSONGateway: Sendable {
                     .resourceExhausted,
                     "grpc: received message larger than max (\(message.readableBytes) vs. \(messageBytes))")
             }
-            let answer = try await services.unary(route.method, message, head)
-            try memory.check(answer.readableBytes)
+            let response = try await services.unary(route.method, message, head)
+            try memory.check(response.readableBytes)
             reply = HTTPResponse(
-                .ok, type: "application/json", try route.encode(answer),
+                .ok, type: "application/json", try route.encode(response),
                 headers: ["Grpc-Metadata-Content-Type": "application/grpc"])
         } catch {
             reply = JSONGatewayError(error).response

@@ -12,7 +12,7 @@ struct JSONGatewayError {
     /// As in etcd, a malformed request to a streaming method has the code `unknown`.
     init(_ error: any Error, isStream: Bool = false) {
         switch error {
-        case let error as JSONValueScanner.Flaw:
+        case let error as JSONValueScanner.SyntaxError:
             (code, message) = (isStream ? .unknown : .invalidArgument, error.message)
         case let error as GRPCError: (code, message) = (error.code, error.message)
         case is JSONDecodingError, is JSONGatewayRoute.BadValue:

@@ -3,10 +3,10 @@ import ApusPrimitives
 /// Splits JSON text into top-level values, which swift-protobuf then decodes. Syntax errors use the messages of Go's
 /// `encoding/json`, which the clients of etcd's gateway expect.
 struct JSONValueScanner {
-    struct Flaw: Error, Equatable {
+    struct SyntaxError: Error, Equatable {
         let message: String
 
-        static let end = Flaw(message: "unexpected EOF")
+        static let end = SyntaxError(message: "unexpected EOF")
     }
 
     /// The same nesting limit as Go's.
@@ -20,7 +20,7 @@ struct JSONValueScanner {
     }
 
     /// Returns the next value, or nil if only white space remains. Trailing text is checked by the next call.
-    mutating func next() throws(Flaw) -> ArraySlice<UInt8>? {
+    mutating func next() throws(SyntaxError) -> ArraySlice<UInt8>? {
         skipSpace()
         guard position < bytes.count else { return nil }
         let start = position
@@ -34,19 +34,19 @@ struct JSONValueScanner {
     }
 
     /// Reads a scalar, or the start of a container. Returns whether a nested value follows.
-    private mutating func open(_ isObject: inout [Bool]) throws(Flaw) -> Bool {
+    private mutating func open(_ isObject: inout [Bool]) throws(SyntaxError) -> Bool {
         skipSpace()
         switch try peek() {
         case UInt8(ascii: "{"):
             position += 1
-            try deeper(&isObject, true)
+            try descend(&isObject, true)
             skipSpace()
             if try peek() == UInt8(ascii: "}") { return false }
             try key()
             return true
         case UInt8(ascii: "["):
             position += 1
-            try deeper(&isObject, false)
+            try descend(&isObject, false)
             skipSpace()
             return try peek() != UInt8(ascii: "]")
         case UInt8(ascii: "\""): try string()
@@ -54,13 +54,13 @@ struct JSONValueScanner {
         case UInt8(ascii: "f"): try literal("false")
         case UInt8(ascii: "n"): try literal("null")
         case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"): try number()
-        default: throw flaw("looking for beginning of value")
+        default: throw syntaxError("looking for beginning of value")
         }
         return false
     }
 
     /// Closes the containers that end after a value, and stops after the next comma.
-    private mutating func close(_ isObject: inout [Bool]) throws(Flaw) {
+    private mutating func close(_ isObject: inout [Bool]) throws(SyntaxError) {
         while let inObject = isObject.last {
             skipSpace()
             switch (try peek(), inObject) {
@@ -74,26 +74,26 @@ struct JSONValueScanner {
             case (UInt8(ascii: "}"), true), (UInt8(ascii: "]"), false):
                 position += 1
                 isObject.removeLast()
-            case (_, true): throw flaw("after object key:value pair")
-            case (_, false): throw flaw("after array element")
+            case (_, true): throw syntaxError("after object key:value pair")
+            case (_, false): throw syntaxError("after array element")
             }
         }
     }
 
-    private func deeper(_ isObject: inout [Bool], _ object: Bool) throws(Flaw) {
-        guard isObject.count < Self.maximumDepth else { throw Flaw(message: "exceeded max depth") }
+    private func descend(_ isObject: inout [Bool], _ object: Bool) throws(SyntaxError) {
+        guard isObject.count < Self.maximumDepth else { throw SyntaxError(message: "exceeded max depth") }
         isObject.append(object)
     }
 
-    private mutating func key() throws(Flaw) {
-        guard try peek() == UInt8(ascii: "\"") else { throw flaw("looking for beginning of object key string") }
+    private mutating func key() throws(SyntaxError) {
+        guard try peek() == UInt8(ascii: "\"") else { throw syntaxError("looking for beginning of object key string") }
         try string()
         skipSpace()
-        guard try peek() == UInt8(ascii: ":") else { throw flaw("after object key") }
+        guard try peek() == UInt8(ascii: ":") else { throw syntaxError("after object key") }
         position += 1
     }
 
-    private mutating func string() throws(Flaw) {
+    private mutating func string() throws(SyntaxError) {
         position += 1
         while true {
             switch try peek() {
@@ -103,13 +103,13 @@ struct JSONValueScanner {
             case UInt8(ascii: "\\"):
                 position += 1
                 try escape()
-            case 0..<0x20: throw flaw("in string literal")
+            case 0..<0x20: throw syntaxError("in string literal")
             default: position += 1
             }
         }
     }
 
-    private mutating func escape() throws(Flaw) {
+    private mutating func escape() throws(SyntaxError) {
         switch try peek() {
         case UInt8(ascii: "b"), UInt8(ascii: "f"), UInt8(ascii: "n"), UInt8(ascii: "r"), UInt8(ascii: "t"),
             UInt8(ascii: "\\"), UInt8(ascii: "/"), UInt8(ascii: "\""):
@@ -117,23 +117,23 @@ struct JSONValueScanner {
         case UInt8(ascii: "u"):
             position += 1
             for _ in 0..<4 {
-                guard try peek().hexDigit != nil else { throw flaw("in \\u hexadecimal character escape") }
+                guard try peek().hexDigit != nil else { throw syntaxError("in \\u hexadecimal character escape") }
                 position += 1
             }
-        default: throw flaw("in string escape code")
+        default: throw syntaxError("in string escape code")
         }
     }
 
-    private mutating func literal(_ word: String) throws(Flaw) {
+    private mutating func literal(_ word: String) throws(SyntaxError) {
         for letter in word.utf8 {
             guard try peek() == letter else {
-                throw flaw("in literal \(word) (expecting '\(Character(UnicodeScalar(letter)))')")
+                throw syntaxError("in literal \(word) (expecting '\(Character(UnicodeScalar(letter)))')")
             }
             position += 1
         }
     }
 
-    private mutating func number() throws(Flaw) {
+    private mutating func number() throws(SyntaxError) {
         if bytes[position] == UInt8(ascii: "-") { position += 1 }
         if try peek() == UInt8(ascii: "0") {
             position += 1
@@ -151,8 +151,8 @@ struct JSONValueScanner {
         try digits("in exponent of numeric literal")
     }
 
-    private mutating func digits(_ context: String) throws(Flaw) {
-        guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(try peek()) else { throw flaw(context) }
+    private mutating func digits(_ context: String) throws(SyntaxError) {
+        guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(try peek()) else { throw syntaxError(context) }
         while position < bytes.count, (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(bytes[position]) {
             position += 1
         }
@@ -162,13 +162,13 @@ struct JSONValueScanner {
         while position < bytes.count, [0x20, 0x09, 0x0A, 0x0D].contains(bytes[position]) { position += 1 }
     }
 
-    private func peek() throws(Flaw) -> UInt8 {
+    private func peek() throws(SyntaxError) -> UInt8 {
         guard position < bytes.count else { throw .end }
         return bytes[position]
     }
 
-    private func flaw(_ context: String) -> Flaw {
-        Flaw(message: "invalid character \(Self.quoted(bytes[position])) \(context)")
+    private func syntaxError(_ context: String) -> SyntaxError {
+        SyntaxError(message: "invalid character \(Self.quoted(bytes[position])) \(context)")
     }
 
     /// Quotes a byte as Go's strconv does.

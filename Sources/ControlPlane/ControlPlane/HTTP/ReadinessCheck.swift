@@ -31,15 +31,15 @@ enum ReadinessCheck: String, CaseIterable, Sendable {
     func run(_ member: LocalMember) async throws {
         switch self {
         case .dataCorruption:
-            let alarms = try await member.glance { $0.alarms.names }
+            let alarms = try await member.readLocally { $0.alarms.names }
             if alarms.contains("CORRUPT") { throw EtcdError(.dataLoss, "alarm activated: CORRUPT") }
-        case .serializableRead: try await member.glance { _ in }
+        case .serializableRead: try await member.readLocally { _ in }
         case .linearizableRead: try await member.read(linearizable: true) { _ in }
         case .writable:
             if member.storage.isFull { throw EtcdError(.resourceExhausted, "the disk is full") }
             if member.view.hasNoSpace { throw EtcdError(.resourceExhausted, "alarm activated: NOSPACE") }
         case .nonLearner:
-            let isLearner = try await member.glance { $0.cluster[member.id]?.isLearner == true }
+            let isLearner = try await member.readLocally { $0.cluster[member.id]?.isLearner == true }
             if isLearner { throw EtcdError(.failedPrecondition, "not supported for learner") }
         }
     }

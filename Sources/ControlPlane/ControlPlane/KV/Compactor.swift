@@ -11,7 +11,7 @@ struct Compactor: Sendable {
     /// `then` is called once, on any thread, with the result of the last step.
     func compact(
         at revision: Revision, _ caller: Caller?,
-        then: @escaping @Sendable (Result<ControlAnswer, EtcdError>) -> Void
+        then: @escaping @Sendable (Result<ControlOutcome, EtcdError>) -> Void
     ) {
         member.read(linearizable: false) { machine in
             let store = (try? machine.get())?.store
@@ -24,11 +24,11 @@ struct Compactor: Sendable {
     }
 }
 
-extension Result<ControlAnswer, EtcdError> {
+extension Result<ControlOutcome, EtcdError> {
     /// Whether to continue: the step succeeded, or a concurrent compaction has already passed it.
     fileprivate var isStep: Bool {
-        guard case .success(let answer) = self else { return false }
-        if case .failure(let error) = answer.result { return error == .compacted }
+        guard case .success(let outcome) = self else { return false }
+        if case .failure(let error) = outcome.result { return error == .compacted }
         return true
     }
 }

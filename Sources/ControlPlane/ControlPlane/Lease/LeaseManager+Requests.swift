@@ -1,11 +1,11 @@
 import ApusEtcdAPI
 import ApusNode
 
-extension LeaseKeeper {
+extension LeaseManager {
     /// Serves a member's lease request on the leader's event loop.
     ///
     /// The response follows a linearizable read, so it never confirms a lease whose revocation any member acknowledged.
-    func answer(_ request: [UInt8], _ reply: @escaping @Sendable (Result<[UInt8], NodeError>) -> Void) {
+    func handle(_ request: [UInt8], _ reply: @escaping @Sendable (Result<[UInt8], NodeError>) -> Void) {
         guard let node else { return reply(.failure(NodeError(.stopped, "the node has stopped"))) }
         guard let request = try? LeaderRequest(decoding: request) else {
             return reply(.failure(NodeError(.invalidRequest, "unknown request")))

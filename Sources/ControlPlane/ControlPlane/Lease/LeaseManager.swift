@@ -12,7 +12,7 @@ import NIOCore
 /// the elapsed time is unknown and a lease must never expire early. It does so once everything from before its term is applied;
 /// expirations proposed late by a former leader are ignored. Keep-alives only touch memory.
 // Safe: everything happens on the node's event loop.
-final class LeaseKeeper: @unchecked Sendable {
+final class LeaseManager: @unchecked Sendable {
     /// Maximum number of leases revoked in a second.
     static let revokesPerSecond = 1_000
     static let tick = Duration.milliseconds(250)
@@ -119,7 +119,7 @@ final class LeaseKeeper: @unchecked Sendable {
     // MARK: Time
 
     /// Proposes to revoke expired leases. Called every `tick`.
-    func tellTime() {
+    func revokeExpired() {
         guard isCounting, let node else { return }
         let now = now()
         let room = Self.revokesPerSecond - ending.count
@@ -129,13 +129,13 @@ final class LeaseKeeper: @unchecked Sendable {
             ending.insert(id)
             node.propose(ControlCommand.expire(id, term).encoded()) { [weak self] result in
                 // On success, `applied` handles the end of the lease.
-                if case .success(let answer) = result, case .success = answer.result { return }
+                if case .success(let outcome) = result, case .success = outcome.result { return }
                 self?.notEnded(id, result)
             }
         }
     }
 
-    private func notEnded(_ id: LeaseID, _ result: Result<ControlAnswer, NodeError>) {
+    private func notEnded(_ id: LeaseID, _ result: Result<ControlOutcome, NodeError>) {
         ending.remove(id)
         clock.retry(id, at: now() + Self.retryAfter)
         logger.debug("cannot revoke an expired lease", metadata: ["lease": "\(id)", "result": "\(result)"])

@@ -12,7 +12,7 @@ struct LeaseService: Sendable {
     private static let keepAlivesAtOnce = 512
 
     let member: LocalMember
-    let keeper: LeaseKeeper
+    let manager: LeaseManager
     let quota: WriteQuota
     let monitor: LeaderMonitor
     /// Signalled on shutdown, which ends the keep-alive streams so that they do not delay it.
@@ -104,7 +104,7 @@ struct LeaseService: Sendable {
                     for lease in leases { try machine.auth.check(caller, keysOf: lease.id, on: machine.store) }
                     var reply = EtcdLeaseLeasesResponse()
                     reply.header = member.header(machine.store.revision)
-                    reply.leases = keeper.sorted(leases).map { lease in .with { $0.id = lease.id.rawValue } }
+                    reply.leases = manager.sorted(leases).map { lease in .with { $0.id = lease.id.rawValue } }
                     answer.succeed(reply)
                 }
             }
@@ -172,7 +172,7 @@ struct LeaseService: Sendable {
         member.node.askLeader(request.encoded()) { [node = member.node] result in
             let bytes: [UInt8]
             switch result {
-            case .success(let answer): bytes = answer
+            case .success(let response): bytes = response
             case .failure(let error):
                 let error = EtcdError(node: error)
                 // Without a proposal, etcd reports the missing leader instead of a timeout.

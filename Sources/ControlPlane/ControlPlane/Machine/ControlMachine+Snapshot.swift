@@ -27,8 +27,8 @@ extension ControlMachine {
         }
         var metadata = ByteReader(try snapshot.readBytes().array)
         auth = try AuthState(from: &metadata, tokens: auth.tokens)
-        cluster = try ClusterBook(from: &metadata)
-        alarms = try AlarmBook(from: &metadata)
+        cluster = try ClusterMembership(from: &metadata)
+        alarms = try AlarmTable(from: &metadata)
         guard metadata.remaining == 0 else { throw NodeError(.corrupt, "trailing bytes in snapshot") }
         var decoder = SnapshotDecoder()
         while true {

@@ -11,16 +11,17 @@ import ApusRaft
 struct ControlMachine: StateMachine {
     var store: KVStore
     var auth: AuthState
-    var cluster: ClusterBook
-    var alarms = AlarmBook()
+    var cluster: ClusterMembership
+    var alarms = AlarmTable()
     /// Notifies the lease timers; not part of the state.
     let leaseNotices = LeaseNotices()
     /// Watches this member's quota; not part of the state.
-    let quota: QuotaKeeper
+    let quota: QuotaMonitor
 
     /// `minimumLeaseTTLSeconds` must be the same on every member.
     init(
-        cluster: ClusterBook, tokens: AuthTokens = AuthTokens(), quota: QuotaKeeper = QuotaKeeper(quotaBytes: nil),
+        cluster: ClusterMembership, tokens: AuthTokens = AuthTokens(),
+        quota: QuotaMonitor = QuotaMonitor(quotaBytes: nil),
         minimumLeaseTTLSeconds: Int64 = 2
     ) {
         self.quota = quota
@@ -29,11 +30,11 @@ struct ControlMachine: StateMachine {
         self.cluster = cluster
     }
 
-    mutating func apply(_ command: ArraySlice<UInt8>, at index: LogIndex) -> ControlAnswer {
+    mutating func apply(_ command: ArraySlice<UInt8>, at index: LogIndex) -> ControlOutcome {
         apply(command, at: index, term: .zero)
     }
 
-    mutating func apply(_ command: ArraySlice<UInt8>, at index: LogIndex, term: Term) -> ControlAnswer {
+    mutating func apply(_ command: ArraySlice<UInt8>, at index: LogIndex, term: Term) -> ControlOutcome {
         let result: Result<ControlResponse, EtcdError>
         do {
             result = .success(try apply(try ControlCommand(decoding: command), term))
@@ -43,7 +44,7 @@ struct ControlMachine: StateMachine {
             result = .failure(
                 EtcdError(.internalError, "etcdserver: unknown command: \(error)"))
         }
-        return ControlAnswer(result: result, revision: store.revision)
+        return ControlOutcome(result: result, revision: store.revision)
     }
 
     private mutating func apply(_ command: ControlCommand, _ term: Term) throws(EtcdError) -> ControlResponse {

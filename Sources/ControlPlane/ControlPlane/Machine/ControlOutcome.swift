@@ -3,17 +3,17 @@ import ApusGRPC
 import ApusKV
 
 /// The result of a command, as returned to its proposer.
-struct ControlAnswer: Sendable {
+struct ControlOutcome: Sendable {
     var result: Result<ControlResponse, EtcdError>
     /// The store's revision after the command.
     var revision: Revision
 }
 
-extension Result<ControlAnswer, EtcdError> {
+extension Result<ControlOutcome, EtcdError> {
     /// Returns the response and the revision. Throws if the proposal or the command failed.
     func applied() throws(EtcdError) -> (ControlResponse, Revision) {
-        let answer = try get()
-        return (try answer.result.get(), answer.revision)
+        let outcome = try get()
+        return (try outcome.result.get(), outcome.revision)
     }
 }
 
@@ -21,7 +21,7 @@ enum ControlResponse: Sendable {
     case kv(CommandResponse)
     case auth(AuthResponse)
     case member(ClusterResponse)
-    case alarm([AlarmBook.Alarm])
+    case alarm([AlarmTable.Alarm])
 }
 
 extension EtcdError {

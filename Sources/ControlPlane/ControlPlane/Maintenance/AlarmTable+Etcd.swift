@@ -11,14 +11,14 @@ extension AlarmKind {
 }
 
 extension EtcdAlarmMember {
-    init(_ alarm: AlarmBook.Alarm) {
+    init(_ alarm: AlarmTable.Alarm) {
         self.init()
         memberID = alarm.member
         self.alarm = alarm.kind == .noSpace ? .nospace : .corrupt
     }
 }
 
-extension AlarmBook.Alarm {
+extension AlarmTable.Alarm {
     /// The text in etcd's status response: protobuf's compact text format, with its trailing space.
     var text: String {
         (member == 0 ? "" : "memberID:\(member) ") + "alarm:\(kind == .noSpace ? "NOSPACE" : "CORRUPT") "

@@ -3,7 +3,7 @@ import ApusKV
 import ApusPrimitives
 
 /// The active alarms and the members that raised them. They are replicated, so that all members reject the same writes.
-struct AlarmBook: Hashable, Sendable {
+struct AlarmTable: Hashable, Sendable {
     struct Alarm: Hashable, Comparable, Sendable {
         var kind: AlarmKind
         var member: UInt64
@@ -82,8 +82,8 @@ enum AlarmKind: UInt8, Sendable, CaseIterable {
 }
 
 enum AlarmCommand: Hashable, Sendable {
-    case activate(AlarmBook.Alarm)
-    case deactivate(AlarmBook.Alarm)
+    case activate(AlarmTable.Alarm)
+    case deactivate(AlarmTable.Alarm)
     /// Asks every member to report the hash of its data at this revision.
     case compareHashes(at: Revision)
     case reportHash(HashCheck.Report, at: Revision)
@@ -120,17 +120,17 @@ enum AlarmCommand: Hashable, Sendable {
 }
 
 extension ByteWriter {
-    fileprivate mutating func write(_ alarm: AlarmBook.Alarm) {
+    fileprivate mutating func write(_ alarm: AlarmTable.Alarm) {
         write(alarm.kind.rawValue)
         writeVariable(alarm.member)
     }
 }
 
 extension ByteReader {
-    fileprivate mutating func readAlarm() throws -> AlarmBook.Alarm {
+    fileprivate mutating func readAlarm() throws -> AlarmTable.Alarm {
         guard let kind = AlarmKind(rawValue: try read(UInt8.self)) else {
             throw Malformed(offset: offset - 1, expected: "a kind of alarm")
         }
-        return AlarmBook.Alarm(kind: kind, member: try readVariable(UInt64.self))
+        return AlarmTable.Alarm(kind: kind, member: try readVariable(UInt64.self))
     }
 }

@@ -12,12 +12,12 @@ struct DatabaseDecoder {
     private var finished: Int64 = -1
     private var scheduled: Int64 = -1
     private var auth = AuthState()
-    private var alarms = AlarmBook()
+    private var alarms = AlarmTable()
 
     private static let minimumLeaseTTLSeconds: Int64 = 2
 
     /// - Throws: `SnapshotError`, `BoltError`, or another error for invalid content.
-    static func machine(from database: BoltReader, cluster: ClusterBook) throws -> ControlMachine {
+    static func machine(from database: BoltReader, cluster: ClusterMembership) throws -> ControlMachine {
         var decoder = DatabaseDecoder()
         try database.forEachBucket { name, root in
             try database.forEach(in: root) { key, value in try decoder.take(name, key, value) }
@@ -63,7 +63,7 @@ struct DatabaseDecoder {
         }
     }
 
-    private consuming func finish(_ cluster: ClusterBook) throws -> ControlMachine {
+    private consuming func finish(_ cluster: ClusterMembership) throws -> ControlMachine {
         var machine = ControlMachine(cluster: cluster, minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
         let compacted = finished
         machine.store = try KVStore(

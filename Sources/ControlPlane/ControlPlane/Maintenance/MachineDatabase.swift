@@ -142,7 +142,7 @@ struct MemberJSON: Codable {
     var name: String?
     var clientURLs: [String]?
 
-    init(_ member: ClusterBook.Member) {
+    init(_ member: ClusterMembership.Member) {
         id = member.id
         peerURLs = member.peerURLs
         isLearner = member.isLearner ? true : nil

@@ -10,7 +10,7 @@ import SwiftProtobuf
 
 extension MaintenanceService {
     /// The size of a chunk, as in etcd.
-    private static let pieceBytes = 32 << 10
+    private static let chunkBytes = 32 << 10
 
     /// Sends the state as an etcd database, followed by its SHA-256. A copy of the state is written to a temporary file
     /// in the background, so the member keeps serving.
@@ -26,7 +26,7 @@ extension MaintenanceService {
         var sent = 0
         while sent < size {
             let chunk = try await NIOThreadPool.singleton.runIfActive {
-                try file.read(upToCount: Self.pieceBytes) ?? Data()
+                try file.read(upToCount: Self.chunkBytes) ?? Data()
             }
             guard !chunk.isEmpty else { throw EtcdError(.dataLoss, "etcdserver: incomplete snapshot").status }
             hash.update(data: chunk)

@@ -91,7 +91,7 @@ struct MaintenanceService: Sendable {
 
     private func alarm(
         _ request: EtcdAlarmRequest, _ caller: Caller?
-    ) async throws(EtcdError) -> ([AlarmBook.Alarm], Revision) {
+    ) async throws(EtcdError) -> ([AlarmTable.Alarm], Revision) {
         let kind = AlarmKind(request.alarm)
         let (table, revision) = try await member.read(linearizable: true) { machine throws(EtcdError) in
             // Clearing an alarm enables writes for all users, so it needs root. etcd 3.5 allowed it to anyone.
@@ -110,7 +110,7 @@ struct MaintenanceService: Sendable {
         }
     }
 
-    private func apply(_ command: AlarmCommand) async throws(EtcdError) -> ([AlarmBook.Alarm], Revision) {
+    private func apply(_ command: AlarmCommand) async throws(EtcdError) -> ([AlarmTable.Alarm], Revision) {
         let (response, revision) = try await member.propose(.alarm(command))
         guard case .alarm(let alarms) = response else { return ([], revision) }
         return (alarms, revision)

@@ -3,7 +3,7 @@ import ApusNode
 import ApusPrimitives
 
 /// Raises the alarm NOSPACE when an applied write exceeds this member's quota: a member with a larger quota may have accepted it.
-final class QuotaKeeper: Sendable {
+final class QuotaMonitor: Sendable {
     private struct State {
         /// Whether a write that adds data was applied beyond the quota.
         var isPassed = false

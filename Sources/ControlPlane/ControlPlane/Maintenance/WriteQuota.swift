@@ -28,7 +28,7 @@ struct WriteQuota: Sendable {
             "storage quota exceeded: delete keys, compact the history, then disarm the alarm",
             metadata: ["bytes": "\(view.storedBytes)", "quota": "\(quotaBytes)"])
         // If this fails, the next write raises the alarm.
-        member.propose(.alarm(.activate(AlarmBook.Alarm(kind: .noSpace, member: member.id)))) { _ in
+        member.propose(.alarm(.activate(AlarmTable.Alarm(kind: .noSpace, member: member.id)))) { _ in
             answer.fail(EtcdError.noSpace.status)
         }
         return false

@@ -36,7 +36,7 @@ final class WatchHub: @unchecked Sendable {
     /// Indexed by the watcher's slot.
     private var watches: [(watcher: WatcherID, stream: WatchStream, watch: WatchStream.Watch)?] = []
     private var streams: [ObjectIdentifier: WatchStream] = [:]
-    private var askers: [WatchStream] = []
+    private var awaitingProgress: [WatchStream] = []
     /// The streams that have responses for `deliver`.
     private var unsentStreams: [WatchStream] = []
     private var encoder = WatchEncoder()
@@ -93,7 +93,7 @@ final class WatchHub: @unchecked Sendable {
         stream.unsent = []
         stream.parked = []
         responseBytes.release(stream)
-        askers.removeAll { $0 === stream }
+        awaitingProgress.removeAll { $0 === stream }
         stream.sink.end(nil)
     }
 
@@ -118,20 +118,20 @@ final class WatchHub: @unchecked Sendable {
 
     /// `rejection` is the error of the permission check, if it failed.
     func create(
-        _ request: EtcdWatchCreateRequest, on stream: WatchStream, _ store: KVStore, refusal: EtcdError?
+        _ request: EtcdWatchCreateRequest, on stream: WatchStream, _ store: KVStore, rejection: EtcdError?
     ) {
         guard stream.isOpen else { return }
         defer { deliver() }
         _ = set.advance(to: store)
         let watch: WatchRequest = WatchRequest(request)
-        if watch.start < .zero { return refuse(stream, store, EtcdError.compacted.message) }
-        if let refusal { return refuse(stream, store, refusal.goText) }
-        if watch.range.isEmpty { return refuse(stream, store, "mvcc: watcher range is empty") }
+        if watch.start < .zero { return reject(stream, store, EtcdError.compacted.message) }
+        if let rejection { return reject(stream, store, rejection.goText) }
+        if watch.range.isEmpty { return reject(stream, store, "mvcc: watcher range is empty") }
         if request.watchID != 0, stream.watches[request.watchID] != nil {
-            return refuse(stream, store, "mvcc: duplicate watch ID provided on the WatchStream")
+            return reject(stream, store, "mvcc: duplicate watch ID provided on the WatchStream")
         }
         guard set.count < Self.maximumWatches else {
-            return refuse(stream, store, EtcdError.tooManyRequests.message)
+            return reject(stream, store, EtcdError.tooManyRequests.message)
         }
         let id = request.watchID == 0 ? stream.chooseID() : request.watchID
         let entry = WatchStream.Watch(
@@ -149,7 +149,7 @@ final class WatchHub: @unchecked Sendable {
         }
     }
 
-    private func refuse(_ stream: WatchStream, _ store: KVStore, _ reason: String) {
+    private func reject(_ stream: WatchStream, _ store: KVStore, _ reason: String) {
         if case .local(let outbox) = stream.sink { outbox.end(EtcdError(.unavailable, reason)) }
         control(
             stream, .init(revision: store.revision, watch: -1, created: true, canceled: true, reason: reason))
@@ -167,10 +167,10 @@ final class WatchHub: @unchecked Sendable {
         guard stream.isOpen else { return }
         defer { deliver() }
         _ = set.advance(to: store)
-        if stream.owedProgress == 0 { askers.append(stream) }
+        if stream.owedProgress == 0 { awaitingProgress.append(stream) }
         stream.owedProgress = min(stream.owedProgress + 1, Self.maximumOwedProgress)
         serve(store)
-        answerAskers(store)
+        serveProgressRequests(store)
     }
 
     // MARK: Serving
@@ -211,7 +211,7 @@ final class WatchHub: @unchecked Sendable {
             }
         }
         encoder.forget()
-        if !askers.isEmpty { answerAskers(store) }
+        if !awaitingProgress.isEmpty { serveProgressRequests(store) }
     }
 
     private func serveLater() {
@@ -352,8 +352,8 @@ final class WatchHub: @unchecked Sendable {
         return watch.start <= revision && stream.unsent.isEmpty && set.progress(of: watcher) == revision
     }
 
-    private func answerAskers(_ store: KVStore) {
-        askers.removeAll { stream in
+    private func serveProgressRequests(_ store: KVStore) {
+        awaitingProgress.removeAll { stream in
             guard stream.watches.values.allSatisfy({ isSynced($0, on: stream, at: store.revision) }) else {
                 return false
             }
@@ -364,7 +364,7 @@ final class WatchHub: @unchecked Sendable {
     }
 
     /// Sends progress notifications to the idle watches that requested them. Called every `progressTick`.
-    func tellProgress(_ store: KVStore) {
+    func notifyProgress(_ store: KVStore) {
         defer { deliver() }
         _ = set.advance(to: store)
         serve(store)

@@ -49,14 +49,14 @@ struct WatchService: Sendable {
         try await member.read(linearizable: false) { machine throws(EtcdError) in
             switch request {
             case .createRequest(let request):
-                hub.create(request, on: stream, machine.store, refusal: refusal(request, machine, head))
+                hub.create(request, on: stream, machine.store, rejection: accessError(request, machine, head))
             case .cancelRequest(let request): hub.cancel(request.watchID, on: stream, machine.store)
             case .progressRequest: hub.requestProgress(stream, machine.store)
             }
         }
     }
 
-    private func refusal(
+    private func accessError(
         _ request: EtcdWatchCreateRequest, _ machine: ControlMachine, _ head: GRPCRequestHead
     ) -> EtcdError? {
         do throws(EtcdError) {

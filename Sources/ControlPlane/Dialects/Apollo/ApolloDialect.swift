@@ -15,7 +15,7 @@ struct ApolloDialect: Dialect {
 
     func addRoutes(to router: Router<ServiceContext>) {
         for prefix: RouterPath in ["", "apollo/{namespace}"] {
-            let routes = router.group(prefix).add(middleware: ConfigRefusals())
+            let routes = router.group(prefix).add(middleware: ConfigErrorMiddleware())
             routes.get("configs/{app}/{cluster}/{name}") { try release($0, $1) }
             routes.get("configfiles/json/{app}/{cluster}/{name}") {
                 Response.json(.strings(try read($0, $1).items.valuesByKey))
@@ -121,7 +121,7 @@ struct ApolloDialect: Dialect {
         if let signature = try ApolloSignature(of: request) {
             caller.access = manager.access(signedWith: signature.wasMade)
             guard caller.access.holder != nil else {
-                throw ApolloSignature.refusal("The signature matches no access key.")
+                throw ApolloSignature.rejection("The signature matches no access key.")
             }
         }
         return caller

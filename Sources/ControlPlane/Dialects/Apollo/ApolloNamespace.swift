@@ -72,7 +72,7 @@ struct ApolloNamespace: Sendable {
     }
 
     private func paths(of application: String, in cluster: String) -> [ConfigPath] {
-        let place = ConfigScope(namespace: scope.namespace, application: application, environment: cluster)
-        return (isWholeFile ? [""] : Self.itemEndings).map { ConfigPath(place, name + $0) }
+        let candidate = ConfigScope(namespace: scope.namespace, application: application, environment: cluster)
+        return (isWholeFile ? [""] : Self.itemEndings).map { ConfigPath(candidate, name + $0) }
     }
 }

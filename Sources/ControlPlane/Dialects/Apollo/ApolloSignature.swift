@@ -18,11 +18,11 @@ struct ApolloSignature {
     init?(of request: Request) throws {
         guard let credentials = request.credentials(scheme: "Apollo") else { return nil }
         guard let code = credentials.split(separator: ":").last.flatMap({ Data(base64Encoded: String($0)) }) else {
-            throw Self.refusal("The signature is not Base64.")
+            throw Self.rejection("The signature is not Base64.")
         }
         guard let timestamp = request.field("Timestamp"), let milliseconds = Double(timestamp),
             abs(milliseconds / 1000 - Date().timeIntervalSince1970) <= Double(Self.maximumSkewSeconds)
-        else { throw Self.refusal("Timestamp must be within \(Self.maximumSkewSeconds) s of the server's clock.") }
+        else { throw Self.rejection("Timestamp must be within \(Self.maximumSkewSeconds) s of the server's clock.") }
         self.code = code
         // The host has rewritten each + in the query as %20, and the client may have signed either form.
         let target = request.head.path ?? ""
@@ -36,7 +36,7 @@ struct ApolloSignature {
         }
     }
 
-    static func refusal(_ detail: String) -> Problem {
+    static func rejection(_ detail: String) -> Problem {
         .unauthorized(detail, challenge: "Apollo")
     }
 }

@@ -7,7 +7,7 @@ import Logging
 import ServiceLifecycle
 
 extension ServiceCatalog: Service {
-    private static let upkeepInterval = Duration.seconds(1)
+    private static let maintenanceInterval = Duration.seconds(1)
     /// How long a native instance that is missing after an outage has to register again.
     private static let grace = Duration.seconds(ServiceRegistry.defaultLeaseTTLSeconds)
 
@@ -25,8 +25,8 @@ extension ServiceCatalog: Service {
         let now = time.now()
         switch update {
         case .away(let error):
-            let isNews = replica.withLock { $0.liveSince.take() != nil || $0.revision == .zero }
-            if isNews { logger.warning("the registry is unavailable", metadata: ["error": "\(error)"]) }
+            let hasChanged = replica.withLock { $0.liveSince.take() != nil || $0.revision == .zero }
+            if hasChanged { logger.warning("the registry is unavailable", metadata: ["error": "\(error)"]) }
         case .listed(let kvs, let revision, let lostHistory):
             if lostHistory { logger.warning("the registry lost data: registering the known instances again") }
             let entries = kvs.map { CatalogReplica.Entry($0) }
@@ -51,7 +51,7 @@ extension ServiceCatalog: Service {
 
     private func keepUp() async throws {
         while true {
-            try await time.sleep(for: Self.upkeepInterval)
+            try await time.sleep(for: Self.maintenanceInterval)
             let now = time.now()
             let (doubts, liveSince) = replica.withLock { replica in
                 replica.table.forgetOldChanges(at: now)

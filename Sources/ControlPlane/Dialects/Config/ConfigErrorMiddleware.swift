@@ -3,7 +3,7 @@ import ApusHosting
 import ApusJSON
 import Hummingbird
 
-struct ConfigRefusals: RouterMiddleware {
+struct ConfigErrorMiddleware: RouterMiddleware {
     func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response

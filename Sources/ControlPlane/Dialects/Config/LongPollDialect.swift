@@ -13,7 +13,7 @@ struct LongPollDialect: Dialect {
 
     func addRoutes(to router: Router<ServiceContext>) {
         let routes = router.group("apus/config/{namespace}/{application}/{environment}")
-            .add(middleware: ConfigRefusals())
+            .add(middleware: ConfigErrorMiddleware())
         routes.get { request, context in
             let (caller, scope) = (ConfigCaller(request, context, of: manager), try scope(context))
             return try await poll(request, type: "application/json", render: \[ConfigItem].flatJSON) {

@@ -7,21 +7,21 @@ import ApusPrimitives
 struct ConsulKV: Sendable {
     struct Rollback: Error {
         let position: Int
-        let reason: ConsulTransaction.Refusal
+        let reason: ConsulTransaction.Rejection
     }
 
     static let maximumOperations = 64
 
     let store: any CoordinationStore
     /// Striped locks that serialize this server's writers of a key, so that they do not cause each other to retry.
-    private let turns = (0..<256).map { _ in Semaphore(permits: 1) }
+    private let keyLocks = (0..<256).map { _ in Semaphore(permits: 1) }
 
     /// Runs all operations atomically, or throws a `Rollback` for the first one that fails.
     @discardableResult
     func run(_ operations: [ConsulOperation]) async throws -> [ConsulEntry] {
         guard let first = operations.first else { return [] }
         for operation in operations { try operation.validate() }
-        let keyLock = turns[Int(CRC32C.checksum(first.key.array)) % turns.count]
+        let keyLock = keyLocks[Int(CRC32C.checksum(first.key.array)) % keyLocks.count]
         let results = try await within(TimeLimitedStore.timeout * 3) {
             try await keyLock.withPermit { try await retryingConflicts { try await attempt(operations) } }
         }

@@ -34,7 +34,7 @@ struct ConsulRoutes {
             [datacenter, tokens, rejections] request, context -> Response in
             let problem: Problem
             do {
-                try request.refuseWebPages()
+                try request.rejectWebPages()
                 try tokens?.require(
                     request.query("token")?.unlessEmpty ?? request.field("X-Consul-Token") ?? request.registryToken)
                 return try await handler(ConsulCall(request, context, datacenter: datacenter, nameDepth: depth))

@@ -3,7 +3,7 @@ import ApusPrimitives
 
 /// A pure evaluation of Consul's operations: takes the keys that were read, and produces the results and writes.
 struct ConsulTransaction {
-    enum Refusal: String, Error {
+    enum Rejection: String, Error {
         case staleIndex = "the index is stale"
         case missing = "the key does not exist"
         case exists = "the key exists"
@@ -26,8 +26,8 @@ struct ConsulTransaction {
         entries = original
     }
 
-    mutating func apply(_ operation: ConsulOperation) throws(Refusal) {
-        if let error = refusal(of: operation) { throw error }
+    mutating func apply(_ operation: ConsulOperation) throws(Rejection) {
+        if let error = rejection(of: operation) { throw error }
         let key = operation.key
         var entry = entries[key] ?? ConsulEntry(key: key)
         switch operation.verb {
@@ -77,9 +77,9 @@ struct ConsulTransaction {
         return deletions.map { .delete(DeleteRangeRequest($0)) } + puts.map(Operation.put)
     }
 
-    private func refusal(of operation: ConsulOperation) -> Refusal? {
+    private func rejection(of operation: ConsulOperation) -> Rejection? {
         let entry = entries[operation.key]
-        let stale: Refusal? = entry?.modifyIndex == operation.index ? nil : .staleIndex
+        let stale: Rejection? = entry?.modifyIndex == operation.index ? nil : .staleIndex
         switch operation.verb {
         case .set, .delete, .deleteTree, .getTree, .getOrEmpty: return nil
         case .cas: return entry == nil && operation.index == 0 ? nil : stale

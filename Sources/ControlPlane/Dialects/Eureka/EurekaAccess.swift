@@ -10,7 +10,7 @@ struct EurekaAccess: RouterMiddleware {
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
-        try request.refuseWebPages()
+        try request.rejectWebPages()
         if let tokens, !tokens.contains(request.registryToken) {
             // Some clients send their password only after this challenge.
             throw Problem.unauthorized(

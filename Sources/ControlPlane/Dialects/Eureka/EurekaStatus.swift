@@ -8,7 +8,6 @@ enum EurekaStatus: String, CaseIterable, Sendable {
     case outOfService = "OUT_OF_SERVICE"
     case unknown = "UNKNOWN"
 
-    /// - Throws: `Problem` 400.
     init(parsing text: String) throws {
         guard let status = Self(rawValue: text.uppercased()) else {
             throw Problem.badRequest(

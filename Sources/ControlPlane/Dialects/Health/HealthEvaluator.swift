@@ -2,7 +2,7 @@ import ApusCoordination
 import ApusPrimitives
 
 /// A pure state machine that decides which probes are due, and which instances change health or are deregistered.
-struct HealthJudge: Sendable {
+struct HealthEvaluator: Sendable {
     struct Suspect: Sendable {
         let registration: Registration
         /// The TTL checks whose leases are alive.
@@ -46,7 +46,7 @@ struct HealthJudge: Sendable {
 
     /// Returns the changes to store, and repeats each until `suspects` reflects it. `total` counts all monitored
     /// instances, and `uptime` is how long heartbeats have been able to reach the store through this server.
-    mutating func judge(_ suspects: [Suspect], total: Int, uptime: Duration, at now: MonotonicTime) -> [Verdict] {
+    mutating func evaluate(_ suspects: [Suspect], total: Int, uptime: Duration, at now: MonotonicTime) -> [Verdict] {
         track(suspects, at: now)
         let findings = suspects.map { self.findings(on: $0, uptime: uptime) }
         let silent = zip(suspects, findings).filter { $1.contains { $0.outcome.isSilence } }.map(\.0.registration.key)

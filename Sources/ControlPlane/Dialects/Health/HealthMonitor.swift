@@ -14,7 +14,7 @@ final class HealthMonitor: Service {
 
     private let context: DialectContext
     private let serverID: String
-    private let judge: Locked<HealthJudge>
+    private let evaluator: Locked<HealthEvaluator>
     private let preserved = Gauge(
         label: "apus_registry_preserved_instances", factory: ApusObservability.lateBoundMetrics)
 
@@ -22,7 +22,7 @@ final class HealthMonitor: Service {
     init(_ context: DialectContext, serverID: String) {
         self.context = context
         self.serverID = serverID
-        judge = Locked(HealthJudge(context.settings.selfPreservation))
+        evaluator = Locked(HealthEvaluator(context.settings.selfPreservation))
     }
 
     func run() async throws {
@@ -32,10 +32,10 @@ final class HealthMonitor: Service {
                     try await context.time.sleep(for: Self.interval)
                     let now = context.time.now()
                     let verdicts = verdicts(at: now)
-                    for (key, probe) in judge.withLock({ $0.startProbes(at: now) }) {
+                    for (key, probe) in evaluator.withLock({ $0.startProbes(at: now) }) {
                         group.addTask {
                             let outcome = await probe.run()
-                            self.judge.withLock { $0.probed(key, outcome) }
+                            self.evaluator.withLock { $0.probed(key, outcome) }
                         }
                     }
                     try await verdicts.concurrently { try await self.store($0) }
@@ -44,13 +44,13 @@ final class HealthMonitor: Service {
         }
     }
 
-    private func verdicts(at now: MonotonicTime) -> [HealthJudge.Verdict] {
+    private func verdicts(at now: MonotonicTime) -> [HealthEvaluator.Verdict] {
         let (suspects, total, liveSince) = context.catalog.replica.withLock {
             (self.suspects(in: $0), $0.table.monitoredCount, $0.liveSince ?? now)
         }
-        let (before, verdicts, after) = judge.withLock {
+        let (before, verdicts, after) = evaluator.withLock {
             (
-                $0.silence.preservedCount, $0.judge(suspects, total: total, uptime: now - liveSince, at: now),
+                $0.silence.preservedCount, $0.evaluate(suspects, total: total, uptime: now - liveSince, at: now),
                 $0.silence.preservedCount
             )
         }
@@ -66,19 +66,19 @@ final class HealthMonitor: Service {
     }
 
     /// Returns none while the store is unavailable or another server is responsible.
-    private func suspects(in replica: CatalogReplica) -> [HealthJudge.Suspect] {
+    private func suspects(in replica: CatalogReplica) -> [HealthEvaluator.Suspect] {
         let table = replica.table
         let servers = table.services[DialectServer.serviceName, default: [:]].values
         guard replica.liveSince != nil, !servers.contains(where: { $0.dialect == nil && $0.instance.id < serverID })
         else { return [] }
         return table.suspects.compactMap { key in
             guard replica.doubts[key] == nil, let registration = table[key] else { return nil }
-            return HealthJudge.Suspect(
+            return HealthEvaluator.Suspect(
                 registration: registration, beating: Array(table.heartbeats[key, default: [:]].keys))
         }
     }
 
-    private func store(_ verdict: HealthJudge.Verdict) async throws {
+    private func store(_ verdict: HealthEvaluator.Verdict) async throws {
         guard context.catalog.replica.withLock({ $0.liveSince != nil }) else { return }
         let key = verdict.old.key
         var metadata: Logger.Metadata = ["checked": "\(key.service)/\(key.id)"]

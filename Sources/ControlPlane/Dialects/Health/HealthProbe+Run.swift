@@ -78,7 +78,7 @@ extension HealthProbe {
             $0.redirectConfiguration = .follow(max: maximumRedirects, allowCycles: false)
             $0.httpVersion = .http1Only
             $0.tracing.tracer = nil
-            $0.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = HealthJudge.maximumProbes
+            $0.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = HealthEvaluator.maximumProbes
         }
     }
 }

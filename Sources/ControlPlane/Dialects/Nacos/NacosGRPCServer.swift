@@ -59,14 +59,14 @@ final class NacosGRPCServer: Service {
         settings.minimumPingInterval = .seconds(1)
         settings.permitsPingsWithoutCalls = true
         settings.drainTimeout = .seconds(2)
-        let calls = GRPCService("Request") { $0.unary("request") { try await self.answer($0, from: $1.head.peer) } }
+        let calls = GRPCService("Request") { $0.unary("request") { try await self.respond($0, from: $1.head.peer) } }
         let streams = GRPCService("BiRequestStream") {
             $0.bidirectional("requestBiStream") { try await self.serve($0, $1, to: $2.head.peer) }
         }
         return GRPCServer(services: [calls, streams], settings: settings, logger: context.logger)
     }
 
-    private func answer(_ request: NacosPayload, from peer: GRPCPeer) async throws -> NacosPayload {
+    private func respond(_ request: NacosPayload, from peer: GRPCPeer) async throws -> NacosPayload {
         if request.type == "ServerCheckRequest" {
             let id = JSONValue.string(peer.address?.description ?? "")
             return .success("ServerCheckResponse", ["connectionId": id, "supportAbilityNegotiation": true])
@@ -84,7 +84,7 @@ final class NacosGRPCServer: Service {
             return rejection(code: Self.unregistered, "The connection is not set up.")
         }
         do {
-            return .success(kind.responseType, try await connection.answer(kind, request))
+            return .success(kind.responseType, try await connection.respond(kind, request))
         } catch {
             guard let problem = Problem(forNacos: error) else { throw error }
             return rejection(kind, code: problem.status, problem.detail ?? problem.title)

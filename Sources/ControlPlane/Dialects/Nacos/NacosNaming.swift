@@ -46,9 +46,9 @@ final class NacosNaming: Sendable {
     }
 
     func serviceNames(_ fields: LooseFields) throws -> (page: [String], total: Int) {
-        let place = NacosServiceName.place(fields)
+        let scope = NacosServiceName.scope(fields)
         let names = catalog.services.map(NacosServiceName.init(inRegistry:))
-            .filter { ($0.namespace, $0.group) == place }.map(\.name)
+            .filter { ($0.namespace, $0.group) == scope }.map(\.name)
         return (try fields.page(of: names).elements, names.count)
     }
 

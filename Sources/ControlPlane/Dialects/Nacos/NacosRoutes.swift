@@ -48,7 +48,7 @@ struct NacosRoutes {
 
 extension NacosRoutes.Call {
     fileprivate init(_ request: Request, _ context: ServiceContext, manager: ConfigManager) async throws {
-        try request.refuseWebPages()
+        try request.rejectWebPages()
         var form = try await request.form(context)
         for name in ["accessToken", "betaIps", "casMd5", "Long-Pulling-Timeout", "Long-Pulling-Timeout-No-Hangup"] {
             form[name] = request.field(name) ?? form[name]

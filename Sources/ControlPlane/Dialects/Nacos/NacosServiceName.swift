@@ -13,8 +13,8 @@ struct NacosServiceName: Hashable, Sendable {
     /// `serviceName` may begin with its group, as in `GROUP@@name`.
     init(_ fields: LooseFields) throws {
         let parts = try fields.required("serviceName").components(separatedBy: Self.separator)
-        let place = Self.place(fields)
-        (namespace, group, name) = (place.namespace, parts.count > 1 ? parts[0] : place.group, parts[parts.count - 1])
+        let scope = Self.scope(fields)
+        (namespace, group, name) = (scope.namespace, parts.count > 1 ? parts[0] : scope.group, parts[parts.count - 1])
         guard parts.count <= 2, !parts.contains(""), Self(inRegistry: inRegistry) == self else {
             throw Problem.badRequest(
                 "A service is called name or group@@name, without further @@.", field: "serviceName")
@@ -28,7 +28,7 @@ struct NacosServiceName: Hashable, Sendable {
         namespace = parts.popLast() ?? Self.defaultNamespace
     }
 
-    static func place(_ fields: LooseFields) -> (namespace: String, group: String) {
+    static func scope(_ fields: LooseFields) -> (namespace: String, group: String) {
         (fields.text("namespace", "namespaceId") ?? defaultNamespace, fields.text("groupName") ?? defaultGroup)
     }
 

@@ -46,14 +46,14 @@ struct RegistryEndpoint: Sendable {
         var request = HTTPClientRequest(url: base + escaped.joined(separator: "/"))
         (request.method, request.headers) = (method, headers)
         request.body = body.map { .bytes($0.bytes) }
-        let (status, text) = try await answer(to: request)
+        let (status, text) = try await response(to: request)
         guard status / 100 != 2 else { return }
         throw CoordinationError(
             status / 100 == 4 ? .invalidRequest : .unavailable,
             "\(method.rawValue) \(request.url): status \(status) \(text)")
     }
 
-    private func answer(to request: HTTPClientRequest) async throws -> (status: UInt, text: String) {
+    private func response(to request: HTTPClientRequest) async throws -> (status: UInt, text: String) {
         do {
             return try await Deadline.within(Self.timeout) {
                 let response = try await Self.http.execute(request, deadline: .distantFuture)

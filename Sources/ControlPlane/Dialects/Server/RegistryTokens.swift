@@ -75,7 +75,7 @@ extension Request {
     }
 
     /// Prevents CSRF: any web page can make an operator's browser send a request to a loopback port.
-    func refuseWebPages() throws {
+    func rejectWebPages() throws {
         guard headers[.origin] == nil else { throw Problem.forbidden("Requests from web pages are rejected.") }
     }
 }

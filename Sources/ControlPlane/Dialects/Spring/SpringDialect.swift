@@ -13,7 +13,7 @@ struct SpringDialect: Dialect {
     let manager: ConfigManager
 
     func addRoutes(to router: Router<ServiceContext>) {
-        let routes = router.group("spring").add(middleware: ConfigRefusals())
+        let routes = router.group("spring").add(middleware: ConfigErrorMiddleware())
         routes.get("**") { try read($0, $1) }
         routes.post("**") { request, _ -> Response in throw Problem.notSupported("POST \(request.uri.path)") }
     }

@@ -2,7 +2,7 @@ import ApusRaft
 
 /// A caller that waits for the leader's response to a `PeerCall`.
 // Safe: `then` is set before the handoff to the node's event loop, which owns all mutable state from then on.
-final class AskWaiter: @unchecked Sendable {
+final class LeaderRequestWaiter: @unchecked Sendable {
     let kind: PeerCall.Kind
     let request: [UInt8]
     var then: (@Sendable (Result<[UInt8], NodeError>) -> Void)?

@@ -12,7 +12,7 @@ public struct PeerCall: Sendable {
 
     enum Body: Sendable {
         case request(Kind, [UInt8])
-        case answer(Result<[UInt8], NodeError>)
+        case response(Result<[UInt8], NodeError>)
     }
 
     public let from: NodeID
@@ -39,10 +39,10 @@ extension PeerCall {
             writer.write(Tag.request.rawValue)
             writer.write(kind.rawValue)
             writer.write(raw: bytes)
-        case .answer(.success(let bytes)):
+        case .response(.success(let bytes)):
             writer.write(Tag.success.rawValue)
             writer.write(raw: bytes)
-        case .answer(.failure(let error)):
+        case .response(.failure(let error)):
             writer.write(Tag.failure.rawValue)
             error.write(to: &writer)
         }
@@ -62,8 +62,8 @@ extension PeerCall {
                     throw NodeError(.wrongPeer, "unknown kind of request")
                 }
                 body = .request(kind, Array(try reader.read(raw: reader.remaining)))
-            case .success: body = .answer(.success(Array(try reader.read(raw: reader.remaining))))
-            case .failure: body = .answer(.failure(try NodeError(from: &reader)))
+            case .success: body = .response(.success(Array(try reader.read(raw: reader.remaining))))
+            case .failure: body = .response(.failure(try NodeError(from: &reader)))
             case nil: throw NodeError(.wrongPeer, "neither a request nor a response")
             }
         } catch let error as ByteReader.Malformed {

@@ -15,13 +15,13 @@ extension Driver {
         if isEnded { return finish(.failure(inbox.end ?? stopped)) }
         let resolved: ResolvedChange
         do throws(NodeError) {
-            resolved = try ResolvedChange(changes, raft.status) { book.removed.contains($0) }
+            resolved = try ResolvedChange(changes, raft.status) { memberTable.removed.contains($0) }
         } catch {
             return finish(.failure(error))
         }
         // Include every member's address, so that a joining node learns them all.
-        var addresses = MemberBook(known.sorted)
-        addresses.learn(MemberBook(resolved.members))
+        var addresses = MemberTable(known.sorted)
+        addresses.learn(MemberTable(resolved.members))
         do throws(Refusal) {
             let (term, index) = try raft.propose(
                 ConfigurationChange(resolved.steps, context: addresses.encoded()))
@@ -81,15 +81,15 @@ extension Driver {
     func learn(from entries: [Entry]) {
         for entry in entries {
             guard case .configuration(_, let context) = entry.payload else { continue }
-            if let addresses = MemberBook(decoding: context) { known.learn(addresses) }
+            if let addresses = MemberTable(decoding: context) { known.learn(addresses) }
             updatePeers()
         }
     }
 
     /// Records the address that a peer announced in its handshake.
     func met(_ member: Member) {
-        guard !member.address.isEmpty, !book.removed.contains(member.id) else { return }
-        if known[member.id] == nil { known.learn(MemberBook([member])) }
+        guard !member.address.isEmpty, !memberTable.removed.contains(member.id) else { return }
+        if known[member.id] == nil { known.learn(MemberTable([member])) }
         callers.removeAll { $0 == member.id }
         callers.append(member.id)
         callers.removeFirst(max(0, callers.count - Self.maximumCallers))
@@ -102,18 +102,18 @@ extension Driver {
     func updatePeers() {
         let members = raft.configuration.members
         // A lagging node must be able to respond to a leader that its own log does not list yet.
-        let nonMembers = callers.filter { !members.contains($0) && !book.removed.contains($0) }
+        let nonMembers = callers.filter { !members.contains($0) && !memberTable.removed.contains($0) }
         let reachable = members.isEmpty ? known.sorted : (members + nonMembers).compactMap { known[$0] }
         let others = reachable.filter { $0.id != id }
-        guard others != peers || book.removed != removedPeers else { return }
+        guard others != peers || memberTable.removed != removedPeers else { return }
         peers = others
-        removedPeers = book.removed
-        transport.update(peers: others, removed: Set(book.removed))
+        removedPeers = memberTable.removed
+        transport.update(peers: others, removed: Set(memberTable.removed))
     }
 
     func membersApplied(_ configuration: Configuration, _ context: Bytes, at entry: Entry) {
-        if let addresses = MemberBook(decoding: context) { book.learn(addresses) }
-        book.keep(configuration.members)
+        if let addresses = MemberTable(decoding: context) { memberTable.learn(addresses) }
+        memberTable.keep(configuration.members)
         changeAppliedMembers(to: configuration.members)
         updatePeers()
         logger.info(
@@ -128,9 +128,9 @@ extension Driver {
     func changeAppliedMembers(to members: [NodeID]) {
         let gone = appliedMembers.filter { !members.contains($0) }
         appliedMembers = members
-        book.remove(gone)
+        memberTable.remove(gone)
         if gone.contains(id) { wasRemoved("it was removed from its cluster") }
-        for peer in gone where peer != id { askedIsRemoved(peer) }
+        for peer in gone where peer != id { targetWasRemoved(peer) }
     }
 
     func wasRemoved(_ reason: String) {

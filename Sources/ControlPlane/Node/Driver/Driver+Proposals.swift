@@ -35,7 +35,7 @@ extension Driver {
             do throws(Refusal) {
                 _ = try raft.propose(commands)
             } catch {
-                guard refused(batch, error) else { return }
+                guard handleRejection(batch, error) else { return }
                 continue
             }
             queue.removeFirst(batch.count)
@@ -61,7 +61,7 @@ extension Driver {
     }
 
     /// Fails the batch and returns true if the rejection is final. Otherwise the batch stays queued.
-    private func refused(_ batch: [ProposalWaiter], _ rejection: Refusal) -> Bool {
+    private func handleRejection(_ batch: [ProposalWaiter], _ rejection: Refusal) -> Bool {
         switch rejection.code {
         case .storage, .invalid:
             queue.removeFirst(batch.count)
@@ -107,7 +107,7 @@ extension Driver {
         for offset in 0..<outstanding.count { outstanding[offset]?.sentAt = 0 }
         repeatToNewLeader()
         repeatReads()
-        leaderChangedForAsks()
+        redirectRequests()
     }
 
     /// The core rejects proposals until the new term is durable, in which case a later round resends them.

@@ -40,7 +40,7 @@ extension Driver {
             nextReadID &+= 1
             do throws(Refusal) {
                 try raft.read(id, mode: mode)
-                askedReads.append(ReadGroup(id: id, mode: mode, sentAt: now, waiters: waiters))
+                sentReads.append(ReadGroup(id: id, mode: mode, sentAt: now, waiters: waiters))
             } catch {
                 kept += waiters
             }
@@ -50,8 +50,8 @@ extension Driver {
 
     func confirmed(_ reads: [Ready.Read]) {
         for read in reads {
-            guard let position = askedReads.firstIndex(where: { $0.id == read.id }) else { continue }
-            let group = askedReads.remove(at: position)
+            guard let position = sentReads.firstIndex(where: { $0.id == read.id }) else { continue }
+            let group = sentReads.remove(at: position)
             confirmedReads.append((read.index, group.waiters.filter { !$0.isConfirmation }))
             // A leadership confirmation does not wait for any write or apply.
             serve(group.waiters.filter(\.isConfirmation))
@@ -60,14 +60,14 @@ extension Driver {
     }
 
     /// The reads are retried at the next tick, or when the leader changes.
-    func refused(_ id: ReadID) {
-        guard let position = askedReads.firstIndex(where: { $0.id == id }) else { return }
-        refusedReads += askedReads.remove(at: position).waiters
+    func rejected(_ id: ReadID) {
+        guard let position = sentReads.firstIndex(where: { $0.id == id }) else { return }
+        rejectedReads += sentReads.remove(at: position).waiters
     }
 
     func repeatReads() {
-        freshReads = refusedReads + freshReads
-        refusedReads = []
+        freshReads = rejectedReads + freshReads
+        rejectedReads = []
     }
 
     func serveReads() {
@@ -107,7 +107,7 @@ extension Driver {
 
     func expireReads() {
         let timeout = UInt64(settings.raft.electionTicks)
-        for group in askedReads where group.sentAt + timeout <= now { refused(group.id) }
+        for group in sentReads where group.sentAt + timeout <= now { rejected(group.id) }
         repeatReads()
         let late =
             freshReads.filter { $0.deadline <= now } + confirmedReads.flatMap(\.waiters).filter { $0.deadline <= now }
@@ -123,9 +123,9 @@ extension Driver {
     }
 
     func endReads(_ error: NodeError) {
-        let waiting = freshReads + refusedReads + askedReads.flatMap(\.waiters) + confirmedReads.flatMap(\.waiters)
+        let waiting = freshReads + rejectedReads + sentReads.flatMap(\.waiters) + confirmedReads.flatMap(\.waiters)
         for read in waiting { read.fail(error) }
-        (freshReads, refusedReads, askedReads, confirmedReads) = ([], [], [], [])
+        (freshReads, rejectedReads, sentReads, confirmedReads) = ([], [], [], [])
     }
 
     private func finish(_ read: ReadWaiter, _ error: NodeError) {

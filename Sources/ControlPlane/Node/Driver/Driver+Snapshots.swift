@@ -28,10 +28,10 @@ extension Driver {
         }
         isTakingSnapshot = true
         bytesSinceSnapshot = 0
-        let image = NodeImage(book: book, sessions: sessions)
+        let image = NodeImage(book: memberTable, sessions: sessions)
         let machine = machine.frozen()
         let storage = storage
-        elsewhere {
+        inBackground {
             var writer = try storage.beginSnapshot(metadata)
             do {
                 // The output's closure escapes, so the writer is boxed and read back afterwards.
@@ -78,7 +78,7 @@ extension Driver {
 
     func readChunk(_ request: Ready.ChunkRequest) {
         let storage = storage
-        elsewhere {
+        inBackground {
             try storage.readSnapshot(request.snapshot, at: request.offset, maximumBytes: request.maximumBytes)
         } then: { driver, result in
             switch result {
@@ -96,7 +96,7 @@ extension Driver {
         restoring = snapshot
         committed.removeAll()
         let read = NodeImage.reader(storage, snapshot, machine.restorer())
-        elsewhere(read) { driver, result in
+        inBackground(read) { driver, result in
             // A newer snapshot may have arrived meanwhile.
             guard driver.restoring == snapshot else { return }
             switch result {
@@ -113,11 +113,11 @@ extension Driver {
         restoring = nil
         machine.install(restored)
         sessions = image.sessions
-        book = image.book
-        known.learn(image.book)
+        memberTable = image.memberTable
+        known.learn(image.memberTable)
         appliedMembers = snapshot.configuration.members
-        if book.removed.contains(id) { wasRemoved("it was removed from its cluster") }
-        for peer in book.removed where peer != id { askedIsRemoved(peer) }
+        if memberTable.removed.contains(id) { wasRemoved("it was removed from its cluster") }
+        for peer in memberTable.removed where peer != id { targetWasRemoved(peer) }
         appliedIndex = snapshot.index
         bytesSinceSnapshot = 0
         storage.keep(raft.snapshotsInUse)
@@ -125,13 +125,13 @@ extension Driver {
         raft.applied(through: snapshot.index)
         metrics.snapshotRestored()
         machine.restored(at: snapshot.index)
-        answerWhatTheSnapshotHas()
+        failProposalsInSnapshot()
         serveReads()
         apply()
     }
 
     /// Fails the local proposals that the snapshot includes with `answerLost`, since their results are unknown here.
-    private func answerWhatTheSnapshotHas() {
+    private func failProposalsInSnapshot() {
         guard case .open(let id) = session else { return }
         guard sessions.contains(id) else { return sessionLost() }
         for sequence in outstanding.firstSequence..<outstanding.nextSequence where sessions.has(id, applied: sequence) {
@@ -142,28 +142,28 @@ extension Driver {
 
 /// The part of a snapshot that precedes the state machine.
 struct NodeImage: Sendable {
-    let book: MemberBook
+    let memberTable: MemberTable
     let sessions: Sessions
 
     private static let version: UInt64 = 1
 
-    init(book: MemberBook = MemberBook(), sessions: Sessions = Sessions()) {
-        self.book = book
+    init(book: MemberTable = MemberTable(), sessions: Sessions = Sessions()) {
+        self.memberTable = book
         self.sessions = sessions
     }
 
     func write(to output: inout SnapshotOutput) throws {
         try output.write(Self.version)
-        try output.write(book.encoded())
+        try output.write(memberTable.encoded())
         try sessions.write(to: &output)
     }
 
     init(from input: inout SnapshotInput) throws {
         let version = try input.readNumber()
-        guard version == Self.version, let book = MemberBook(decoding: try input.readBytes()) else {
+        guard version == Self.version, let table = MemberTable(decoding: try input.readBytes()) else {
             throw NodeError(.corrupt, "unknown snapshot version \(version)")
         }
-        self.book = book
+        self.memberTable = table
         sessions = try Sessions(from: &input)
     }
 

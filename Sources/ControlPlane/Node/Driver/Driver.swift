@@ -45,18 +45,18 @@ final class Driver {
     var changes: [ChangeWaiter] = []
 
     // Requests to the leader.
-    var unsentAsks: [AskWaiter] = []
+    var unsentRequests: [LeaderRequestWaiter] = []
     /// Rejected with `notLeader`, and resent at the next tick.
-    var refusedAsks: [AskWaiter] = []
-    var sentAsks: [UInt64: AskWaiter] = [:]
+    var rejectedRequests: [LeaderRequestWaiter] = []
+    var sentRequests: [UInt64: LeaderRequestWaiter] = [:]
     /// Starts at random, so that responses to an earlier run of this node match no request.
-    var nextAskNumber: UInt64
+    var nextRequestNumber: UInt64
     /// The number of requests that this node is serving, including its own.
     var servedCalls = 0
 
     // Applied state.
     var sessions = Sessions()
-    var book: MemberBook
+    var memberTable: MemberTable
     /// The members of the last applied configuration.
     var appliedMembers: [NodeID]
     /// The tick at which this node learned of its removal, and the reason.
@@ -71,8 +71,8 @@ final class Driver {
     /// A reused buffer for local reads; empty between rounds.
     var localReads: [ReadWaiter] = []
     var freshReads: [ReadWaiter] = []
-    var refusedReads: [ReadWaiter] = []
-    var askedReads: [ReadGroup] = []
+    var rejectedReads: [ReadWaiter] = []
+    var sentReads: [ReadGroup] = []
     var confirmedReads: [(index: LogIndex, waiters: [ReadWaiter])] = []
     var nextReadID: UInt64
 
@@ -86,7 +86,7 @@ final class Driver {
     var restoring: SnapshotMetadata?
 
     // Members.
-    var known: MemberBook
+    var known: MemberTable
     /// The peers that recently connected, the latest last.
     var callers: [NodeID] = []
     var peers: [Member] = []
@@ -107,12 +107,12 @@ final class Driver {
         failed = parts.failed
         self.raft = raft
         self.random = random
-        book = parts.book
+        memberTable = parts.memberTable
         known = parts.known
         sessions = parts.sessions
         appliedIndex = raft.appliedIndex
         nextReadID = self.random.next()
-        nextAskNumber = self.random.next()
+        nextRequestNumber = self.random.next()
         appliedMembers = parts.appliedMembers
         standingChanged = onStanding
     }
@@ -128,35 +128,35 @@ final class Driver {
         let metrics: NodeMetrics
         let logger: Logger
         let failed: @Sendable (NodeError) -> Void
-        let book: MemberBook
-        let known: MemberBook
+        let memberTable: MemberTable
+        let known: MemberTable
         let appliedMembers: [NodeID]
         let sessions: Sessions
     }
 
     /// The number of rounds before the driver yields the event loop.
-    private static let roundsPerTurn = 16
+    private static let roundsPerDrain = 16
 
     /// Processes the inbox until it is empty, or for `roundsPerDrain` rounds.
     func drain() {
-        for _ in 0..<Self.roundsPerTurn {
+        for _ in 0..<Self.roundsPerDrain {
             if isEnded { return }
             let batch = inbox.take(finished: finished, finishedBytes: finishedBytes)
             finished = 0
             finishedBytes = 0
             guard let batch else { return }
-            take(batch)
+            process(batch)
             settle()
         }
         later { $0.drain() }
     }
 
-    private func take(_ batch: DriverInbox.Batch) {
+    private func process(_ batch: DriverInbox.Batch) {
         for message in batch.messages { raft.step(message) }
         if batch.persisted > 0 { raft.persisted(through: batch.persisted) }
         if !batch.proposals.isEmpty { arrived(batch.proposals) }
         if !batch.reads.isEmpty { arrived(batch.reads) }
-        if !batch.asks.isEmpty { arrived(batch.asks) }
+        if !batch.requests.isEmpty { arrived(batch.requests) }
         if !batch.calls.isEmpty { received(batch.calls) }
         for task in batch.tasks { task.run(self) }
     }
@@ -178,10 +178,10 @@ final class Driver {
             storage.append(write)
         }
         if !ready.messages.isEmpty { transport.send(ready.messages) }
-        if let standing = ready.standing { stands(standing) }
+        if let standing = ready.standing { publishStanding(standing) }
         if let snapshot = ready.restore { restore(snapshot) }
         if !ready.reads.isEmpty { confirmed(ready.reads) }
-        for id in ready.refusedReads { refused(id) }
+        for id in ready.refusedReads { rejected(id) }
         for request in ready.chunkRequests { readChunk(request) }
         if ready.needsSnapshot { takeNeededSnapshot() }
         if !ready.committed.isEmpty { committed.append(ready.committed) }
@@ -194,13 +194,13 @@ final class Driver {
         expireProposals()
         expireReads()
         expireChanges()
-        expireAsks()
+        expireRequests()
         repeatProposals()
         endIfRemoved()
         metrics.ticked(self)
     }
 
-    private func stands(_ standing: Standing) {
+    private func publishStanding(_ standing: Standing) {
         metrics.standingChanged(standing)
         standingChanged(standing)
         machine.standingChanged(standing)
@@ -214,7 +214,7 @@ final class Driver {
     }
 
     /// Runs blocking `work` on a background thread, and `then` on the event loop.
-    func elsewhere<Result: Sendable>(
+    func inBackground<Result: Sendable>(
         _ work: @escaping @Sendable () throws -> Result,
         then: @escaping @Sendable (Driver, Swift.Result<Result, any Error>) -> Void
     ) {
@@ -238,7 +238,7 @@ final class Driver {
         isEnded = true
         inbox.close(error).fail(error)
         endReads(error)
-        endAsks(error)
+        endRequests(error)
         endProposals(error)
     }
 

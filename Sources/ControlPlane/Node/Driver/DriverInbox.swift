@@ -14,14 +14,15 @@ final class DriverInbox: Sendable {
         var messages: [Message] = []
         var proposals: [ProposalWaiter] = []
         var reads: [ReadWaiter] = []
-        var asks: [AskWaiter] = []
+        var requests: [LeaderRequestWaiter] = []
         var calls: [PeerCall] = []
         /// The highest sequence that the disk acknowledged.
         var persisted: UInt64 = 0
         var tasks: [Task] = []
 
         var isEmpty: Bool {
-            messages.isEmpty && proposals.isEmpty && reads.isEmpty && asks.isEmpty && calls.isEmpty && persisted == 0
+            messages.isEmpty && proposals.isEmpty && reads.isEmpty && requests.isEmpty && calls.isEmpty
+                && persisted == 0
                 && tasks.isEmpty
         }
     }
@@ -66,10 +67,10 @@ final class DriverInbox: Sendable {
         }
     }
 
-    func add(_ ask: AskWaiter) throws(NodeError) {
+    func add(_ waiter: LeaderRequestWaiter) throws(NodeError) {
         try update { state throws(NodeError) in
-            try admit(bytes: ask.request.count, &state)
-            state.batch.asks.append(ask)
+            try admit(bytes: waiter.request.count, &state)
+            state.batch.requests.append(waiter)
         }
     }
 
@@ -170,7 +171,7 @@ extension DriverInbox.Batch {
     func fail(_ error: NodeError) {
         for read in reads { read.fail(error) }
         for proposal in proposals { proposal.fail(error) }
-        for ask in asks { ask.finish(.failure(error)) }
+        for waiter in requests { waiter.finish(.failure(error)) }
         for task in tasks { task.fail(error) }
     }
 }

@@ -27,7 +27,7 @@ class ProposalWaiter: @unchecked Sendable {
 }
 
 // Safe: as its superclass; `then` is set before the event loop gets it, and called once there.
-final class AnswerWaiter<Answer: Sendable>: ProposalWaiter, @unchecked Sendable {
+final class ResultWaiter<Answer: Sendable>: ProposalWaiter, @unchecked Sendable {
     var then: (@Sendable (Result<Answer, NodeError>) -> Void)?
 
     init(_ command: some Collection<UInt8>, then: (@Sendable (Result<Answer, NodeError>) -> Void)? = nil) {

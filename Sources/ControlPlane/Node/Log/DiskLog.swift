@@ -45,7 +45,7 @@ public final class DiskLog: Sendable {
         folder: String, options: RaftLogOptions, disk: Disk
     ) throws(RaftLogError) -> (log: DiskLog, recovered: Recovered) {
         do {
-            return try opened(SegmentFolder(path: folder, disk: disk), options)
+            return try opened(SegmentDirectory(path: folder, disk: disk), options)
         } catch let error as RaftLogError {
             throw error
         } catch let error as DiskError {
@@ -56,12 +56,12 @@ public final class DiskLog: Sendable {
     }
 
     private static func opened(
-        _ folder: SegmentFolder, _ options: RaftLogOptions
+        _ folder: SegmentDirectory, _ options: RaftLogOptions
     ) throws -> (log: DiskLog, recovered: Recovered) {
         let lock = try folder.lock()
         let shared = LogShared(path: folder.folder.path, options: options)
         let snapshots = SnapshotStore(
-            folder: folder, reserveBytes: options.snapshotReserveBytes, onRelease: shared.lookForRoom)
+            folder: folder, reserveBytes: options.snapshotReserveBytes, onRelease: shared.checkForRoom)
         let snapshot = try snapshots.recover()
         let found = try SegmentRecovery(folder: folder, options: options).run(after: snapshot)
         try folder.installation.remove(found.leftovers)
@@ -69,7 +69,7 @@ public final class DiskLog: Sendable {
         let partial = try snapshots.resumePartial()
         var segments = try SegmentWriter(found, in: folder, options: options)
         try folder.installation.recordAll(
-            folder.segments().map(SegmentFolder.part) + snapshots.names().map { .constant($0) })
+            folder.segments().map(SegmentDirectory.part) + snapshots.names().map { .constant($0) })
         if found.isReset, let snapshot {
             var record = RecordBuffer()
             record.begin()

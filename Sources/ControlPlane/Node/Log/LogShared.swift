@@ -6,9 +6,9 @@ import Dispatch
 /// The state shared between the log's thread and its callers.
 final class LogShared: Sendable {
     enum Job: Sendable {
-        case write(Write, LogAnswer)
+        case write(Write, LogCompletion)
         case compact
-        case lookForRoom
+        case checkForRoom
         /// The last job. The continuation resumes once the directory is unlocked.
         case close(CheckedContinuation<Void, Never>?)
     }
@@ -50,7 +50,7 @@ final class LogShared: Sendable {
         }
     }
 
-    func add(_ write: Write, bytes: Int, _ completion: @escaping LogAnswer) throws(RaftLogError) {
+    func add(_ write: Write, bytes: Int, _ completion: @escaping LogCompletion) throws(RaftLogError) {
         if let failure { throw failure }
         do throws(WorkQueue<Job>.Refusal) {
             try queue.add(.write(write, completion), bytes: bytes)
@@ -89,8 +89,8 @@ final class LogShared: Sendable {
         }
     }
 
-    func lookForRoom() {
-        queue.addInternal(.lookForRoom)
+    func checkForRoom() {
+        queue.addInternal(.checkForRoom)
     }
 
     var hasRoom: Bool { state.withLock { $0.hasRoom } }
@@ -109,4 +109,4 @@ final class LogShared: Sendable {
 }
 
 /// Called when a write is durable or has failed.
-typealias LogAnswer = @Sendable (Result<Void, RaftLogError>) -> Void
+typealias LogCompletion = @Sendable (Result<Void, RaftLogError>) -> Void

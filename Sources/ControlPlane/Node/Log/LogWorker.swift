@@ -12,15 +12,14 @@ final class LogWorker {
     private let lock: DiskFile
     private var segments: SegmentWriter?
     private var partial: SnapshotFileWriter?
-    /// The position of the log on disk.
     private var position: LogPosition
     /// The latest hard state, which the next record stores.
     private var hardState: HardState
     private var batch: [Write] = []
     private var batchBytes = 0
-    private var answers: [LogAnswer] = []
+    private var completions: [LogCompletion] = []
     private var buffer = RecordBuffer()
-    private var nextLook = DispatchTime.now()
+    private var nextRoomCheck = DispatchTime.now()
     /// Keeps a batch within a segment of normal size, since a full disk cannot allocate a larger one.
     private let maximumBatchBytes: Int
 
@@ -43,32 +42,32 @@ final class LogWorker {
         var jobs: [LogShared.Job] = []
         var closing: [CheckedContinuation<Void, Never>] = []
         var isClosed = false
-        lookForRoom()
+        checkForRoom()
         while !isClosed {
-            shared.queue.take(into: &jobs, until: shared.hasRoom ? .distantFuture : nextLook)
+            shared.queue.take(into: &jobs, until: shared.hasRoom ? .distantFuture : nextRoomCheck)
             for job in jobs {
                 switch job {
                 case .write(let write, let completion): add(write, completion)
                 case .compact:
                     flush()
                     compact()
-                case .lookForRoom: nextLook = .now()
+                case .checkForRoom: nextRoomCheck = .now()
                 case .close(let continuation):
                     isClosed = true
                     if let continuation { closing.append(continuation) }
                 }
             }
             flush()
-            lookForRoom()
+            checkForRoom()
         }
-        keepCommitIndex()
+        storeCommitIndex()
         segments = nil
         partial = nil
         lock.unlock()
         for continuation in closing { continuation.resume() }
     }
 
-    private func add(_ write: Write, _ completion: @escaping LogAnswer) {
+    private func add(_ write: Write, _ completion: @escaping LogCompletion) {
         let bytes = write.byteCount
         if batchBytes + bytes > maximumBatchBytes { flush() }
         if let chunk = write.chunk {
@@ -76,7 +75,7 @@ final class LogWorker {
             store(chunk, of: write)
         }
         batch.append(write)
-        answers.append(completion)
+        completions.append(completion)
         batchBytes += bytes
         if let chunk = write.chunk, chunk.isLast {
             flush(resettingTo: chunk.snapshot)
@@ -86,16 +85,16 @@ final class LogWorker {
 
     /// Writes the batch, and calls its completion handlers.
     private func flush(resettingTo snapshot: SnapshotMetadata? = nil) {
-        if answers.isEmpty { return }
+        if completions.isEmpty { return }
         for write in batch { hardState = write.hardState ?? hardState }
         if needsRecord || snapshot != nil {
             encode(resettingTo: snapshot)
-            putOnDisk(resettingTo: snapshot)
+            writeRecord(resettingTo: snapshot)
         }
         let failure = shared.failure
-        for completion in answers { completion(failure.map { .failure($0) } ?? .success(())) }
+        for completion in completions { completion(failure.map { .failure($0) } ?? .success(())) }
         batch.removeAll(keepingCapacity: true)
-        answers.removeAll(keepingCapacity: true)
+        completions.removeAll(keepingCapacity: true)
         batchBytes = 0
     }
 
@@ -113,7 +112,7 @@ final class LogWorker {
     }
 
     /// Writes the encoded record, and waits while the disk is full.
-    private func putOnDisk(resettingTo snapshot: SnapshotMetadata?) {
+    private func writeRecord(resettingTo snapshot: SnapshotMetadata?) {
         let highest = batch.lazy.compactMap { $0.entries.last?.index }.max() ?? .zero
         let last = batch.last { !$0.entries.isEmpty }?.entries.last
         retryWhileFull { () throws(DiskError) in
@@ -167,11 +166,11 @@ final class LogWorker {
         guard chunk.isLast else { return }
         // Store the term first, so that the snapshot's term is never ahead of the stored one.
         batch.append(Write(sequence: write.sequence, hardState: write.hardState, mustSync: true))
-        answers.append { _ in }
+        completions.append { _ in }
         flush()
         retryWhileFull { () throws(DiskError) in
             try partial?.finish()
-            _ = try snapshots.install(chunk.snapshot, from: SegmentFolder.partialSnapshot)
+            _ = try snapshots.install(chunk.snapshot, from: SegmentDirectory.partialSnapshot)
             partial = nil
         }
     }
@@ -187,12 +186,12 @@ final class LogWorker {
         }
     }
 
-    private func lookForRoom() {
+    private func checkForRoom() {
         guard shared.failure == nil, segments?.hasSpare == false || !snapshots.hasReserve else {
             return shared.setRoom(true)
         }
-        guard shared.hasRoom || nextLook <= .now() else { return }
-        nextLook = .now() + .milliseconds(options.fullDiskRetryMilliseconds)
+        guard shared.hasRoom || nextRoomCheck <= .now() else { return }
+        nextRoomCheck = .now() + .milliseconds(options.fullDiskRetryMilliseconds)
         do throws(DiskError) {
             try segments?.prepareSpare()
             try snapshots.prepareReserve()
@@ -203,11 +202,11 @@ final class LogWorker {
     }
 
     /// Stores the commit index on close, so that a restarted node knows it immediately.
-    private func keepCommitIndex() {
+    private func storeCommitIndex() {
         guard hardState != position.hardState, shared.failure == nil else { return }
         batch.removeAll()
         encode(resettingTo: nil)
-        putOnDisk(resettingTo: nil)
+        writeRecord(resettingTo: nil)
     }
 }
 

@@ -4,7 +4,7 @@ import ApusStorage
 ///
 /// `lock` is held while the log is open. `wal-<number>` are segments, `spare-<number>` future segments, and
 /// `snapshot-<index>-<term>` snapshots. `snapshot.partial` is being received, and `reserve` holds space for a snapshot.
-struct SegmentFolder: Sendable {
+struct SegmentDirectory: Sendable {
     static let partialSnapshot = "snapshot.partial"
     static let reserve = "reserve"
     private static let segmentPrefix = "wal-"

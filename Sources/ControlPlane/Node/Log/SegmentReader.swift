@@ -44,7 +44,7 @@ struct SegmentReader {
     /// - Throws: `RaftLogError` `.corrupt`.
     mutating func next() throws -> Item {
         guard offset + SegmentRecord.headerBytes <= bytes.count else { return .end(tornBytes: 0) }
-        switch try bytes.withUnsafeBytes({ try look($0) }) {
+        switch try bytes.withUnsafeBytes({ try parseRecord($0) }) {
         case .whole(let header):
             let start = offset + SegmentRecord.headerBytes
             defer {
@@ -67,10 +67,10 @@ struct SegmentReader {
         case torn(Int)
     }
 
-    private func look(_ all: UnsafeRawBufferPointer) throws -> Found {
+    private func parseRecord(_ all: UnsafeRawBufferPointer) throws -> Found {
         let rest = UnsafeRawBufferPointer(rebasing: all[offset...])
         guard let header = SegmentRecord.header(of: rest, salt: header.salt, offset: offset) else {
-            try refuseIfFollowed(all)
+            try checkNoRecordFollows(all)
             return .torn(try tornHeaderBytes(rest))
         }
         guard header.sequence == nextSequence, header.recordBytes <= rest.count else {
@@ -78,7 +78,7 @@ struct SegmentReader {
         }
         let record = UnsafeRawBufferPointer(rebasing: rest[..<header.recordBytes])
         if SegmentRecord.isWhole(record, header) { return .whole(header) }
-        try refuseIfFollowed(all)
+        try checkNoRecordFollows(all)
         guard SegmentRecord.isTorn(record, header, at: offset) else { throw damage("invalid record") }
         return .torn(header.recordBytes)
     }
@@ -96,7 +96,7 @@ struct SegmentReader {
     }
 
     /// A record is written only after the previous one is durable, so an invalid one before a valid one is corruption.
-    private func refuseIfFollowed(_ all: UnsafeRawBufferPointer) throws {
+    private func checkNoRecordFollows(_ all: UnsafeRawBufferPointer) throws {
         guard !DiskSectors.isZero(UnsafeRawBufferPointer(rebasing: all[offset...])) else { return }
         let starts = stride(
             from: offset + SegmentRecord.alignment, through: all.count - SegmentRecord.headerBytes,

@@ -29,7 +29,7 @@ struct SegmentRecovery {
         var diskPosition = LogPosition()
     }
 
-    let folder: SegmentFolder
+    let folder: SegmentDirectory
     let options: RaftLogOptions
 
     /// - Parameter snapshot: the newest snapshot.
@@ -42,14 +42,14 @@ struct SegmentRecovery {
         // against the snapshot below detects it.
         let last = zip(numbers, numbers.dropFirst()).map { $1 - $0 }.lastIndex { $0 != 1 }
         if let last {
-            outcome.leftovers += numbers[...last].map { SegmentFolder.segment($0) }
+            outcome.leftovers += numbers[...last].map { SegmentDirectory.segment($0) }
             numbers.removeFirst(last + 1)
         }
         for number in numbers { try replay(number, following: numbers.last == number ? nil : number + 1, &outcome) }
         guard let first = numbers.first else {
             if snapshot != nil {
                 throw RaftLogError.corrupt(
-                    folder.folder.file(SegmentFolder.segment(1)), at: 0, "there is a snapshot but no log")
+                    folder.folder.file(SegmentDirectory.segment(1)), at: 0, "there is a snapshot but no log")
             }
             return outcome
         }
@@ -58,14 +58,14 @@ struct SegmentRecovery {
             outcome.isReset = try outcome.state.begin(after: snapshot)
         } catch {
             throw RaftLogError.corrupt(
-                folder.folder.file(SegmentFolder.segment(first)), at: 0,
+                folder.folder.file(SegmentDirectory.segment(first)), at: 0,
                 "entries are missing before it: \(error)")
         }
         return outcome
     }
 
     private func replay(_ number: UInt64, following: UInt64?, _ outcome: inout Outcome) throws {
-        var reader = try SegmentReader(try folder.open(SegmentFolder.segment(number), .read), number: number)
+        var reader = try SegmentReader(try folder.open(SegmentDirectory.segment(number), .read), number: number)
         let header = reader.header
         if outcome.segments.isEmpty {
             outcome.state = LogState(after: header.position)
@@ -77,7 +77,7 @@ struct SegmentRecovery {
         outcome.segments.append(Segment(number: number, salt: header.salt))
         // Ignore everything after the record that the next segment continues from.
         let end = try following.map { number in
-            try SegmentReader.header(of: try folder.open(SegmentFolder.segment(number), .read), number: number)
+            try SegmentReader.header(of: try folder.open(SegmentDirectory.segment(number), .read), number: number)
                 .firstSequence
         }
         reading: while reader.nextSequence != end {
@@ -114,7 +114,7 @@ struct SegmentRecovery {
 
     private func sortSpares(into outcome: inout Outcome) throws {
         for number in try folder.spares() {
-            let name = SegmentFolder.spare(number)
+            let name = SegmentDirectory.spare(number)
             let isWhole = try folder.open(name, .read).size() == options.segmentBytes
             if isWhole, outcome.spares.count < options.maximumSpareSegments {
                 outcome.spares.append(number)

@@ -25,7 +25,7 @@ struct SegmentWriter {
         var highestIndex = LogIndex.zero
     }
 
-    private let folder: SegmentFolder
+    private let folder: SegmentDirectory
     private let options: RaftLogOptions
     private var current: Current
     private var nextSequence: UInt64
@@ -35,14 +35,14 @@ struct SegmentWriter {
     var hasSpare: Bool { !spares.isEmpty }
 
     /// Continues after a recovery, and makes everything that it found durable.
-    init(_ recovered: SegmentRecovery.Outcome, in folder: SegmentFolder, options: RaftLogOptions) throws(DiskError) {
+    init(_ recovered: SegmentRecovery.Outcome, in folder: SegmentDirectory, options: RaftLogOptions) throws(DiskError) {
         self.folder = folder
         self.options = options
         spares = recovered.spares
         old = recovered.segments.dropLast().map { Old(number: $0.number, highestIndex: $0.highestIndex) }
         nextSequence = recovered.nextSequence
         if let last = recovered.segments.last {
-            let file = try folder.open(SegmentFolder.segment(last.number), .readWrite)
+            let file = try folder.open(SegmentDirectory.segment(last.number), .readWrite)
             let bytes = try file.size()
             let zeroEnd = min(recovered.offset + Self.zeros.count, bytes)
             try Self.writeZeros(to: file, from: recovered.offset, upTo: zeroEnd)
@@ -116,15 +116,15 @@ struct SegmentWriter {
         _ = spares.popLast()
         old.append(Old(number: current.number, highestIndex: current.highestIndex))
         current = next
-        try folder.installation.add([SegmentFolder.part(ofSegment: next.number)])
+        try folder.installation.add([SegmentDirectory.part(ofSegment: next.number)])
     }
 
     /// The file gets its segment name only once its header is durable.
     private static func begin(
         _ number: UInt64, bytes: Int, sequence: UInt64, after position: LogPosition,
-        in spare: UInt64?, of folder: SegmentFolder
+        in spare: UInt64?, of folder: SegmentDirectory
     ) throws(DiskError) -> Current {
-        let name = SegmentFolder.spare(spare ?? number)
+        let name = SegmentDirectory.spare(spare ?? number)
         let file = try folder.open(name, .readWrite)
         try file.allocate(bytes)
         let header = SegmentHeader(
@@ -134,7 +134,7 @@ struct SegmentWriter {
         let zeroEnd = min(SegmentHeader.bytes + zeros.count, size)
         try writeZeros(to: file, from: SegmentHeader.bytes, upTo: zeroEnd)
         try file.sync()
-        try folder.folder.move(name, to: SegmentFolder.segment(number))
+        try folder.folder.move(name, to: SegmentDirectory.segment(number))
         try folder.folder.sync()
         return Current(file: file, number: number, salt: header.salt, bytes: size, zeroEnd: zeroEnd)
     }
@@ -143,7 +143,7 @@ struct SegmentWriter {
     mutating func prepareSpare() throws(DiskError) {
         guard spares.isEmpty else { return }
         let number = current.number + 1
-        let name = SegmentFolder.spare(number)
+        let name = SegmentDirectory.spare(number)
         do throws(DiskError) {
             try folder.open(name, .readWrite).allocate(options.segmentBytes)
         } catch {
@@ -157,14 +157,14 @@ struct SegmentWriter {
     mutating func drop(through index: LogIndex) throws(DiskError) {
         let dropped = old.prefix { $0.highestIndex <= index }
         if dropped.isEmpty { return }
-        try folder.installation.forget(dropped.map { SegmentFolder.segment($0.number) })
+        try folder.installation.forget(dropped.map { SegmentDirectory.segment($0.number) })
         var recycled: [UInt64] = []
         for segment in dropped {
-            let name = SegmentFolder.segment(segment.number)
+            let name = SegmentDirectory.segment(segment.number)
             let isUsual = try folder.open(name, .read).size() == options.segmentBytes
             let hasRoom = spares.count + recycled.count < options.maximumSpareSegments
             if isUsual, hasRoom, !spares.contains(segment.number) {
-                try folder.folder.move(name, to: SegmentFolder.spare(segment.number))
+                try folder.folder.move(name, to: SegmentDirectory.spare(segment.number))
                 recycled.append(segment.number)
             } else {
                 try folder.folder.remove(name)

@@ -91,12 +91,12 @@ struct SnapshotFileWriter {
         source = head.source
         self.file = file
         headBytes = head.bytes
-        while let block = try SnapshotFormat.frame(of: file, at: place, index: blocks + 1),
+        while let block = try SnapshotFormat.frame(of: file, at: restOffset, index: blocks + 1),
             block.count == SnapshotFormat.blockBytes
         {
             blocks += 1
         }
-        try file.truncate(to: place)
+        try file.truncate(to: restOffset)
     }
 
     /// If the disk is full, retry with the data from offset `bytes` onwards.
@@ -120,14 +120,14 @@ struct SnapshotFileWriter {
         var end: [UInt8] = []
         if !rest.isEmpty { end += DiskFrame.encode(rest, index: blocks + 1) }
         end += SnapshotFormat.end(bytes: bytes, blocks: blocks + (rest.isEmpty ? 0 : 1))
-        try file.write(end, at: place)
+        try file.write(end, at: restOffset)
         try file.sync()
     }
 
-    private var place: Int { headBytes + Int(blocks) * SnapshotFormat.fullFrameBytes }
+    private var restOffset: Int { headBytes + Int(blocks) * SnapshotFormat.fullFrameBytes }
 
     private mutating func writeRest() throws(DiskError) {
-        try file.write(DiskFrame.encode(rest, index: blocks + 1), at: place)
+        try file.write(DiskFrame.encode(rest, index: blocks + 1), at: restOffset)
         unsyncedBytes += rest.count
         blocks += 1
         rest.removeAll(keepingCapacity: true)

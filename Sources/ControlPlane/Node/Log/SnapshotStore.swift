@@ -14,13 +14,13 @@ final class SnapshotStore: Sendable {
     private static let prefix = "snapshot-"
     private static let unfinishedSuffix = ".new"
 
-    private let folder: SegmentFolder
+    private let folder: SegmentDirectory
     private let reserveBytes: Int
     private let onRelease: @Sendable () -> Void
     private let state = Locked(State())
 
     /// `onRelease` is called when the reserve is released, so that the log can try to allocate another.
-    init(folder: SegmentFolder, reserveBytes: Int, onRelease: @escaping @Sendable () -> Void) {
+    init(folder: SegmentDirectory, reserveBytes: Int, onRelease: @escaping @Sendable () -> Void) {
         self.folder = folder
         self.onRelease = onRelease
         self.reserveBytes = reserveBytes
@@ -84,12 +84,13 @@ final class SnapshotStore: Sendable {
 
     /// Reopens the partially received snapshot, if any.
     func resumePartial() throws(DiskError) -> SnapshotFileWriter? {
-        guard folder.folder.has(SegmentFolder.partialSnapshot) else { return nil }
-        return try SnapshotFileWriter(resuming: try folder.open(SegmentFolder.partialSnapshot, .readWrite))
+        guard folder.folder.has(SegmentDirectory.partialSnapshot) else { return nil }
+        return try SnapshotFileWriter(resuming: try folder.open(SegmentDirectory.partialSnapshot, .readWrite))
     }
 
     func beginPartial(_ snapshot: SnapshotMetadata, source: NodeID) throws(DiskError) -> SnapshotFileWriter {
-        try SnapshotFileWriter(snapshot, source: source, to: try folder.open(SegmentFolder.partialSnapshot, .replace))
+        try SnapshotFileWriter(
+            snapshot, source: source, to: try folder.open(SegmentDirectory.partialSnapshot, .replace))
     }
 
     /// Renames a synced file to its final name, unless it is outdated. Returns whether it is now the newest snapshot.
@@ -129,14 +130,14 @@ final class SnapshotStore: Sendable {
     func prepareReserve() throws(DiskError) {
         if hasReserve { return }
         guard state.withLock({ $0.borrower }) == nil else {
-            throw DiskError.full("set aside", folder.folder.file(SegmentFolder.reserve))
+            throw DiskError.full("set aside", folder.folder.file(SegmentDirectory.reserve))
         }
         do throws(DiskError) {
-            let file = try folder.open(SegmentFolder.reserve, .readWrite)
+            let file = try folder.open(SegmentDirectory.reserve, .readWrite)
             if try file.size() > reserveBytes { try file.truncate(to: reserveBytes) }
             try file.allocate(reserveBytes)
         } catch {
-            try folder.folder.remove(SegmentFolder.reserve)
+            try folder.folder.remove(SegmentDirectory.reserve)
             throw error
         }
         state.withLock { $0.hasReserve = true }
@@ -162,7 +163,7 @@ final class SnapshotStore: Sendable {
             state.borrower = name
             return true
         }
-        if had { try folder.folder.remove(SegmentFolder.reserve) }
+        if had { try folder.folder.remove(SegmentDirectory.reserve) }
         return had
     }
 

@@ -32,8 +32,8 @@ final class TypedMachine<Machine: StateMachine>: MachineHost {
     }
 
     func apply(_ command: ArraySlice<UInt8>, at index: LogIndex, term: Term, for waiter: ProposalWaiter?) {
-        let answer = machine.apply(command, at: index, term: term)
-        if let waiter { unsafeDowncast(waiter, to: AnswerWaiter<Machine.Answer>.self).succeed(answer) }
+        let result = machine.apply(command, at: index, term: term)
+        if let waiter { unsafeDowncast(waiter, to: ResultWaiter<Machine.Answer>.self).succeed(result) }
     }
 
     func serve(_ readers: [ReadWaiter]) {

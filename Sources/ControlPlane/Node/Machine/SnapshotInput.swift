@@ -2,7 +2,7 @@ public import ApusPrimitives
 
 /// The stream from which a state machine reads its snapshot.
 public struct SnapshotInput {
-    private var piece = ByteReader([])
+    private var chunk = ByteReader([])
     /// Bytes from the source that are not yet decoded into a chunk.
     private var raw: [UInt8] = []
     private var rawOffset = 0
@@ -21,7 +21,7 @@ public struct SnapshotInput {
         var bytes: [UInt8] = []
         while bytes.count < count {
             guard try fill() else { throw damaged("it ends within a value of \(count) bytes") }
-            bytes += try piece.read(raw: min(count - bytes.count, piece.remaining))
+            bytes += try chunk.read(raw: min(count - bytes.count, chunk.remaining))
         }
         return bytes
     }
@@ -51,7 +51,7 @@ public struct SnapshotInput {
 
     /// Loads the next chunk if `chunk` is exhausted. Returns false at the end.
     private mutating func fill() throws -> Bool {
-        if piece.remaining > 0 { return true }
+        if chunk.remaining > 0 { return true }
         if isEnded { return false }
         let count: UInt32 = try next(4) { try $0.read() }
         if count == 0 {
@@ -60,12 +60,12 @@ public struct SnapshotInput {
             isEnded = true
             return false
         }
-        guard count <= SnapshotOutput.pieceBytes else { throw damaged("a chunk of \(count) bytes") }
+        guard count <= SnapshotOutput.chunkBytes else { throw damaged("a chunk of \(count) bytes") }
         let checksum: UInt32 = try next(4) { try $0.read() }
         let content = try next(Int(count)) { try Array($0.read(raw: Int(count))) }
         guard CRC32C.checksum(content) == checksum else { throw damaged("checksum mismatch") }
         contentBytes += UInt64(count)
-        piece = ByteReader(content)
+        chunk = ByteReader(content)
         return true
     }
 

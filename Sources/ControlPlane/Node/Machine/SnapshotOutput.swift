@@ -3,7 +3,7 @@ public import ApusPrimitives
 /// The stream to which a state machine writes its snapshot. It emits checksummed chunks, which bounds memory and lets a
 /// restore detect corruption.
 public struct SnapshotOutput {
-    static let pieceBytes = 64 << 10
+    static let chunkBytes = 64 << 10
 
     private var buffer = ByteWriter()
     private let sink: ([UInt8]) throws -> Void
@@ -12,17 +12,17 @@ public struct SnapshotOutput {
 
     init(sink: @escaping ([UInt8]) throws -> Void) {
         self.sink = sink
-        buffer = ByteWriter(reservingCapacity: Self.pieceBytes)
+        buffer = ByteWriter(reservingCapacity: Self.chunkBytes)
     }
 
     /// Writes the bytes without a length prefix.
     public mutating func write(raw bytes: some Collection<UInt8>) throws {
         var rest = bytes[...]
         while !rest.isEmpty {
-            let part = rest.prefix(Self.pieceBytes - buffer.bytes.count)
+            let part = rest.prefix(Self.chunkBytes - buffer.bytes.count)
             buffer.write(raw: part)
             rest = rest.dropFirst(part.count)
-            if buffer.bytes.count >= Self.pieceBytes { try flush() }
+            if buffer.bytes.count >= Self.chunkBytes { try flush() }
         }
     }
 
@@ -46,7 +46,7 @@ public struct SnapshotOutput {
         frame.write(UInt32(buffer.bytes.count))
         frame.write(CRC32C.checksum(buffer.bytes))
         frame.write(raw: buffer.bytes)
-        buffer = ByteWriter(reservingCapacity: Self.pieceBytes)
+        buffer = ByteWriter(reservingCapacity: Self.chunkBytes)
         try sink(frame.bytes)
     }
 

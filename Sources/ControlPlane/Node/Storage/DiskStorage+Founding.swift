@@ -16,7 +16,7 @@ extension DiskStorage {
         do {
             let sink = FoundingSink(writer)
             var output = SnapshotOutput { try sink.writer.write($0) }
-            try NodeImage(book: MemberBook(members)).write(to: &output)
+            try NodeImage(book: MemberTable(members)).write(to: &output)
             try machine.write(to: &output)
             try output.finish()
             writer = sink.writer

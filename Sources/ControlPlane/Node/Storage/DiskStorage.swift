@@ -7,7 +7,7 @@ public import ApusRaft
 /// delays writes until there is space.
 public final class DiskStorage: NodeStorage {
     private struct Listener: Sendable {
-        var tell: (@Sendable (NodeStorageEvent) -> Void)?
+        var notify: (@Sendable (NodeStorageEvent) -> Void)?
     }
 
     private let log: DiskLog
@@ -40,14 +40,14 @@ public final class DiskStorage: NodeStorage {
     }
 
     public func start(_ events: @escaping @Sendable (NodeStorageEvent) -> Void) {
-        listener.withLock { $0.tell = events }
+        listener.withLock { $0.notify = events }
         log.onRoomChange { events(.writable($0)) }
         if !log.hasRoom { events(.writable(false)) }
     }
 
     public func append(_ write: Write) {
         let sequence = write.sequence
-        let events = listener.withLock { $0.tell }
+        let events = listener.withLock { $0.notify }
         do throws(RaftLogError) {
             try log.append(write) { result in
                 switch result {
@@ -98,7 +98,7 @@ public final class DiskStorage: NodeStorage {
     }
 
     public func close() async {
-        listener.withLock { $0.tell = nil }
+        listener.withLock { $0.notify = nil }
         await log.close()
     }
 

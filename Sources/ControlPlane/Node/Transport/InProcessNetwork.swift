@@ -11,7 +11,7 @@ public final class InProcessNetwork: Sendable {
 
     fileprivate struct State {
         var receivers: [NodeID: @Sendable (NodeTransportEvent) -> Void] = [:]
-        var cut: Set<Link> = []
+        var partitioned: Set<Link> = []
         var filter: (@Sendable (Message) -> Bool)?
         /// The members that each node knows to be removed.
         var removed: [NodeID: Set<NodeID>] = [:]
@@ -26,7 +26,7 @@ public final class InProcessNetwork: Sendable {
 
     /// Drops every message from `from` to `to` until `heal` is called.
     public func cut(from: NodeID, to: NodeID) {
-        state.withLock { _ = $0.cut.insert(Link(from: from, to: to)) }
+        state.withLock { _ = $0.partitioned.insert(Link(from: from, to: to)) }
     }
 
     /// Partitions `node` from `others`, in both directions.
@@ -39,7 +39,7 @@ public final class InProcessNetwork: Sendable {
 
     /// Repairs all links.
     public func heal() {
-        state.withLock { $0.cut = [] }
+        state.withLock { $0.partitioned = [] }
     }
 
     /// Drops the messages for which `filter` returns false. Nil removes the filter.
@@ -72,7 +72,7 @@ private final class InProcessTransport: NodeTransport {
         let receiver = network.state.withLock { state -> (@Sendable (NodeTransportEvent) -> Void)?? in
             guard let receiver = state.receivers[call.to] else { return nil }
             if state.removed[call.to]?.contains(call.from) == true { return nil }
-            return .some(state.cut.contains(.init(from: call.from, to: call.to)) ? nil : receiver)
+            return .some(state.partitioned.contains(.init(from: call.from, to: call.to)) ? nil : receiver)
         }
         guard let receiver else { return false }
         receiver?(.called([call]))
@@ -95,7 +95,7 @@ private final class InProcessTransport: NodeTransport {
         typealias Delivery = (receiver: @Sendable (NodeTransportEvent) -> Void, event: NodeTransportEvent)
         let delivery = network.state.withLock { state -> Delivery? in
             guard let receiver = state.receivers[to] else { return nil }
-            if state.cut.contains(.init(from: from, to: to)) { return nil }
+            if state.partitioned.contains(.init(from: from, to: to)) { return nil }
             if state.removed[to]?.contains(from) == true {
                 return state.receivers[from].map { ($0, .removed(by: to, reason: "it was removed from its cluster")) }
             }

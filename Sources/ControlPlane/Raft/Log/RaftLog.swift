@@ -59,7 +59,7 @@ struct RaftLog: Sendable {
 
     /// Returns the last index up to `index` whose term is at most `term`. A log that has `term` at `index` cannot match
     /// this one beyond it. Terms ascend, so this is a binary search.
-    func lastPlace(upTo index: LogIndex, notAfter term: Term) -> LogIndex {
+    func lastPossibleMatch(upTo index: LogIndex, notAfter term: Term) -> LogIndex {
         let index = min(index, lastIndex)
         guard index > compactedIndex else { return index }
         var low = 0
@@ -93,7 +93,7 @@ struct RaftLog: Sendable {
     }
 
     /// Returns the first index that is followed by at most `bytes` of entries.
-    func place(before bytes: Int) -> LogIndex {
+    func trimIndex(before bytes: Int) -> LogIndex {
         let floor = (slots.last?.end ?? endBefore) - bytes
         if endBefore >= floor { return compactedIndex }
         var low = 0

@@ -27,7 +27,7 @@ struct Progress: Sendable {
     var probedIndex = LogIndex.zero
     /// Whether the member has responded since the last quorum check.
     var isRecentlyActive = true
-    var answeredRound: UInt64 = 0
+    var ackedRound: UInt64 = 0
     /// `matchIndex` at the last heartbeat response. If it has not advanced since, an append may be lost.
     var matchAtHeartbeat: LogIndex?
 

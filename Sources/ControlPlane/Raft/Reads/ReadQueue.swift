@@ -100,7 +100,7 @@ struct ReadQueue: Sendable {
         return ticket
     }
 
-    mutating func answered(_ ticket: ReadID) -> [ReadID] {
+    mutating func takeForwarded(_ ticket: ReadID) -> [ReadID] {
         guard let position = forwarded.firstIndex(where: { $0.ticket == ticket }) else { return [] }
         count -= forwarded[position].reads.count
         return forwarded.remove(at: position).reads

@@ -7,7 +7,7 @@ extension Raft {
     /// is full or stalled. With `checkQuorum`, it also does nothing while there is a live leader, because the promise
     /// not to vote includes voting for itself.
     public mutating func campaign() {
-        guard role != .leader, isPromotable, !isLoyal else { return }
+        guard role != .leader, isPromotable, !withholdsVote else { return }
         if options.preVote { startPreVote() } else { startElection(isTransfer: false) }
     }
 
@@ -31,9 +31,9 @@ extension Raft {
     }
 
     /// Whether this node withholds its vote because it is, or has, a live leader (dissertation, section 4.2.3).
-    var isLoyal: Bool { options.checkQuorum && hearsLeader }
+    var withholdsVote: Bool { options.checkQuorum && hasLiveLeader }
 
-    var hearsLeader: Bool { role == .leader || ticksSinceLeader < options.electionTicks }
+    var hasLiveLeader: Bool { role == .leader || ticksSinceLeader < options.electionTicks }
 
     /// Timeouts are spread at random, so that votes are seldom split (Raft, section 5.2).
     mutating func drawElectionTimeout() {
@@ -67,7 +67,7 @@ extension Raft {
         isVoteUnwritten = true
         matchedIndex = .zero
         acknowledgedIndex = .zero
-        isAnswerOwed = false
+        isResponseOwed = false
         heldMessages = []
     }
 
@@ -123,9 +123,9 @@ extension Raft {
     // MARK: Votes
 
     /// RequestVote (figure 2): one vote for each term, and only for a log that is at least as up to date as this one.
-    mutating func answerVote(from candidate: NodeID, lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool) {
+    mutating func handleVoteRequest(from candidate: NodeID, lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool) {
         let isFree = votedFor == nil && leader == nil || votedFor == candidate
-        let granted = isFree && isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm) && (isTransfer || !isLoyal)
+        let granted = isFree && isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm) && (isTransfer || !withholdsVote)
         if granted {
             if votedFor != candidate { isVoteUnwritten = true }
             votedFor = candidate
@@ -137,9 +137,9 @@ extension Raft {
     }
 
     /// A pre-vote response promises nothing and changes no state (dissertation, section 9.6).
-    mutating func answerPreVote(_ message: Message, lastIndex: LogIndex, lastTerm: Term) {
+    mutating func handlePreVoteRequest(_ message: Message, lastIndex: LogIndex, lastTerm: Term) {
         let granted =
-            message.term > term && lastTerm < message.term && !hearsLeader
+            message.term > term && lastTerm < message.term && !hasLiveLeader
             && isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm)
         send(.preVote(granted: granted), to: message.from, in: granted ? message.term : term)
     }

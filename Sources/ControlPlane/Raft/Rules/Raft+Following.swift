@@ -1,7 +1,7 @@
 // The follower's side of the log (Raft, section 5.3).
 extension Raft {
     /// Accepts `sender` as the leader of this term, and resets the election timer. Returns false if another node leads.
-    mutating func hear(from sender: NodeID) -> Bool {
+    mutating func acceptLeader(from sender: NodeID) -> Bool {
         guard role != .leader, leader == nil || leader == sender else { return false }
         if role != .follower || leader == nil { becomeFollower(in: term, leader: sender) }
         electionElapsed = 0
@@ -10,7 +10,7 @@ extension Raft {
     }
 
     /// Figure 2, AppendEntries.
-    mutating func takeAppend(
+    mutating func handleAppend(
         from sender: NodeID, previousIndex: LogIndex, previousTerm: Term, entries: [Entry], leaderCommit: LogIndex
     ) {
         let last = previousIndex + entries.count
@@ -27,7 +27,7 @@ extension Raft {
             log.append(conflict == 0 ? entries : Array(entries[conflict...]))
         }
         matchedIndex = max(matchedIndex, last, min(commitIndex, log.lastIndex))
-        isAnswerOwed = true
+        isResponseOwed = true
         commit(through: min(leaderCommit, last))
     }
 
@@ -55,7 +55,7 @@ extension Raft {
     }
 
     private mutating func reject(_ previousIndex: LogIndex, _ previousTerm: Term, to sender: NodeID) {
-        let hint = max(commitIndex, log.lastPlace(upTo: previousIndex, notAfter: previousTerm))
+        let hint = max(commitIndex, log.lastPossibleMatch(upTo: previousIndex, notAfter: previousTerm))
         send(
             .appendRejected(
                 rejectedIndex: previousIndex, hintIndex: hint, hintTerm: log.term(at: hint) ?? .zero), to: sender)
@@ -72,7 +72,7 @@ extension Raft {
         let durable = min(matchedIndex, writes.durableIndex)
         guard isAcknowledgementDue else { return }
         hasPersisted = false
-        if durable == matchedIndex { isAnswerOwed = false }
+        if durable == matchedIndex { isResponseOwed = false }
         acknowledgedIndex = max(acknowledgedIndex, durable)
         send(.appendAccepted(lastIndex: durable), to: leader)
     }
@@ -80,6 +80,6 @@ extension Raft {
     var isAcknowledgementDue: Bool {
         guard role == .follower, leader != nil, isVoteDurable else { return false }
         let durable = min(matchedIndex, writes.durableIndex)
-        return hasPersisted && durable > acknowledgedIndex || isAnswerOwed && durable == matchedIndex
+        return hasPersisted && durable > acknowledgedIndex || isResponseOwed && durable == matchedIndex
     }
 }

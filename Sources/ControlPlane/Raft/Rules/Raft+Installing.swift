@@ -2,13 +2,13 @@ import ApusPrimitives
 
 // A follower that is sent a snapshot (Raft, section 7, figure 13).
 extension Raft {
-    mutating func takeChunk(_ chunk: SnapshotChunk, from sender: NodeID) {
+    mutating func handleChunk(_ chunk: SnapshotChunk, from sender: NodeID) {
         let index = chunk.snapshot.index
         // The log already covers the snapshot: "retain log entries following it and reply".
         if index <= commitIndex || log.term(at: index) == chunk.snapshot.term {
             commit(through: index)
             matchedIndex = max(matchedIndex, commitIndex)
-            isAnswerOwed = true
+            isResponseOwed = true
             return
         }
         guard isWritable, unwrittenChunk == nil else { return }
@@ -17,7 +17,7 @@ extension Raft {
             guard chunk.offset == 0 else { return send(.snapshotProgress(index: index, nextOffset: 0), to: sender) }
             incoming = IncomingSnapshot(of: chunk)
         }
-        incoming?.isAnswerOwed = true
+        incoming?.isResponseOwed = true
         guard chunk.offset == incoming?.received else { return }
         incoming?.received += UInt64(chunk.bytes.count)
         unwrittenChunk = chunk
@@ -32,7 +32,7 @@ extension Raft {
         log = RaftLog(after: metadata)
         commitIndex = metadata.index
         matchedIndex = max(matchedIndex, metadata.index)
-        isAnswerOwed = true
+        isResponseOwed = true
         incoming = nil
     }
 
@@ -47,13 +47,13 @@ extension Raft {
 
     var isProgressDue: Bool {
         guard role == .follower, leader != nil, let incoming else { return false }
-        return incoming.isAnswerOwed && incoming.durable == incoming.received
+        return incoming.isResponseOwed && incoming.durable == incoming.received
     }
 
     /// Reports the next offset once all received chunks are durable.
     mutating func acknowledgeChunk() {
         guard isProgressDue, let leader, let known = incoming else { return }
-        incoming?.isAnswerOwed = false
+        incoming?.isResponseOwed = false
         send(.snapshotProgress(index: known.metadata.index, nextOffset: known.durable), to: leader)
     }
 }

@@ -37,7 +37,7 @@ extension Raft {
         let configuration = configuration
         peers = configuration.members.map { member in
             var peer =
-                place(of: member).map { peers[$0] } ?? Progress(id: member, nextIndex: log.lastIndex.next)
+                peerPosition(of: member).map { peers[$0] } ?? Progress(id: member, nextIndex: log.lastIndex.next)
             peer.isVoter = configuration.voters.contains(member)
             peer.isOutgoingVoter = configuration.outgoingVoters.contains(member)
             return peer
@@ -47,7 +47,7 @@ extension Raft {
         ownEntriesPersisted()
         // With fewer voters, the existing acknowledgements may already form a majority.
         advanceCommit()
-        roundsAnswered()
+        releaseConfirmedReads()
     }
 
     /// Once the configuration is committed, leaves it if it is joint, or steps down if it removes this leader.
@@ -68,7 +68,7 @@ extension Raft {
         isReplicationDue = true
         for position in peers.indices { peers[position].isProbeSent = false }
         replicate()
-        if let heir { send(.timeoutNow, to: heir) }
+        if let successor { send(.timeoutNow, to: successor) }
         becomeFollower(in: term, leader: nil)
     }
 }

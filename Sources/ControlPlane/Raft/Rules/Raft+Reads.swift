@@ -35,39 +35,39 @@ extension Raft {
     var areReadsWaitingForRound: Bool { hasCommittedInTerm && !reads.waiting.isEmpty }
 
     /// Releases the reads of the rounds that a majority confirmed, each at the commit index of its round's start.
-    mutating func roundsAnswered() {
+    mutating func releaseConfirmedReads() {
         let own = reads.round
-        let round = Quorum.agreed(peers) { $0.id == id ? own : $0.answeredRound }
+        let round = Quorum.agreed(peers) { $0.id == id ? own : $0.ackedRound }
         let window = UInt64(options.electionTicks)
         let done = reads.confirmed(through: min(round, own), oldest: ticks > window ? ticks - window : 0)
         for round in done {
-            for read in round.reads { answer(read, index: round.index) }
+            for read in round.reads { finishRead(read, index: round.index) }
         }
     }
 
-    private mutating func answer(_ read: ReadQueue.Origin, index: LogIndex?) {
+    private mutating func finishRead(_ read: ReadQueue.Origin, index: LogIndex?) {
         switch read {
         case .here(let id):
-            if let index { readyReads.append(Ready.Read(id: id, index: index)) } else { refusedReads.append(id) }
+            if let index { readyReads.append(Ready.Read(id: id, index: index)) } else { rejectedReads.append(id) }
         case .follower(let follower, let ticket): send(.readAnswer(id: ticket, index: index), to: follower)
         }
     }
 
     mutating func abandonReads() {
-        for read in reads.abandon() { answer(read, index: nil) }
+        for read in reads.abandon() { finishRead(read, index: nil) }
     }
 
     // MARK: Followers' reads
 
-    mutating func takeReadRequest(from follower: NodeID, ticket: ReadID) {
+    mutating func handleReadRequest(from follower: NodeID, ticket: ReadID) {
         guard role == .leader, reads.count < options.maximumPendingReads else {
             return send(.readAnswer(id: ticket, index: nil), to: follower)
         }
         reads.wait(.follower(follower, ticket: ticket))
     }
 
-    mutating func readAnswered(ticket: ReadID, index: LogIndex?) {
-        for id in reads.answered(ticket) { answer(.here(id), index: index) }
+    mutating func handleReadResponse(ticket: ReadID, index: LogIndex?) {
+        for id in reads.takeForwarded(ticket) { finishRead(.here(id), index: index) }
     }
 
     mutating func forwardReads() {
@@ -79,6 +79,6 @@ extension Raft {
     mutating func expireForwardedReads() {
         let window = UInt64(options.electionTicks)
         guard ticks > window else { return }
-        refusedReads += reads.expire(before: ticks - window)
+        rejectedReads += reads.expire(before: ticks - window)
     }
 }

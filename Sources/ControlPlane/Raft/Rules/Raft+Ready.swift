@@ -2,7 +2,7 @@ extension Raft {
     /// Whether `takeReady()` has any work to return.
     public var hasReady: Bool {
         !messages.isEmpty || isWriteDue || isReplicationDue || areReadsWaitingForRound || isAcknowledgementDue
-            || isProgressDue || !readyReads.isEmpty || !refusedReads.isEmpty || !reads.unsent.isEmpty
+            || isProgressDue || !readyReads.isEmpty || !rejectedReads.isEmpty || !reads.unsent.isEmpty
             || !chunkRequests.isEmpty || needsSnapshot || pendingRestore != nil || isCommittedDue
             || lastStanding != standing
     }
@@ -26,7 +26,7 @@ extension Raft {
         ready.committed = takeCommitted()
         swap(&ready.messages, &messages)
         swap(&ready.reads, &readyReads)
-        swap(&ready.refusedReads, &refusedReads)
+        swap(&ready.refusedReads, &rejectedReads)
         swap(&ready.chunkRequests, &chunkRequests)
         swap(&ready.needsSnapshot, &needsSnapshot)
         if lastStanding != standing {

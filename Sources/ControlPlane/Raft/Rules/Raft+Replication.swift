@@ -24,7 +24,7 @@ extension Raft {
         return .forwarded(to: leader)
     }
 
-    mutating func takeForwarded(_ commands: [Bytes]) {
+    mutating func handleProposal(_ commands: [Bytes]) {
         guard role == .leader else { return }
         // Forwarding has no response, so a rejected proposal counts as a lost message.
         _ = try? propose(commands)
@@ -118,13 +118,13 @@ extension Raft {
         for peer in peers where peer.id != id {
             send(.heartbeat(commitIndex: min(commitIndex, peer.matchIndex), round: round), to: peer.id)
         }
-        roundsAnswered()
+        releaseConfirmedReads()
     }
 
     // MARK: Responses
 
     mutating func appendAccepted(by follower: NodeID, lastIndex: LogIndex) {
-        guard role == .leader, let position = place(of: follower), lastIndex <= log.lastIndex else { return }
+        guard role == .leader, let position = peerPosition(of: follower), lastIndex <= log.lastIndex else { return }
         peers[position].isRecentlyActive = true
         let hasAdvanced = lastIndex > peers[position].matchIndex
         peers[position].accepted(lastIndex)
@@ -141,7 +141,7 @@ extension Raft {
 
     /// Uses the follower's hint to skip all entries that cannot match (Raft, end of section 5.3).
     mutating func appendRejected(by follower: NodeID, rejectedIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term) {
-        guard role == .leader, let position = place(of: follower) else { return }
+        guard role == .leader, let position = peerPosition(of: follower) else { return }
         peers[position].isRecentlyActive = true
         switch peers[position].state {
         case .snapshot: return
@@ -149,29 +149,29 @@ extension Raft {
         case .probe: guard peers[position].nextIndex.previous == rejectedIndex else { return }
         case .replicate: guard rejectedIndex > peers[position].matchIndex else { return }
         }
-        let lastMatch = log.lastPlace(upTo: min(hintIndex, rejectedIndex.previous), notAfter: hintTerm)
+        let lastMatch = log.lastPossibleMatch(upTo: min(hintIndex, rejectedIndex.previous), notAfter: hintTerm)
         peers[position].probe(from: lastMatch.next)
         isReplicationDue = true
     }
 
-    mutating func heartbeatAnswered(by follower: NodeID, round: UInt64) {
-        guard role == .leader, let position = place(of: follower), round <= reads.round else { return }
+    mutating func handleHeartbeatResponse(by follower: NodeID, round: UInt64) {
+        guard role == .leader, let position = peerPosition(of: follower), round <= reads.round else { return }
         peers[position].isRecentlyActive = true
-        peers[position].answeredRound = max(peers[position].answeredRound, round)
-        nudge(position)
-        roundsAnswered()
+        peers[position].ackedRound = max(peers[position].ackedRound, round)
+        resendIfStalled(position)
+        releaseConfirmedReads()
     }
 
     /// The follower is alive, so if it makes no progress, an append or its response may have been lost.
-    private mutating func nudge(_ position: Int) {
+    private mutating func resendIfStalled(_ position: Int) {
         let match = peers[position].matchIndex
         let isStuck = peers[position].matchAtHeartbeat == match
         peers[position].matchAtHeartbeat = match
-        if isStuck || !peers[position].isReplicating { askAgain(position) }
+        if isStuck || !peers[position].isReplicating { resend(position) }
     }
 
     /// Resends the probe, or sends an empty append if any entries are unacknowledged.
-    mutating func askAgain(_ position: Int) {
+    mutating func resend(_ position: Int) {
         switch peers[position].state {
         case .snapshot: break
         case .probe:
@@ -184,11 +184,11 @@ extension Raft {
 
     /// Reports that the connection to `id` was lost, along with any messages in flight.
     public mutating func peerUnreachable(_ id: NodeID) {
-        guard role == .leader, let position = place(of: id), peers[position].isReplicating else { return }
+        guard role == .leader, let position = peerPosition(of: id), peers[position].isReplicating else { return }
         peers[position].probe(from: .zero)
     }
 
-    func place(of id: NodeID) -> Int? { peers.firstIndex { $0.id == id } }
+    func peerPosition(of id: NodeID) -> Int? { peers.firstIndex { $0.id == id } }
 
     // MARK: Committing
 
@@ -205,7 +205,7 @@ extension Raft {
 
     /// Counts the leader's own durable entries towards the majority, like a follower's acknowledgement.
     mutating func ownEntriesPersisted() {
-        guard role == .leader, let position = place(of: id) else { return }
+        guard role == .leader, let position = peerPosition(of: id) else { return }
         let match = min(writes.durableIndex, log.lastIndex)
         guard match > peers[position].matchIndex else { return }
         peers[position].accepted(match)

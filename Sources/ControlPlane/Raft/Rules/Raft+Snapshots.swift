@@ -27,7 +27,7 @@ extension Raft {
     /// Drops old applied entries from memory. They stay on disk until a snapshot replaces them.
     mutating func trimLog() {
         guard log.bytes / 2 > options.trailingBytes else { return }
-        var last = min(appliedIndex, log.place(before: options.trailingBytes))
+        var last = min(appliedIndex, log.trimIndex(before: options.trailingBytes))
         if role == .leader { for peer in peers { last = min(last, peer.matchIndex) } }
         log.compact(through: last)
     }
@@ -65,7 +65,8 @@ extension Raft {
 
     /// Supplies the chunk that `request` asked for. `isLast` is true at the end of the file.
     public mutating func chunkRead(_ request: Ready.ChunkRequest, bytes: Bytes, isLast: Bool) {
-        guard let position = place(asking: request), var transfer = peers[position].transfer, isLast || !bytes.isEmpty
+        guard let position = peerPosition(asking: request), var transfer = peers[position].transfer,
+            isLast || !bytes.isEmpty
         else { return }
         transfer.stage = .sent
         transfer.ticks = 0
@@ -77,15 +78,15 @@ extension Raft {
 
     /// Reports that the file is missing, corrupt or too short. The follower is probed again.
     public mutating func chunkUnavailable(_ request: Ready.ChunkRequest) {
-        guard let position = place(asking: request) else { return }
+        guard let position = peerPosition(asking: request) else { return }
         peers[position].probe(from: .zero)
         // Wait for the follower's next response, so that an unreadable file is not requested in a tight loop.
         peers[position].isProbeSent = true
     }
 
     /// Returns the position in `peers` of the member whose transfer waits for exactly this chunk.
-    private func place(asking request: Ready.ChunkRequest) -> Int? {
-        guard role == .leader, let position = place(of: request.to), let transfer = peers[position].transfer,
+    private func peerPosition(asking request: Ready.ChunkRequest) -> Int? {
+        guard role == .leader, let position = peerPosition(of: request.to), let transfer = peers[position].transfer,
             case .reading = transfer.stage, transfer.snapshot == request.snapshot, transfer.offset == request.offset
         else { return nil }
         return position
@@ -93,7 +94,7 @@ extension Raft {
 
     /// Continues at the follower's offset, which may jump forwards or backwards after either side restarts.
     mutating func snapshotProgressed(at follower: NodeID, index: LogIndex, nextOffset: UInt64) {
-        guard role == .leader, let position = place(of: follower) else { return }
+        guard role == .leader, let position = peerPosition(of: follower) else { return }
         peers[position].isRecentlyActive = true
         guard var transfer = peers[position].transfer, transfer.snapshot.index == index, transfer.offset != nextOffset
         else { return }

@@ -8,15 +8,15 @@ extension Raft {
         switch message.body {
         // These carry a proposed term, which must not advance this node's term.
         case .preVoteRequest(let lastIndex, let lastTerm):
-            return answerPreVote(message, lastIndex: lastIndex, lastTerm: lastTerm)
+            return handlePreVoteRequest(message, lastIndex: lastIndex, lastTerm: lastTerm)
         case .preVote(granted: true):
             return countPreVote(from: message.from, for: message.term, isGranted: true)
         default: break
         }
-        if message.term < term { return answerFromLaterTerm(message) }
+        if message.term < term { return rejectStale(message) }
         if message.term > term {
             // A node with a live leader ignores candidates (dissertation, section 4.2.3).
-            if case .voteRequest(_, _, isTransfer: false) = message.body, isLoyal { return }
+            if case .voteRequest(_, _, isTransfer: false) = message.body, withholdsVote { return }
             becomeFollower(in: message.term, leader: nil)
         }
         dispatch(message)
@@ -26,20 +26,20 @@ extension Raft {
         let from = message.from
         switch message.body {
         case .append, .heartbeat, .snapshot, .timeoutNow:
-            if hear(from: from) { dispatchFromLeader(message) }
+            if acceptLeader(from: from) { dispatchFromLeader(message) }
         case .voteRequest(let lastIndex, let lastTerm, let isTransfer):
-            answerVote(from: from, lastIndex: lastIndex, lastTerm: lastTerm, isTransfer: isTransfer)
+            handleVoteRequest(from: from, lastIndex: lastIndex, lastTerm: lastTerm, isTransfer: isTransfer)
         case .vote(let granted): countVote(from: from, isGranted: granted)
         case .preVote(let granted): countPreVote(from: from, for: term.next, isGranted: granted)
         case .appendAccepted(let lastIndex): appendAccepted(by: from, lastIndex: lastIndex)
         case .appendRejected(let rejected, let hint, let hintTerm):
             appendRejected(by: from, rejectedIndex: rejected, hintIndex: hint, hintTerm: hintTerm)
-        case .heartbeatAnswer(let round): heartbeatAnswered(by: from, round: round)
+        case .heartbeatAnswer(let round): handleHeartbeatResponse(by: from, round: round)
         case .snapshotProgress(let index, let nextOffset):
             snapshotProgressed(at: from, index: index, nextOffset: nextOffset)
-        case .proposal(let commands): takeForwarded(commands)
-        case .readRequest(let ticket): takeReadRequest(from: from, ticket: ticket)
-        case .readAnswer(let ticket, let index): readAnswered(ticket: ticket, index: index)
+        case .proposal(let commands): handleProposal(commands)
+        case .readRequest(let ticket): handleReadRequest(from: from, ticket: ticket)
+        case .readAnswer(let ticket, let index): handleReadResponse(ticket: ticket, index: index)
         case .preVoteRequest: break
         }
     }
@@ -47,20 +47,20 @@ extension Raft {
     private mutating func dispatchFromLeader(_ message: Message) {
         switch message.body {
         case .append(let previousIndex, let previousTerm, let entries, let commitIndex):
-            takeAppend(
+            handleAppend(
                 from: message.from, previousIndex: previousIndex, previousTerm: previousTerm, entries: entries,
                 leaderCommit: commitIndex)
         case .heartbeat(let commitIndex, let round):
             commit(through: min(commitIndex, log.lastIndex))
             send(.heartbeatAnswer(round: round), to: message.from)
-        case .snapshot(let chunk): takeChunk(chunk, from: message.from)
+        case .snapshot(let chunk): handleChunk(chunk, from: message.from)
         case .timeoutNow: campaignForTransfer()
         default: break
         }
     }
 
     /// "Reply false if term < currentTerm" (figure 2). The stale sender learns the term from the response.
-    private mutating func answerFromLaterTerm(_ message: Message) {
+    private mutating func rejectStale(_ message: Message) {
         switch message.body {
         case .append(let previousIndex, _, _, _):
             send(

@@ -47,7 +47,7 @@ extension Raft {
     /// A leader with a stalled disk still sends heartbeats, so it would never be replaced. The most up-to-date follower
     /// takes over.
     private mutating func stepDownForStalledDisk() {
-        if let heir { send(.timeoutNow, to: heir) }
+        if let successor { send(.timeoutNow, to: successor) }
         becomeFollower(in: term, leader: nil)
     }
 }

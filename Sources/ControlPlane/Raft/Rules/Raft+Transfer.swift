@@ -7,19 +7,20 @@ extension Raft {
         guard role == .leader else {
             throw Refusal(.notLeader, "only the leader can transfer leadership", leader: leader)
         }
-        guard target != id, configuration.voters.contains(target), let position = place(of: target) else {
+        guard target != id, configuration.voters.contains(target), let position = peerPosition(of: target) else {
             throw Refusal(.invalid, "node \(target) cannot become leader: it is not another voter", leader: id)
         }
         guard transferTarget != target else { return }
         transferTarget = target
         transferElapsed = 0
-        askAgain(position)
+        resend(position)
         finishTransferIfReady()
     }
 
     /// Sends `timeoutNow` once the target has the whole log, and so can win the election.
     mutating func finishTransferIfReady() {
-        guard let transferTarget, let position = place(of: transferTarget), peers[position].matchIndex == log.lastIndex
+        guard let transferTarget, let position = peerPosition(of: transferTarget),
+            peers[position].matchIndex == log.lastIndex
         else { return }
         reads.isLeaseForfeited = true
         send(.timeoutNow, to: transferTarget)
@@ -32,15 +33,15 @@ extension Raft {
     }
 
     /// The best successor: the recently active voter, other than this node, with the highest `matchIndex`.
-    var heir: NodeID? {
+    var successor: NodeID? {
         peers.filter { $0.id != id && configuration.voters.contains($0.id) && $0.isRecentlyActive }
             .max { ($0.matchIndex, $1.id) < ($1.matchIndex, $0.id) }?.id
     }
 
     /// Starts a leadership transfer if there is a successor.
     mutating func handOver() {
-        guard role == .leader, transferTarget == nil, let heir else { return }
-        // This cannot throw, because `heir` is another voter.
-        try? transferLeadership(to: heir)
+        guard role == .leader, transferTarget == nil, let successor else { return }
+        // This cannot throw, because `successor` is another voter.
+        try? transferLeadership(to: successor)
     }
 }

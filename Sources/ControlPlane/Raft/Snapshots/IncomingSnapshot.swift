@@ -5,7 +5,7 @@ struct IncomingSnapshot: Sendable {
     /// The bytes handed out in writes. `durable` counts those that are on disk.
     var received: UInt64
     var durable: UInt64
-    var isAnswerOwed = false
+    var isResponseOwed = false
 
     init(_ partial: PartialSnapshot) {
         metadata = partial.metadata

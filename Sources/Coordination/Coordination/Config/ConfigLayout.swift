@@ -55,7 +55,7 @@ package enum ConfigLayout {
     }
 
     /// Splits a key below `root` into its application's folder and its entry. Returns nil if it is in no folder.
-    static func place(of key: Bytes) -> (folder: String, entry: String)? {
+    static func location(of key: Bytes) -> (folder: String, entry: String)? {
         let parts = key.array.dropFirst(root.utf8.count).split(separator: UInt8(ascii: "/"), maxSplits: 1)
         return parts.count == 2 ? (Bytes(parts[0]).text, Bytes(parts[1]).text) : nil
     }

@@ -13,7 +13,7 @@ package final class ConfigMirror: Sendable {
         package fileprivate(set) var others: [Bytes: KeyValue] = [:]
         package fileprivate(set) var freshness = StoreFreshness.neverSynced
         fileprivate var reached = Revision.zero
-        fileprivate var isAway = false
+        fileprivate var isUnavailable = false
         /// Releases from a snapshot that the store has not confirmed. They may belong to another installation.
         fileprivate var unconfirmed: Set<ConfigRelease> = []
 
@@ -118,7 +118,7 @@ package final class ConfigMirror: Sendable {
     func merge(_ folder: SettingsFolder, of scope: ConfigScope) {
         change { contents in
             contents.folders[ConfigLayout.folder(of: scope), default: SettingsFolder()].merge(folder)
-            if follower == nil { (contents.freshness, contents.isAway) = (.live, false) }
+            if follower == nil { (contents.freshness, contents.isUnavailable) = (.live, false) }
         }
         ready.send()
     }
@@ -127,12 +127,12 @@ package final class ConfigMirror: Sendable {
         switch update {
         case .away(let error):
             let before = state.withLock { contents in
-                defer { contents.isAway = true }
+                defer { contents.isUnavailable = true }
                 if contents.freshness == .live { contents.freshness = .lastKnown }
                 return contents
             }
             if before.freshness != .neverSynced { ready.send() }
-            if before.isAway { return }
+            if before.isUnavailable { return }
             logger.warning(
                 "the settings store is unavailable: using the last known values", metadata: ["error": "\(error)"])
         case .listed(let kvs, let revision, let lostHistory):
@@ -170,7 +170,7 @@ extension ConfigMirror.Contents {
     fileprivate var lostReleases: [ConfigRelease] { heldReleases.filter { !unconfirmed.contains($0) } }
 
     fileprivate mutating func list(_ kvs: [KeyValue], at revision: Revision, lostHistory: Bool) {
-        let listed = Dictionary(grouping: kvs) { ConfigLayout.place(of: $0.key)?.folder }
+        let listed = Dictionary(grouping: kvs) { ConfigLayout.location(of: $0.key)?.folder }
         for name in Set(folders.keys).union(listed.keys.compactMap(\.self)) {
             folders[name, default: SettingsFolder()].list(listed[name] ?? [], at: revision, lostHistory: lostHistory)
         }
@@ -178,11 +178,11 @@ extension ConfigMirror.Contents {
         others = others.filter { !lostHistory && $0.value.modRevision > revision }
         others.merge((listed[nil] ?? []).map { ($0.key, $0) }) { newer, _ in newer }
         reached = lostHistory ? revision : max(reached, revision)
-        (freshness, isAway) = (.live, false)
+        (freshness, isUnavailable) = (.live, false)
     }
 
     fileprivate mutating func apply(_ events: [Event], areOwn: Bool) {
-        let grouped = Dictionary(grouping: events) { ConfigLayout.place(of: $0.kv.key)?.folder }
+        let grouped = Dictionary(grouping: events) { ConfigLayout.location(of: $0.kv.key)?.folder }
         for case (let name?, let events) in grouped {
             folders[name, default: SettingsFolder()].apply(events, areOwn: areOwn)
         }

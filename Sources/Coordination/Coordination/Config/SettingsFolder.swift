@@ -50,7 +50,7 @@ package struct SettingsFolder: Hashable, Codable, Sendable {
     mutating func list(_ kvs: [KeyValue], at revision: Revision, lostHistory: Bool) {
         guard lostHistory || revision >= listedAt else { return }
         var listed: [String: KeyValue] = [:]
-        for kv in kvs { if let place = ConfigLayout.place(of: kv.key) { listed[place.entry] = kv } }
+        for kv in kvs { if let place = ConfigLayout.location(of: kv.key) { listed[place.entry] = kv } }
         let stamps = Self.stamps(in: listed.removeValue(forKey: ConfigLayout.stamps))
         for entry in Set(listed.keys).union(releases.keys).union(overrides.keys).union(stamps.keys) {
             let kv = listed[entry]
@@ -73,7 +73,7 @@ package struct SettingsFolder: Hashable, Codable, Sendable {
         var stamps: (revision: Revision, byEntry: [String: Int64]) = (.zero, [:])
         for event in events {
             reached = max(reached, event.revision)
-            guard let entry = ConfigLayout.place(of: event.kv.key)?.entry else { continue }
+            guard let entry = ConfigLayout.location(of: event.kv.key)?.entry else { continue }
             // A listing covers all changes up to its revision, but cannot distinguish a deleted key from a lost one.
             let explainsGap = event.kind == .delete && held.contains(entry)
             guard areOwn || event.revision > listedAt || explainsGap else { continue }

@@ -19,7 +19,7 @@ struct LockAttempt: Sendable {
     func acquire() async throws -> LockEntry {
         var listed = try await join()
         while true {
-            let (own, ahead) = try place(in: listed)
+            let (own, ahead) = try position(in: listed)
             switch LockStep(for: own, behind: ahead) {
             case .proceed: return own
             case .waitFor(let key): try await wait(for: .key(key), after: listed.revision, behind: ahead)
@@ -64,7 +64,7 @@ struct LockAttempt: Sendable {
         CoordinationError(.lockLost, "the claim of \(name) was removed from the store")
     }
 
-    private func place(in listed: RangeResponse) throws -> (own: LockEntry, ahead: [LockEntry]) {
+    private func position(in listed: RangeResponse) throws -> (own: LockEntry, ahead: [LockEntry]) {
         let queue = listed.kvs.sorted { $0.createRevision < $1.createRevision }
         guard let index = queue.firstIndex(where: { $0.key == key }) else { throw removed }
         guard index < LockClient.maxClaims else {

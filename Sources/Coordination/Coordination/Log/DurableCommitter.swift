@@ -11,7 +11,7 @@ final class DurableCommitter: Committer {
 
     /// Opens the directory, recovers the store and starts the log thread.
     init(
-        folder: LogFolder, limits: EmbeddedStoreLimits, time: TimeSource, logger: Logger, disk: Disk
+        folder: LogDirectory, limits: EmbeddedStoreLimits, time: TimeSource, logger: Logger, disk: Disk
     ) throws {
         let lock = try folder.open()
         let recovered = try LogRecovery(folder: folder, disk: disk, now: time.now()).run()
@@ -66,11 +66,11 @@ final class DurableCommitter: Committer {
         }
     }
 
-    private func add(_ job: LogQueue.Job, bytes: Int = 0, onRefusal: (CoordinationError) -> Void) {
+    private func add(_ job: LogQueue.Job, bytes: Int = 0, onRejection: (CoordinationError) -> Void) {
         do throws(CoordinationError) {
             try queue.add(job, bytes: bytes)
         } catch {
-            onRefusal(error)
+            onRejection(error)
         }
     }
 }

@@ -4,7 +4,7 @@ import ApusStorage
 ///
 /// `lock` is held while the store is open. `snapshot` is the state up to some command. The segment `log-<index>` has
 /// the commands from that hexadecimal index up to the next segment, and begins with an empty batch that identifies it.
-struct LogFolder: Sendable {
+struct LogDirectory: Sendable {
     static let snapshot = "snapshot"
     static let unfinishedSnapshot = "snapshot.new"
     private static let segmentPrefix = "log-"

@@ -20,7 +20,7 @@ struct LogRecovery {
         var tornBytes: Int
     }
 
-    let folder: LogFolder
+    let folder: LogDirectory
     let disk: Disk
     let now: MonotonicTime
 

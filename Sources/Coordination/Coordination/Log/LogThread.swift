@@ -14,7 +14,7 @@ final class LogThread {
     private let time: TimeSource
     private let logger: Logger
     private let disk: Disk
-    private let folder: LogFolder
+    private let folder: LogDirectory
     private let lock: DiskFile
     private var log: LogWriter?
     private var snapshotBytes: Int
@@ -76,22 +76,22 @@ final class LogThread {
     private func process(_ jobs: ArraySlice<LogQueue.Job>, isClosed: inout Bool) {
         var store = visible.snapshot
         var batch = LogBatch(firstIndex: log?.nextIndex ?? 0)
-        var answers: [LogAnswer] = []
-        answers.reserveCapacity(jobs.count)
+        var responses: [LogResponse] = []
+        responses.reserveCapacity(jobs.count)
         let now = time.now()
         for job in jobs {
             switch job {
             // The caller was cancelled, so its write need not happen.
             case .commit(_, let waiter) where waiter.isGone: continue
             case .commit(let command, let waiter):
-                answers.append(.commit(waiter, commit(command, at: now, to: &store, batch: &batch)))
+                responses.append(.commit(waiter, commit(command, at: now, to: &store, batch: &batch)))
             case .expire(let leases, let waiter):
                 for lease in leases where store.lease(lease)?.hasExpired(at: now) == true {
                     _ = commit(.revoke(lease), at: now, to: &store, batch: &batch)
                 }
-                answers.append(.expire(waiter))
+                responses.append(.expire(waiter))
             case .keepAlive(let lease, let waiter):
-                answers.append(
+                responses.append(
                     .keepAlive(lease, waiter, Result { () throws(KVError) in try store.keepAlive(lease, at: now) }))
             case .snapshotEnded(let result, let rotation): snapshotEnded(result, rotation)
             case .close(let waiter):
@@ -100,10 +100,10 @@ final class LogThread {
             }
         }
         if let error = write(batch) {
-            refuse(answers, with: error, at: now)
+            reject(responses, with: error, at: now)
         } else {
             visible.publish(store)
-            for answer in answers { answer.resume() }
+            for response in responses { response.resume() }
         }
     }
 
@@ -150,9 +150,9 @@ final class LogThread {
     }
 
     /// Fails the requests of a batch that could not be written. Keep-alives need no disk, so they are applied again.
-    private func refuse(_ answers: [LogAnswer], with error: CoordinationError, at now: MonotonicTime) {
+    private func reject(_ answers: [LogResponse], with error: CoordinationError, at now: MonotonicTime) {
         var store = visible.snapshot
-        var kept: [LogAnswer] = []
+        var kept: [LogResponse] = []
         for answer in answers {
             switch answer {
             case .commit(let waiter, _): waiter.answer(.failure(error))
@@ -204,7 +204,7 @@ final class LogThread {
 }
 
 /// The response for a waiting caller, which is delivered once its batch is durable.
-private enum LogAnswer {
+private enum LogResponse {
     case commit(Waiter<CommandResponse>, Result<CommandResponse, KVError>)
     case keepAlive(LeaseID, Waiter<Int64>, Result<Int64, KVError>)
     case expire(Waiter<Void>)

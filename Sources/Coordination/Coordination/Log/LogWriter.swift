@@ -2,7 +2,7 @@ import ApusStorage
 
 /// Appends batches to the log, and rotates segments for snapshots. Only the log thread may use it.
 struct LogWriter {
-    let folder: LogFolder
+    let folder: LogDirectory
     private let disk: Disk
     private var file: DiskFile
     private var fileBytes: Int
@@ -11,7 +11,7 @@ struct LogWriter {
     private(set) var nextIndex: UInt64
     private(set) var bytesSinceSnapshot: Int
 
-    init(_ recovered: LogRecovery.Outcome, in folder: LogFolder, disk: Disk) throws(DiskError) {
+    init(_ recovered: LogRecovery.Outcome, in folder: LogDirectory, disk: Disk) throws(DiskError) {
         self.folder = folder
         self.disk = disk
         file = try DiskFile(folder.segmentPath(recovered.segment), .readWrite, disk: disk)
@@ -81,14 +81,14 @@ struct LogWriter {
                 try folder.folder.sync()
             } catch {
                 // Remove the new segment, as appends continue in the old one, and only the last may have a torn write.
-                try folder.folder.remove(LogFolder.segment(nextIndex))
+                try folder.folder.remove(LogDirectory.segment(nextIndex))
                 throw error
             }
             file = next
             fileBytes = headBytes
             olderSegments.append(segment)
             segment = nextIndex
-            try folder.installation.add([.log(LogFolder.segment(segment))])
+            try folder.installation.add([.log(LogDirectory.segment(segment))])
         }
         bytesSinceSnapshot = 0
         return Rotation(lastIndex: nextIndex - 1, segments: olderSegments)
@@ -96,7 +96,7 @@ struct LogWriter {
 
     /// Removes the segments that a snapshot has made obsolete.
     mutating func drop(_ rotation: Rotation) throws {
-        try folder.installation.remove(rotation.segments.map(LogFolder.segment))
+        try folder.installation.remove(rotation.segments.map(LogDirectory.segment))
         olderSegments.removeAll(where: rotation.segments.contains)
     }
 

@@ -16,7 +16,7 @@ enum SnapshotFile {
     /// Writes and syncs a temporary file, and then renames it over the old snapshot.
     ///
     /// - Returns: its size in bytes.
-    static func write(_ store: KVStore, lastIndex: UInt64, in folder: LogFolder, disk: Disk) throws -> Int {
+    static func write(_ store: KVStore, lastIndex: UInt64, in folder: LogDirectory, disk: Disk) throws -> Int {
         let file = try DiskFile(folder.unfinishedSnapshotPath, .replace, disk: disk)
         var offset = 0
         var chunks: UInt64 = 0
@@ -35,14 +35,14 @@ enum SnapshotFile {
         end.write(chunks)
         try append(end.bytes)
         try file.sync()
-        try folder.installation.forget([LogFolder.snapshot])
-        try folder.folder.move(LogFolder.unfinishedSnapshot, to: LogFolder.snapshot)
+        try folder.installation.forget([LogDirectory.snapshot])
+        try folder.folder.move(LogDirectory.unfinishedSnapshot, to: LogDirectory.snapshot)
         try folder.folder.sync()
-        try folder.installation.add([.constant(LogFolder.snapshot)])
+        try folder.installation.add([.constant(LogDirectory.snapshot)])
         return offset
     }
 
-    static func read(_ folder: LogFolder, at now: MonotonicTime) throws -> Content {
+    static func read(_ folder: LogDirectory, at now: MonotonicTime) throws -> Content {
         let file = try DiskFile(folder.snapshotPath, .read)
         var reader = try FrameReader(file)
         var frames: [FrameReader.Frame] = []

@@ -3,7 +3,7 @@ import ApusPrimitives
 import ApusResilience
 
 /// The retry state of one call. Pure, except for the jitter.
-struct Trial {
+struct CallAttempts {
     enum Decision: Hashable {
         case after(Duration)
         case giveUp
@@ -13,7 +13,7 @@ struct Trial {
     /// The number of endpoints.
     let count: Int
     let start: MonotonicTime
-    let patience: Duration
+    let unreachableTimeout: Duration
     var end = MonotonicTime.distantFuture
     /// The last failure at each endpoint.
     private(set) var failures: [GRPCError?]
@@ -30,11 +30,11 @@ struct Trial {
     /// The lower limit when `attemptTimeout` halves the remaining time.
     static let shortestAttempt = Duration.milliseconds(500)
 
-    init(method: EtcdMethod, count: Int, start: MonotonicTime, patience: Duration) {
+    init(method: EtcdMethod, count: Int, start: MonotonicTime, unreachableTimeout: Duration) {
         self.method = method
         self.count = count
         self.start = start
-        self.patience = patience
+        self.unreachableTimeout = unreachableTimeout
         failures = Array(repeating: nil, count: count)
     }
 
@@ -64,7 +64,7 @@ struct Trial {
             // Every endpoint has failed. If all are unreachable, `unreachableTimeout` limits the retries too.
             moves = 0
             let isUnreachable = failures.allSatisfy { $0.map { $0.reach == .notSent } ?? false }
-            return wait(until: isUnreachable ? min(end, start + patience) : end, at: now)
+            return wait(until: isUnreachable ? min(end, start + unreachableTimeout) : end, at: now)
         }
     }
 

@@ -62,14 +62,15 @@ extension EtcdClient {
         _ body: (GRPCClient, GRPCCallOptions) async throws -> Reply
     ) async throws -> Reply {
         let start = TimeSource.continuous.now()
-        var trial = Trial(method: method, count: endpoints.count, start: start, patience: settings.patience)
-        trial.end = Self.end(limit, from: start, standard: settings.callTimeout)
+        var retries = CallAttempts(
+            method: method, count: endpoints.count, start: start, unreachableTimeout: settings.patience)
+        retries.end = Self.end(limit, from: start, standard: settings.callTimeout)
         if tokens.current.generation == 0, !isAuthentication { try await authenticate(since: 0) }
         while true {
             let index = ring.withLock { $0.current }
             let (token, generation) = tokens.current
             let options = options(
-                method, token: isAuthentication ? nil : token, timeout: trial.attemptTimeout(at: .now))
+                method, token: isAuthentication ? nil : token, timeout: retries.attemptTimeout(at: .now))
             let error: GRPCError
             do {
                 return try await body(connections[index], options)
@@ -78,15 +79,15 @@ extension EtcdClient {
             }
             let next = NextAttempt(after: error, effect: method.effect, hasUser: settings.user != nil)
             if next == .elsewhere || error.code == .deadlineExceeded { ring.withLock { $0.failed(index) } }
-            trial.failed(error, at: index)
-            switch (next, trial.decide(next, at: .now)) {
-            case (_, .giveUp): throw trial.summary(of: error, endpoints)
+            retries.failed(error, at: index)
+            switch (next, retries.decide(next, at: .now)) {
+            case (_, .giveUp): throw retries.summary(of: error, endpoints)
             case (.withNewToken, .after):
                 guard !isAuthentication else { throw error }
                 try await authenticate(since: generation)
             case (_, .after(let wait)):
                 if wait > .zero {
-                    do { try await TimeSource.continuous.sleep(for: wait) } catch { throw trial.cancelled }
+                    do { try await TimeSource.continuous.sleep(for: wait) } catch { throw retries.cancelled }
                 }
             }
         }

@@ -20,7 +20,7 @@ public final class EtcdClient: Sendable {
     let logger: Logger
     let connections: [GRPCClient]
     let ring: Locked<EndpointRing>
-    let tokens: TokenKeeper
+    let tokens: TokenCache
 
     /// - Parameter endpoints: in any form that `EtcdEndpoint` parses, such as `http://host:port`. One without a scheme
     ///   uses TLS if `settings.tls` is set.
@@ -46,12 +46,12 @@ public final class EtcdClient: Sendable {
                 throw GRPCError(notSent: "TLS cannot be set up", cause: error)
             }
         }
-        self.init(endpoints, settings, logger, connections, TokenKeeper())
+        self.init(endpoints, settings, logger, connections, TokenCache())
     }
 
     private init(
         _ endpoints: [EtcdEndpoint], _ settings: EtcdClientSettings, _ logger: Logger, _ connections: [GRPCClient],
-        _ tokens: TokenKeeper
+        _ tokens: TokenCache
     ) {
         self.endpoints = endpoints
         self.settings = settings

@@ -54,7 +54,7 @@ public final class SharedRateLimiter: Sendable {
         -> Duration
     {
         guard permits > 0 else { return .zero }
-        guard permits <= configuration.effectiveBurst else { throw refusal("\(permits) permits requested in one call") }
+        guard permits <= configuration.effectiveBurst else { throw denial("\(permits) permits requested in one call") }
         let allowedWait = max(
             .zero, min(configuration.maxWait, deadline?.remaining(at: time.now()) ?? configuration.maxWait))
         if key.utf8.count <= Self.maxKeyBytes,
@@ -64,7 +64,7 @@ public final class SharedRateLimiter: Sendable {
             })
         {
             guard wait > allowedWait else { return wait }
-            throw refusal(
+            throw denial(
                 "\(permits == 1 ? "the next permit" : "\(permits) permits") in \(DurationText.rounded(wait))",
                 after: wait - allowedWait)
         }
@@ -87,7 +87,7 @@ public final class SharedRateLimiter: Sendable {
         return try await body()
     }
 
-    private func refusal(_ text: String, after wait: Duration? = nil) -> ResilienceError {
+    private func denial(_ text: String, after wait: Duration? = nil) -> ResilienceError {
         let rule =
             "\(configuration.permits) in \(DurationText.rounded(configuration.per)), with a burst of \(configuration.effectiveBurst)"
         return ResilienceError(

@@ -98,7 +98,7 @@ extension Cache {
             guard let old, old.value != nil, !old.fetch.isVoid.load(ordering: .acquiring),
                 now < freshUntil(old) + max(.zero, settings.staleIfError)
             else { throw error }
-            old.originFailed(quietUntil: now + refreshPause)
+            old.originFailed(quietUntil: now + refreshInterval)
             if shared != nil { keep(old, for: key) }
             return old.reading(from: shared == nil ? .process : .store, isStale: now >= freshUntil(old))
         }

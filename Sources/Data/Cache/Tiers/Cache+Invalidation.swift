@@ -37,7 +37,7 @@ extension Cache {
         }
     }
 
-    func hear(_ change: CacheChange) {
+    func handleChange(_ change: CacheChange) {
         switch change {
         case .began:
             watchingSince.store(time.now().nanoseconds, ordering: .releasing)
@@ -46,7 +46,7 @@ extension Cache {
             watchingSince.store(.max, ordering: .releasing)
             state.withLock { state in
                 state.filter.discard()
-                state.pending.storeWentAway(at: time.now())
+                state.pending.storeBecameUnavailable(at: time.now())
             }
         case .key(let key): drop([key])
         case .all: drop(nil)

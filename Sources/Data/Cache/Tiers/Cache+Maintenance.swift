@@ -12,7 +12,7 @@ extension Cache {
     private static var listingInterval: Duration { .seconds(600) }
 
     /// The minimum interval between attempts to refresh one entry.
-    var refreshPause: Duration { min(.seconds(1), settings.ttl / 20) }
+    var refreshInterval: Duration { min(.seconds(1), settings.ttl / 20) }
 
     /// Receives invalidations, retries failed ones, refreshes entries, and maintains the filter and the metrics, until
     /// graceful shutdown or cancellation.
@@ -20,11 +20,11 @@ extension Cache {
         isRunning.store(true, ordering: .relaxed)
         defer {
             isRunning.store(false, ordering: .relaxed)
-            if store == nil { state.withLock { $0.filter.discard() } } else { hear(.lost) }
+            if store == nil { state.withLock { $0.filter.discard() } } else { handleChange(.lost) }
         }
         try await runUntilShutdown { [self] in
             try await withThrowingDiscardingTaskGroup { group in
-                if let store { group.addTask { try await store.watch(self.name) { self.hear($0) } } }
+                if let store { group.addTask { try await store.watch(self.name) { self.handleChange($0) } } }
                 if let list = origin.allKeys { group.addTask { try await self.keepFilter(of: list) } }
                 for _ in 0..<Self.refreshers { group.addTask { try await self.refreshQueued() } }
                 group.addTask { try await self.tidy() }
@@ -41,7 +41,7 @@ extension Cache {
 
     @inline(never)
     func refresh(_ key: ExactKey, _ entry: AnyCacheEntry, at now: MonotonicTime) {
-        guard isRunning.load(ordering: .relaxed), entry.takeTurnToRefresh(at: now, pause: refreshPause) else { return }
+        guard isRunning.load(ordering: .relaxed), entry.claimRefresh(at: now, interval: refreshInterval) else { return }
         state.withLock { $0.refreshes += 1 }
         if !refreshes.trySend(key).isSent { state.withLock { $0.refreshes -= 1 } }
     }

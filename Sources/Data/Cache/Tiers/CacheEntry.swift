@@ -42,10 +42,10 @@ class AnyCacheEntry: @unchecked Sendable {
     }
 
     /// Returns true for one caller in each `interval`, which should then refresh the entry.
-    func takeTurnToRefresh(at now: MonotonicTime, pause: Duration) -> Bool {
+    func claimRefresh(at now: MonotonicTime, interval: Duration) -> Bool {
         let until = quietUntil.load(ordering: .relaxed)
         return now.nanoseconds >= until
-            && quietUntil.compareExchange(expected: until, desired: (now + pause).nanoseconds, ordering: .relaxed)
+            && quietUntil.compareExchange(expected: until, desired: (now + interval).nanoseconds, ordering: .relaxed)
                 .exchanged
     }
 

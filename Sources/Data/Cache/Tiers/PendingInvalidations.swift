@@ -4,7 +4,7 @@ import DequeModule
 /// The invalidations that the store has not confirmed. Until it has, its entries for them must not be read.
 struct PendingInvalidations: Sendable {
     /// A confirmation this recent is void if the store becomes unavailable, as its primary may have been replaced.
-    static let doubt = Duration.seconds(15)
+    static let failoverWindow = Duration.seconds(15)
 
     private let maxCount: Int
     /// Each key with the number of its latest invalidation. The confirmation of an earlier one does not cover it.
@@ -36,7 +36,7 @@ struct PendingInvalidations: Sendable {
 
     mutating func confirm(_ sent: [String]?, upTo number: Int, at now: MonotonicTime) {
         confirmed += sent?.map { ($0, now) } ?? [(nil, now)]
-        while let oldest = confirmed.first, confirmed.count > maxCount / 2 || oldest.at + Self.doubt < now {
+        while let oldest = confirmed.first, confirmed.count > maxCount / 2 || oldest.at + Self.failoverWindow < now {
             confirmed.removeFirst()
         }
         guard let sent else {
@@ -48,8 +48,8 @@ struct PendingInvalidations: Sendable {
     }
 
     /// Makes the invalidations that were confirmed within `failoverWindow` pending again.
-    mutating func storeWentAway(at now: MonotonicTime) {
-        let doubted = exchange(&confirmed, with: []).filter { now <= $0.at + Self.doubt }.map(\.key)
+    mutating func storeBecameUnavailable(at now: MonotonicTime) {
+        let doubted = exchange(&confirmed, with: []).filter { now <= $0.at + Self.failoverWindow }.map(\.key)
         if !doubted.isEmpty { failed(add(doubted.contains(nil) ? nil : doubted.compactMap { $0 })) }
     }
 

@@ -49,7 +49,7 @@ public final class RevisionInvalidator<Value: Codable & Sendable>: Service, Send
         if revision == nil {
             let current = try await currentRevision()
             // Entries that were read earlier may have changed before this revision.
-            cache.hear(.all)
+            cache.handleChange(.all)
             applied.withLock { $0 = current }
         }
         do {

@@ -41,7 +41,7 @@ final class CQLFrameHandler: ChannelInboundHandler {
             input = earlier
         }
         let now = TimeSource.continuous.now()
-        connection.streams.withLock { $0.hear(at: now) }
+        connection.streams.withLock { $0.recordActivity(at: now) }
         do {
             while let (stream, frame) = try CQLFrame.take(from: &input, maxBytes: maxReplyBytes) {
                 try receive(frame, on: stream)

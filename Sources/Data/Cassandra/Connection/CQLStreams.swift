@@ -38,7 +38,7 @@ struct CQLStreams {
     private var bytes = 0
     private var outbox = ByteBuffer()
     /// When the node last sent anything, or a request was sent on an idle connection.
-    private var heard: MonotonicTime
+    private var lastActivity: MonotonicTime
     /// When the pending heartbeat was sent, or bytes last arrived since.
     private var asked: MonotonicTime?
     /// When the pending probe began.
@@ -47,7 +47,7 @@ struct CQLStreams {
     private var confirmed: MonotonicTime?
 
     init(_ settings: CassandraSettings, at now: MonotonicTime) {
-        (self.settings, heard) = (settings, now)
+        (self.settings, lastActivity) = (settings, now)
         maxStreams = min(max(settings.maxStreams, 1), Int(Int16.max))
     }
 
@@ -61,7 +61,7 @@ struct CQLStreams {
             throw CassandraError(
                 .overloaded, "\(requests.count) requests of \(bytes) bytes wait for a node", retry: .after(.seconds(1)))
         }
-        if requests.isEmpty { heard = now }
+        if requests.isEmpty { lastActivity = now }
         let (stream, wasEmpty) = (free.popLast() ?? Int16(requests.count + 1), outbox.readableBytes == 0)
         requests[stream] = Request(waiter: waiter, bytes: size, sent: now)
         bytes += size
@@ -72,8 +72,8 @@ struct CQLStreams {
     mutating func takeOutbox() -> ByteBuffer { exchange(&outbox, with: ByteBuffer()) }
 
     /// Records that bytes have arrived.
-    mutating func hear(at now: MonotonicTime) {
-        heard = now
+    mutating func recordActivity(at now: MonotonicTime) {
+        lastActivity = now
         probed = nil
         if asked != nil { asked = now }
     }
@@ -111,7 +111,7 @@ struct CQLStreams {
             probed = now
             return .probing
         }
-        guard now - heard >= (requests.isEmpty ? Self.maxIdle : settings.maxSilence / 3) else { return .fine }
+        guard now - lastActivity >= (requests.isEmpty ? Self.maxIdle : settings.maxSilence / 3) else { return .fine }
         asked = now
         CQLFrame(opcode: .options).write(stream: Self.heartbeat, to: &outbox)
         return .asking

@@ -6,7 +6,7 @@ final class CassandraNode: Sendable {
     private struct State {
         var connection: CassandraConnection?
         var dial: Signal<CassandraConnection>?
-        var refusal: (error: any Error, at: MonotonicTime)?
+        var lastFailure: (error: any Error, at: MonotonicTime)?
         var end: CassandraError?
     }
 
@@ -45,7 +45,7 @@ final class CassandraNode: Sendable {
         let (dial, isNew) = try state.withLock { state in
             if let end = state.end { throw end }
             if let dial = state.dial { return (dial, false) }
-            if let last = state.refusal, TimeSource.continuous.now() < last.at + backoff { throw last.error }
+            if let last = state.lastFailure, TimeSource.continuous.now() < last.at + backoff { throw last.error }
             let dial = Signal<CassandraConnection>()
             if let made = state.connection, made.isOpen {
                 dial.send(made)
@@ -63,13 +63,13 @@ final class CassandraNode: Sendable {
         do {
             let connection = try await dialer.connect(to: endpoint)
             let end = state.withLock { state in
-                (state.connection, state.dial, state.refusal) = (connection, nil, nil)
+                (state.connection, state.dial, state.lastFailure) = (connection, nil, nil)
                 return state.end
             }
             if let end { connection.fail(end) }
             return .success(connection)
         } catch {
-            state.withLock { ($0.dial, $0.refusal) = (nil, (error, TimeSource.continuous.now())) }
+            state.withLock { ($0.dial, $0.lastFailure) = (nil, (error, TimeSource.continuous.now())) }
             return .failure(error)
         }
     }

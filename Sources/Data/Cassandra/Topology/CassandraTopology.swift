@@ -14,12 +14,12 @@ final class CassandraTopology: Sendable {
         var current: Signal<Void>?
         var isReading = false
         var read = MonotonicTime.zero
-        var turn = Int.random(in: 0..<1_000)
+        var rotation = Int.random(in: 0..<1_000)
         var isClosed = false
     }
 
     /// The minimum interval between refreshes, however many events arrive.
-    private static let pause = Duration.milliseconds(100)
+    private static let minRefreshInterval = Duration.milliseconds(100)
     /// The ring is also refreshed at this age, because events may be lost.
     private static let maxAge = Duration.seconds(60)
 
@@ -42,8 +42,8 @@ final class CassandraTopology: Sendable {
     func plan(for statement: BoundStatement?, spreads: Bool) async throws -> [CassandraNode] {
         if state.withLock({ $0.ring == nil }) { try await (state.withLock { $0.current } ?? refresh()).value }
         let (ring, nodes, rotation) = state.withLock { state in
-            if spreads { state.turn += 1 }
-            return (state.ring, state.nodes, state.turn)
+            if spreads { state.rotation += 1 }
+            return (state.ring, state.nodes, state.rotation)
         }
         guard let ring else { throw CassandraError.closed }
         var replicas: [CassandraNode] = []
@@ -100,7 +100,7 @@ final class CassandraTopology: Sendable {
             do { try await read() } catch { outcome = .failure(error) }
             state.withLock { $0.current = nil }
             asked.settle(outcome)
-            try? await TimeSource.continuous.sleep(for: Self.pause)
+            try? await TimeSource.continuous.sleep(for: Self.minRefreshInterval)
         }
     }
 
@@ -115,7 +115,7 @@ final class CassandraTopology: Sendable {
         for endpoint in up + dialer.address.seeds.filter({ !up.contains($0) }) {
             guard !state.withLock({ $0.isClosed }) else { throw CassandraError.closed }
             do {
-                return try await read(from: dialer.connect(to: endpoint) { [weak self] in self?.hear(isOfSchema: $0) })
+                return try await read(from: dialer.connect(to: endpoint) { [weak self] in self?.note(isOfSchema: $0) })
             } catch {
                 if failure == nil || (error as? CassandraError)?.retry == .never { failure = error }
             }
@@ -123,7 +123,7 @@ final class CassandraTopology: Sendable {
         throw failure ?? CassandraError.closed
     }
 
-    private func hear(isOfSchema: Bool) {
+    private func note(isOfSchema: Bool) {
         if isOfSchema { prepared.withLock { $0.removeAll() } }
         refresh()
     }

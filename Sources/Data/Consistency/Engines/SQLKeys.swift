@@ -17,7 +17,7 @@ public final class SQLKeys: ConsistentStore {
     private struct State {
         /// The recorded positions of the primary, oldest first.
         var sightings: [Sighting] = []
-        var lastLook: MonotonicTime?
+        var lastPoll: MonotonicTime?
         /// For each failed replica, by index, the time until which it is tried last.
         var resting: [Int: MonotonicTime] = [:]
     }
@@ -140,8 +140,8 @@ public final class SQLKeys: ConsistentStore {
     private func sightPrimary(every interval: Duration) async throws {
         let now = time.now()
         let isDue = state.withLock { state in
-            if let last = state.lastLook, now - last < interval { return false }
-            state.lastLook = now
+            if let last = state.lastPoll, now - last < interval { return false }
+            state.lastPoll = now
             return true
         }
         guard isDue else { return }

@@ -33,7 +33,7 @@ public struct CRDTPeer: Sendable {
 /// One connection to any of several servers, which reconnects after a failure.
 private final class FrameLink: Sendable {
     /// Merges can make a value several times as large as a write may.
-    private static let maxAnswerBytes = 64 << 20
+    private static let maxResponseBytes = 64 << 20
 
     private let addresses: [(host: String, port: Int)]
     private let certificate: SharedCertificate?
@@ -52,7 +52,7 @@ private final class FrameLink: Sendable {
         let client = state.withLock { state in
             if let client = state.client, client.takesCalls { return client }
             var settings = FrameSettings()
-            settings.maxMessageBytes = Self.maxAnswerBytes
+            settings.maxMessageBytes = Self.maxResponseBytes
             settings.certificate = certificate
             let address = addresses[state.dials % addresses.count]
             let client = FrameClient(host: address.host, port: address.port, settings: settings)

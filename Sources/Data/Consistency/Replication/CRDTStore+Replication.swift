@@ -92,7 +92,7 @@ extension CRDTStore: Service {
         if page.cursor == cursor {
             // Idle sites must not write to their disks.
             let newCount = try await database.read { [name] in
-                try CRDTTables<Value>(store: name, connection: $0).news(in: page.seen ?? [:]).count
+                try CRDTTables<Value>(store: name, connection: $0).newerEntries(in: page.seen ?? [:]).count
             }
             if newCount == 0 { return true }
         }

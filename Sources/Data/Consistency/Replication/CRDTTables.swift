@@ -114,14 +114,14 @@ struct CRDTTables<Value: CRDT> {
     }
 
     /// Returns the entries of `others` that would change `seen`.
-    func news(in others: [Int64: Int64]) throws -> [(key: Int64, value: Int64)] {
+    func newerEntries(in others: [Int64: Int64]) throws -> [(key: Int64, value: Int64)] {
         let known = try seen()
         let oldest = known.count < SessionToken.maxSources ? 0 : known.keys.min() ?? 0
         return others.filter { $0.key >= oldest && $0.value > known[$0.key, default: 0] }.sorted(by: <)
     }
 
     func note(seen others: [Int64: Int64]) throws {
-        for (writer, number) in try news(in: others) {
+        for (writer, number) in try newerEntries(in: others) {
             try connection.execute(
                 """
                 INSERT INTO apus_crdt_writers (store, writer, wrote, seen) VALUES (\(store), \(writer), 0, \(number))

@@ -42,13 +42,13 @@ final class PostgresBatch {
         }
     }
 
-    func answer() {
-        for (index, job) in jobs.enumerated() { job.caller.answer(error ?? ownErrors[index]) }
+    func resumeCallers() {
+        for (index, job) in jobs.enumerated() { job.caller.resume(error ?? ownErrors[index]) }
     }
 
     private func admit(_ job: PostgresJob) -> Bool {
         guard !job.isCancelled, job.hasBegun || job.caller.begin() else {
-            job.caller.answer(CancellationError())
+            job.caller.resume(CancellationError())
             return false
         }
         jobs.append(job)
@@ -96,7 +96,7 @@ final class PostgresBatch {
         if hasSavepoints { try session.roundTrip() }
         if !route.writes, case .statement = jobs[0].work { try session.pinned(performAll) } else { try performAll() }
         // A commit cannot be cancelled and has a timeout, so only statements that cannot block may be sent with it.
-        let mayDefer = isAlone && !route.isPatient
+        let mayDefer = isAlone && !route.mayIdle
         if route.writes && !mayDefer || !replies.isEmpty { try session.roundTrip() }
         for (reply, keep) in replies { keep(reply) }
         return try begun.map(session.confirm)
@@ -116,7 +116,7 @@ final class PostgresBatch {
         guard waited > Self.slow else { return false }
         if lane?.isPipelined == true, let lane = lane.take() { pool.leave(lane) }
         pool.expire()
-        if let limit = pool.target.settings.maxSilence, waited > limit, !route.isPatient { return true }
+        if let limit = pool.target.settings.maxSilence, waited > limit, !route.mayIdle { return true }
         return waited > Self.worthCancelling && jobs.contains(where: \.isCancelled)
     }
 
@@ -159,7 +159,7 @@ final class PostgresBatch {
         var again: [PostgresJob] = []
         jobs.removeAll { job in
             if session.isBroken, job.isCancelled {
-                job.caller.answer(CancellationError())
+                job.caller.resume(CancellationError())
             } else {
                 guard let next = job.again(after: failure, wasShared: wasShared) else { return false }
                 again.append(next)

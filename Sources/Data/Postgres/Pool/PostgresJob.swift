@@ -39,7 +39,7 @@ struct PostgresJob: Sendable {
         /// Whether it may run in one transaction with others of its lane.
         var shares = false
         /// Whether it is exempt from `maxSilence`.
-        var isPatient = false
+        var mayIdle = false
         /// Whether its transaction is `READ COMMITTED` instead.
         var isReadCommitted: Bool = false
         var use: PostgresDatabase.Use = .brief
@@ -49,7 +49,7 @@ struct PostgresJob: Sendable {
         /// Returns false if the caller has been cancelled.
         let begin: @Sendable () -> Bool
         /// Resumes the caller with an error, or with nil on success.
-        let answer: @Sendable ((any Error)?) -> Void
+        let resume: @Sendable ((any Error)?) -> Void
         let isCancelled: Locked<Bool>
     }
 

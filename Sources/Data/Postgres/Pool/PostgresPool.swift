@@ -56,7 +56,7 @@ final class PostgresPool: @unchecked Sendable {
     /// Call it under the lock of the schedule. Migrations are exempt, because an index build waits for them with a connection.
     func use(of route: PostgresJob.Route) -> PostgresDatabase.Use {
         guard target.settings.connections != nil else { return .brief }
-        return route.use == .brief && route.lane == .turn && !route.isPatient && isStalled ? .blocking : route.use
+        return route.use == .brief && route.lane == .turn && !route.mayIdle && isStalled ? .blocking : route.use
     }
 
     func run<T: Sendable>(
@@ -87,7 +87,7 @@ final class PostgresPool: @unchecked Sendable {
             try await Waiter<T>.wait { waiter in
                 let caller = PostgresJob.Caller(
                     begin: { waiter.begin() },
-                    answer: { error in
+                    resume: { error in
                         if let error { return waiter.answer(.failure(error)) }
                         if let result = value.withLock({ $0 }) { waiter.answer(.success(result)) }
                     }, isCancelled: isCancelled)
@@ -105,7 +105,7 @@ final class PostgresPool: @unchecked Sendable {
             hasRoom = queue.count < limit
             if hasRoom { queue.append(job) }
         }
-        if !hasRoom { job.caller.answer(SQLError(.overloaded, "\(limit) calls are already waiting")) }
+        if !hasRoom { job.caller.resume(SQLError(.overloaded, "\(limit) calls are already waiting")) }
     }
 
     private func recordWait(of job: PostgresJob?) {
@@ -125,7 +125,7 @@ final class PostgresPool: @unchecked Sendable {
             while let slot = schedule.removeSurplus() { slot.bell.signal() }
             while let delivery = schedule.next() { deliveries.append(delivery) }
         }
-        for job in rejected { job.caller.answer(Self.closed) }
+        for job in rejected { job.caller.resume(Self.closed) }
         for (job, pool, slot, isNew) in deliveries {
             pool.recordWait(of: job)
             slot.mailbox.withLock { $0 = (job, pool) }
@@ -168,7 +168,7 @@ extension PostgresPool {
             }
         }
         for (job, limit) in late {
-            job.caller.answer(
+            job.caller.resume(
                 SQLError(
                     job.conflicts > 0 ? .conflict : .busy, "blocked by other calls for \(DurationText.rounded(limit))"))
         }
@@ -181,7 +181,7 @@ extension PostgresPool {
         var rejected: [PostgresJob] = []
         update { schedule in
             schedule.slots.removeAll { $0 === slot }
-            if !isFinal { schedule.refusal = .now }
+            if !isFinal { schedule.lastRefusedAt = .now }
             queue.leave(job.route.lane)
             queue.putBack([job])
             // A worker that is still connecting may get the server's last slot. If not, it calls this method too.
@@ -195,7 +195,7 @@ extension PostgresPool {
                 rejected += pool.queue.remove { _ in true }
             }
         }
-        for job in rejected { job.caller.answer(error) }
+        for job in rejected { job.caller.resume(error) }
     }
 
     /// Removes an idle worker. Returns false if it has been assigned a job, or is kept for an exclusive pool.

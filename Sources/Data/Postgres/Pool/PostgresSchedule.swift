@@ -34,9 +34,9 @@ struct PostgresSchedule {
     /// The number of open pools that use the reserved connection.
     var reservations: Int = 0
     /// When the server last refused a further connection.
-    var refusal: ContinuousClock.Instant?
+    var lastRefusedAt: ContinuousClock.Instant?
 
-    var wasRefused: Bool { refusal.map { .now - $0 < .seconds(1) } ?? false }
+    var wasRefused: Bool { lastRefusedAt.map { .now - $0 < .seconds(1) } ?? false }
     private var counted: Int { slots.count { $0.use != .held } }
 
     /// Removes an idle slot that no open pool can use, or that a held transaction has opened beyond the limit.

@@ -31,7 +31,7 @@ final class PostgresWorker {
                 if session?.isBroken == true { session = nil }
                 pool.finish(slot, batch, again: again)
                 // Resume the callers last, so that their next jobs find this worker free.
-                batch.answer()
+                batch.resumeCallers()
             } catch {
                 return pool.resign(slot, with: job, error, isFinal: session.take() != nil)
             }

@@ -12,7 +12,7 @@ struct ServerFacts {
     /// Nil if the server does not show it.
     var run: String?
     /// The key of the advisory lock that serializes the writers of the schema.
-    var turnKey: Int64 = 0
+    var lockKey: Int64 = 0
     /// Whether a replica is known to be a copy of the primary.
     var isOfPrimary = false
     var readOnly = ReadOnlySetting()
@@ -84,7 +84,7 @@ extension PostgresSession {
                     """)[0]
         }
         try roundTrip()
-        server.turnKey = try facts.decode("turn")
+        server.lockKey = try facts.decode("turn")
         server.showsFunctions = try facts.decode("shows")
         let (encoding, login): (String, String) = (try facts.decode("encoding"), try facts.decode("login"))
         guard ["UTF8", "SQL_ASCII"].contains(encoding) else {

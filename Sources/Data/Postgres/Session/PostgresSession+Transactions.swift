@@ -46,7 +46,7 @@ extension PostgresSession {
             CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END
             """
         guard inTurn else { return try queue(own: "SELECT \(opening)") }
-        let key = server.turnKey
+        let key = server.lockKey
         // Each later statement has a new snapshot, in which only this transaction changes anything.
         if isAlone { return try queue(own: "SELECT \(opening) FROM pg_advisory_xact_lock(\(key))") }
         // A snapshot from before the wait would be stale. So the session takes the lock, and hands it to a new transaction.
@@ -118,7 +118,7 @@ extension PostgresSession {
         guard !isBroken else { return }
         do {
             try queue(end: "ROLLBACK")
-            try queue(command: isPooled ? turnRelease : "SELECT pg_advisory_unlock_all()")
+            try queue(command: isPooled ? lockRelease : "SELECT pg_advisory_unlock_all()")
             try roundTrip()
             (isInTransaction, failure) = (false, nil)
         } catch {
@@ -127,10 +127,10 @@ extension PostgresSession {
     }
 
     /// Releases the lock of an interrupted `beginWriting`, but none that another client of the pooler has left in the session.
-    private var turnRelease: String {
+    private var lockRelease: String {
         """
-        SELECT pg_advisory_unlock(\(server.turnKey)) FROM pg_locks
-        WHERE locktype = 'advisory' AND pid = pg_backend_pid() AND objid = \(UInt32(truncatingIfNeeded: server.turnKey))
+        SELECT pg_advisory_unlock(\(server.lockKey)) FROM pg_locks
+        WHERE locktype = 'advisory' AND pid = pg_backend_pid() AND objid = \(UInt32(truncatingIfNeeded: server.lockKey))
         """
     }
 

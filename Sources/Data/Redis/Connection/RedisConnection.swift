@@ -41,7 +41,7 @@ final class RedisConnection: Sendable {
         socket.close(promise: nil)
         var unanswered = error
         unanswered.mayHaveHappened = true
-        for call in calls { call.waiter.answer(.failure(unanswered)) }
+        for call in calls { call.waiter.resume(.failure(unanswered)) }
         ended.send(error)
     }
 
@@ -55,7 +55,7 @@ final class RedisConnection: Sendable {
             guard isFirst else { return }
             loop.execute { self.socket.writeAndFlush(self.queue.withLock { $0.takeOutbox() }, promise: nil) }
         } catch {
-            waiter.answer(.failure(error))
+            waiter.resume(.failure(error))
         }
     }
 }

@@ -7,11 +7,11 @@ final class RedisNode: Sendable {
     private struct State {
         var shared: [RedisConnection?]
         var dials: [Signal<RedisConnection>?]
-        var turn = 0
+        var currentSlot = 0
         var idle: [RedisConnection] = []
         var lent: [ObjectIdentifier: RedisConnection] = [:]
         /// The last connection error, cached so that an unavailable server is not dialed for each command.
-        var refusal: (error: RedisError, until: MonotonicTime)?
+        var lastFailure: (error: RedisError, until: MonotonicTime)?
         var renewed = MonotonicTime(nanoseconds: .min)
         var isCluster = false
         var isClosed = false
@@ -21,12 +21,12 @@ final class RedisNode: Sendable {
 
     let endpoint: RedisEndpoint
     private let dialer: RedisDialer
-    private let places: Semaphore
+    private let exclusivePermits: Semaphore
     private let state: Locked<State>
 
     init(_ endpoint: RedisEndpoint, dialer: RedisDialer) {
         (self.endpoint, self.dialer) = (endpoint, dialer)
-        places = Semaphore(permits: max(dialer.settings.maxExclusiveConnections, 1))
+        exclusivePermits = Semaphore(permits: max(dialer.settings.maxExclusiveConnections, 1))
         let count = max(dialer.settings.connections, 1)
         state = Locked(State(shared: Array(repeating: nil, count: count), dials: Array(repeating: nil, count: count)))
     }
@@ -39,18 +39,18 @@ final class RedisNode: Sendable {
     /// The next shared connection in round-robin order, if it has been opened. It may have failed since.
     var ready: RedisConnection? {
         state.withLock { state in
-            state.turn = state.turn + 1 < state.shared.count ? state.turn + 1 : 0
-            return state.shared[state.turn]
+            state.currentSlot = state.currentSlot + 1 < state.shared.count ? state.currentSlot + 1 : 0
+            return state.shared[state.currentSlot]
         }
     }
 
     /// Returns an open shared connection, and dials if necessary.
     func connection() async throws -> RedisConnection {
-        let (slot, known) = state.withLock { ($0.turn, $0.shared[$0.turn]) }
+        let (slot, known) = state.withLock { ($0.currentSlot, $0.shared[$0.currentSlot]) }
         if let known, known.isOpen { return known }
         let (dial, isNew) = try state.withLock { state in
             if let dial = state.dials[slot] { return (dial, false) }
-            if let last = state.refusal, TimeSource.continuous.now() < last.until { throw last.error }
+            if let last = state.lastFailure, TimeSource.continuous.now() < last.until { throw last.error }
             let dial = Signal<RedisConnection>()
             if let made = state.shared[slot], made !== known {
                 dial.send(made)
@@ -68,8 +68,8 @@ final class RedisNode: Sendable {
     func withExclusiveConnection<Value>(until deadline: MonotonicTime, _ body: (RedisConnection) async throws -> Value)
         async throws -> Value
     {
-        try await takePlace(until: deadline)
-        defer { places.release() }
+        try await acquirePermit(until: deadline)
+        defer { exclusivePermits.release() }
         var idle = state.withLock { $0.idle.popLast() }
         while idle?.isOpen == false { idle = state.withLock { $0.idle.popLast() } }
         let connection =
@@ -104,12 +104,12 @@ final class RedisNode: Sendable {
         for connection in all { connection.fail(error ?? .unavailable("\(endpoint) is no longer a primary")) }
     }
 
-    private func takePlace(until deadline: MonotonicTime) async throws {
-        guard !places.tryAcquire() else { return }
+    private func acquirePermit(until deadline: MonotonicTime) async throws {
+        guard !exclusivePermits.tryAcquire() else { return }
         let isTaken = Locked(false)
         do {
             try await Deadline(expires: deadline).run {
-                try await places.acquire()
+                try await exclusivePermits.acquire()
                 isTaken.withLock { $0 = true }
             }
         } catch  where !isTaken.withLock({ $0 }) {
@@ -140,7 +140,7 @@ final class RedisNode: Sendable {
             return .success(connection)
         } catch {
             let failure = (error as? RedisError).map { ($0, TimeSource.continuous.now() + .milliseconds(50)) }
-            state.withLock { ($0.shared[slot], $0.dials[slot], $0.refusal) = (nil, nil, failure) }
+            state.withLock { ($0.shared[slot], $0.dials[slot], $0.lastFailure) = (nil, nil, failure) }
             return .failure(error)
         }
     }

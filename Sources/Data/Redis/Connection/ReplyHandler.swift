@@ -82,6 +82,6 @@ final class ReplyHandler: ChannelInboundHandler {
         replies.append(value)
         guard replies.count == count else { return }
         let done = exchange(&current, with: connection.queue.withLock { $0.finishOldest() })
-        done?.waiter.answer(.success(exchange(&replies, with: [])))
+        done?.waiter.resume(.success(exchange(&replies, with: [])))
     }
 }

@@ -7,7 +7,7 @@ final class ReplyWaiter: @unchecked Sendable {
         /// Becomes `waiting`, or `resumed` if it is cancelled first.
         case created
         case waiting
-        case answered
+        case resumed
     }
 
     private let state = Atomic(State.created)
@@ -29,13 +29,13 @@ final class ReplyWaiter: @unchecked Sendable {
                 }
             }
         } onCancel: {
-            waiter.answer(.failure(CancellationError()))
+            waiter.resume(.failure(CancellationError()))
         }
     }
 
     /// Resumes the caller. Only the first result counts.
-    func answer(_ result: Result<[RedisValue], any Error>) {
-        if state.exchange(.answered, ordering: .acquiringAndReleasing) == .waiting {
+    func resume(_ result: Result<[RedisValue], any Error>) {
+        if state.exchange(.resumed, ordering: .acquiringAndReleasing) == .waiting {
             continuation?.resume(with: result)
         }
     }

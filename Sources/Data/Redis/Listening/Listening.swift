@@ -12,7 +12,7 @@ struct Listening: Sendable {
 
     /// The ping interval, and the timeout for a reply.
     private static let pulse = Duration.seconds(1)
-    private static let patience = Duration.seconds(3)
+    private static let responseTimeout = Duration.seconds(3)
     private static let pauses = RetryPolicy(
         maxAttempts: .max, baseDelay: .milliseconds(20), maxDelay: .seconds(1), jitter: .full)
 
@@ -84,7 +84,7 @@ struct Listening: Sendable {
     private func connect(to endpoint: RedisEndpoint, isFirst: Bool, into events: Channel<RedisEvent>) async throws
         -> RedisConnection
     {
-        let deadline = min(topology.dialer.deadline, TimeSource.continuous.now() + Self.patience)
+        let deadline = min(topology.dialer.deadline, TimeSource.continuous.now() + Self.responseTimeout)
         let (connection, greeting) = try await topology.dialer.connect(to: endpoint, until: deadline) {
             push throws(RedisError) in
             guard let event = RedisEvent(push: push), !events.trySend(event).isSent else { return }
@@ -122,7 +122,7 @@ struct Listening: Sendable {
             while true {
                 try await TimeSource.continuous.sleep(for: Self.pulse)
                 _ = try await connection.send(
-                    [RedisCommand("PING")], until: TimeSource.continuous.now() + Self.patience)
+                    [RedisCommand("PING")], until: TimeSource.continuous.now() + Self.responseTimeout)
                 let primaries = try await topology.primaries().map(\.endpoint).sorted()
                 guard prefixes == nil ? primaries.contains(connection.endpoint) : primaries == endpoints else {
                     throw RedisError.unavailable("the primaries have changed")

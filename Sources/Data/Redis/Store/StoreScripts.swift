@@ -33,12 +33,12 @@ enum StoreScripts {
     /// KEYS: bucket. ARGV: permits, burst, microseconds for one permit, longest wait. Gives the wait in microseconds.
     static let reserve = RedisScript(
         """
-        local count, burst, interval, patience = ARGV[1] + 0, ARGV[2] + 0, ARGV[3] + 0, ARGV[4] + 0
+        local count, burst, interval, max_wait = ARGV[1] + 0, ARGV[2] + 0, ARGV[3] + 0, ARGV[4] + 0
         local time, bucket = redis.call('TIME'), redis.call('HMGET', KEYS[1], 'permits', 'at')
         local now = time[1] * 1000000 + time[2]
         local left = math.min(burst, (bucket[1] or burst) + math.max(0, now - (bucket[2] or now)) / interval)
         local wait = math.floor(math.max(0, count - left) * interval + 0.5)
-        if wait <= patience then left = left - count end
+        if wait <= max_wait then left = left - count end
         redis.call('HSET', KEYS[1], 'permits', string.format('%.17g', left), 'at', string.format('%.0f', now))
         redis.call('PEXPIRE', KEYS[1], string.format('%.0f', math.min((burst - left) * interval / 1000 + 1, 1e15)))
         return wait

@@ -4,7 +4,7 @@ import ApusResilience
 /// Returns the first response, asking the next candidate as soon as one fails or has not responded for 250 ms.
 ///
 /// - Throws: a permanent error if there was one, and otherwise the first error.
-func firstAnswer<Response: Sendable>(
+func firstResponse<Response: Sendable>(
     among candidates: [RedisEndpoint], _ ask: @escaping @Sendable (RedisEndpoint) async throws -> Response
 ) async throws -> Response {
     try await withThrowingTaskGroup(of: Response?.self) { group in

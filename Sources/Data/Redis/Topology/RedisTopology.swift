@@ -16,7 +16,7 @@ final class RedisTopology: Sendable {
     }
 
     /// The minimum interval between searches, however many commands fail.
-    private static let pause = Duration.milliseconds(100)
+    private static let minSearchInterval = Duration.milliseconds(100)
     private static let closed = RedisError(.closed, "the client is closed")
 
     let dialer: RedisDialer
@@ -68,7 +68,7 @@ final class RedisTopology: Sendable {
             if let search = state.search { return (search, nil) }
             let search = Signal<Void>()
             state.search = search
-            return (search, state.searched + Self.pause)
+            return (search, state.searched + Self.minSearchInterval)
         }
         guard let start else { return search }
         // The search has its own timeouts and outlives its caller, so that short deadlines cannot keep it from ending.
@@ -114,7 +114,7 @@ final class RedisTopology: Sendable {
         if let service = address.service {
             return try await Sentinels(dialer: dialer, service: service).map(askingAmong: candidates)
         }
-        return try await firstAnswer(among: candidates) { [self] endpoint in
+        return try await firstResponse(among: candidates) { [self] endpoint in
             let node = try node(at: endpoint)
             let connection = try await node.connection()
             guard node.isCluster else { return ServerMap(primary: endpoint) }

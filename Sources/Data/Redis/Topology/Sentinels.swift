@@ -4,7 +4,7 @@ struct Sentinels: Sendable {
     let service: String
 
     func map(askingAmong candidates: [RedisEndpoint]) async throws -> ServerMap {
-        try await firstAnswer(among: candidates) { sentinel in
+        try await firstResponse(among: candidates) { sentinel in
             let deadline = dialer.deadline
             let connection = try await dialer.connect(to: sentinel, isSentinel: true, until: deadline).connection
             defer { connection.close() }

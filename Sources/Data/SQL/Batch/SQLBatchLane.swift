@@ -79,7 +79,7 @@ final class SQLBatchLane: Identifiable, Sendable {
             let rest = (again ?? []) + groups.dropFirst()
             // Before resuming the callers, so that the next lane runs concurrently with them.
             if rest.isEmpty { scheduler.finish(self, count: parts.reduce(0) { $0 + $1.count }) }
-            if again == nil { for part in parts { part.answer(error) } }
+            if again == nil { for part in parts { part.resumeCallers(error) } }
             if !rest.isEmpty { start(rest.map { $0.compactMap { $0.droppingCancelled() } }) }
         }
         attempt.withLock { if $0.number == number { $0.task = task } }

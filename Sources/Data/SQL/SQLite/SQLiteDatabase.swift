@@ -42,10 +42,10 @@ public final class SQLiteDatabase: SQLDatabase {
     /// - Throws: `SQLError`: `cannotOpen`, `notADatabase`, `corrupt`, `busy`. The message names the path.
     public convenience init(path: String, settings: Settings = Settings()) throws {
         try Self.createDirectory(of: path)
-        let writerLock = SQLiteTurn(path, patience: settings.busyTimeout)
+        let writerLock = SQLiteWriterLock(path, timeout: settings.busyTimeout)
         let (engine, log) = try Self.retryingWhileBusy(path, for: settings.busyTimeout) {
             let pool = try DatabasePool(path: path, configuration: Self.configuration(settings, writerLock))
-            let log = try SQLiteLog(path, turn: writerLock)
+            let log = try SQLiteLog(path, writerLock: writerLock)
             try pool.unsafeReentrantWrite { database in
                 // GRDB sets NORMAL, which can lose the last commits if the machine crashes.
                 try database.execute(sql: "PRAGMA synchronous = FULL")
@@ -57,29 +57,29 @@ public final class SQLiteDatabase: SQLDatabase {
             }
             return (pool, log)
         }
-        self.init(engine: engine, path: path, settings: settings, turn: writerLock, log: log)
+        self.init(engine: engine, path: path, settings: settings, writerLock: writerLock, log: log)
     }
 
     /// Creates a database for tests, which lasts as long as this instance. Its reads wait for its writes.
     public static func inMemory(settings: Settings = Settings()) throws -> SQLiteDatabase {
-        let writerLock = SQLiteTurn(nil, patience: settings.busyTimeout)
+        let writerLock = SQLiteWriterLock(nil, timeout: settings.busyTimeout)
         do {
             let engine = try DatabaseQueue(configuration: configuration(settings, writerLock))
-            return SQLiteDatabase(engine: engine, path: nil, settings: settings, turn: writerLock, log: nil)
+            return SQLiteDatabase(engine: engine, path: nil, settings: settings, writerLock: writerLock, log: nil)
         } catch {
             throw SQLError.mapped(error)
         }
     }
 
     private init(
-        engine: any DatabaseWriter, path: String?, settings: Settings, turn: SQLiteTurn, log: SQLiteLog?
+        engine: any DatabaseWriter, path: String?, settings: Settings, writerLock: SQLiteWriterLock, log: SQLiteLog?
     ) {
         self.engine = engine
         self.path = path
         reads = SQLiteReadQueue(engine, maxWaiting: settings.maxWaiting, maxReaders: settings.maxReaders)
         shortReads = settings.queriesOnCaller ? path.map { SQLiteShortReads($0, count: settings.maxReaders) } : nil
         writes = SQLiteWriteQueue(
-            maxWaiting: settings.maxWaiting, interval: settings.commitInterval, turn: turn, log: log)
+            maxWaiting: settings.maxWaiting, interval: settings.commitInterval, writerLock: writerLock, log: log)
     }
 
     public func transaction<T: Sendable>(
@@ -103,7 +103,7 @@ public final class SQLiteDatabase: SQLDatabase {
                 attempt: { [texts] database in
                     Self.run(body, on: database, texts) { result in value.withLock { $0 = result } }
                 },
-                answer: { error in
+                resume: { error in
                     if let error { return waiter.answer(.failure(error)) }
                     if let result = value.withLock({ $0 }) { waiter.answer(.success(result)) }
                 })
@@ -168,7 +168,7 @@ public final class SQLiteDatabase: SQLDatabase {
         }
     }
 
-    private static func configuration(_ settings: Settings, _ writerLock: SQLiteTurn) -> Configuration {
+    private static func configuration(_ settings: Settings, _ writerLock: SQLiteWriterLock) -> Configuration {
         var configuration = Configuration()
         configuration.foreignKeysEnabled = true
         configuration.busyMode = .callback { _ in writerLock.mayWait() }

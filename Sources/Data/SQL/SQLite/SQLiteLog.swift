@@ -14,19 +14,19 @@ final class SQLiteLog: Sendable {
     /// The size to which a reset truncates the WAL. It only grows larger if a long read has delayed the reset.
     static let maxIdleBytes = 16 << 20
     /// This is short, because the next commit tries again, and the queued transactions have timeouts too.
-    private static let patience = Duration.milliseconds(100)
+    private static let lockTimeout = Duration.milliseconds(100)
 
-    private let turn: SQLiteTurn
+    private let writerLock: SQLiteWriterLock
     private let pages = Locked(0)
     /// A separate connection that never writes, because a connection cannot checkpoint inside its own transaction.
-    private let keeper: DatabaseQueue
+    private let checkpointer: DatabaseQueue
 
     /// - Parameter path: a database that is in WAL mode already.
-    init(_ path: String, turn: SQLiteTurn) throws {
-        self.turn = turn
+    init(_ path: String, writerLock: SQLiteWriterLock) throws {
+        self.writerLock = writerLock
         var configuration = Configuration()
         configuration.label = "apus.sql.log"
-        keeper = try DatabaseQueue(path: path, configuration: configuration)
+        checkpointer = try DatabaseQueue(path: path, configuration: configuration)
     }
 
     /// Installs a hook that records the WAL's length when `writer` commits. This object must outlive `writer`.
@@ -49,9 +49,9 @@ final class SQLiteLog: Sendable {
     @discardableResult func writeBackIfLong(_ writer: Database) -> Bool {
         guard pages.withLock({ $0 >= Self.maxPages }) else { return true }
         do {
-            try turn.take(patience: Self.patience) { try writer.beginTransaction(.immediate) }
+            try writerLock.take(timeout: Self.lockTimeout) { try writer.beginTransaction(.immediate) }
             defer { try? writer.rollback() }
-            _ = try keeper.writeWithoutTransaction { try $0.checkpoint(.passive) }
+            _ = try checkpointer.writeWithoutTransaction { try $0.checkpoint(.passive) }
             return true
         } catch {
             return false
@@ -60,6 +60,6 @@ final class SQLiteLog: Sendable {
 
     /// Call this after closing the other connections, so that the last one checkpoints and removes the WAL.
     func close() {
-        try? keeper.close()
+        try? checkpointer.close()
     }
 }

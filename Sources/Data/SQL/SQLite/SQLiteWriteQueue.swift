@@ -11,7 +11,7 @@ struct SQLiteWrite: Sendable {
     /// Runs the body and keeps its value; may be called again after a rollback.
     let attempt: @Sendable (Database) -> (any Error)?
     /// Resumes the caller with an error, or with nil once the value is durable.
-    let answer: @Sendable ((any Error)?) -> Void
+    let resume: @Sendable ((any Error)?) -> Void
 }
 
 /// Group commit: the transactions that wait while one is written share the next commit and its fsync.
@@ -32,16 +32,16 @@ final class SQLiteWriteQueue: Sendable {
 
     private let maxWaiting: Int
     private let interval: Duration
-    private let turn: SQLiteTurn
+    private let writerLock: SQLiteWriterLock
     private let state = Locked(State())
     private let commits: Counter = Counter(
         label: "apus_sql_commits_total", dimensions: [("system", "sqlite")], factory: ApusObservability.lateBoundMetrics
     )
 
-    init(maxWaiting: Int, interval: Duration = .zero, turn: SQLiteTurn, log: SQLiteLog?) {
+    init(maxWaiting: Int, interval: Duration = .zero, writerLock: SQLiteWriterLock, log: SQLiteLog?) {
         self.maxWaiting = maxWaiting
         self.interval = min(interval, .seconds(1))
-        self.turn = turn
+        self.writerLock = writerLock
         self.log = log
     }
 
@@ -65,7 +65,7 @@ final class SQLiteWriteQueue: Sendable {
             defer { state.waiting = [] }
             return state.waiting
         }
-        for write in rejected { write.answer(SQLError(.closed, "the database was closed")) }
+        for write in rejected { write.resume(SQLError(.closed, "the database was closed")) }
     }
 
     /// Runs batches until nothing waits. Called on the writer's thread.
@@ -95,7 +95,7 @@ final class SQLiteWriteQueue: Sendable {
         do {
             try begin(database)
         } catch {
-            for write in waiting { write.answer(SQLError.mapped(error)) }
+            for write in waiting { write.resume(SQLError.mapped(error)) }
             return
         }
         // Only after taking the lock, so that callers can still cancel while they wait for other writers.
@@ -104,7 +104,7 @@ final class SQLiteWriteQueue: Sendable {
         do {
             let errors = try batch.map { write in try database.inOwnSavepoint { write.attempt(database) } }
             try commit(database)
-            for (write, error) in zip(batch, errors) { write.answer(error) }
+            for (write, error) in zip(batch, errors) { write.resume(error) }
         } catch {
             try? database.rollback()
             for write in batch { runAlone(write, on: database) }
@@ -112,7 +112,7 @@ final class SQLiteWriteQueue: Sendable {
     }
 
     private func begin(_ database: Database) throws {
-        try turn.take { try database.cachedStatement(sql: "BEGIN IMMEDIATE").run() }
+        try writerLock.take { try database.cachedStatement(sql: "BEGIN IMMEDIATE").run() }
     }
 
     private func commit(_ database: Database) throws {
@@ -128,7 +128,7 @@ final class SQLiteWriteQueue: Sendable {
         do {
             try begin(database)
         } catch {
-            return write.answer(SQLError.mapped(error))
+            return write.resume(SQLError.mapped(error))
         }
         finish(write, on: database)
     }
@@ -138,10 +138,10 @@ final class SQLiteWriteQueue: Sendable {
         do {
             if let error = write?.attempt(database) { throw error }
             try commit(database)
-            write?.answer(nil)
+            write?.resume(nil)
         } catch {
             try? database.rollback()
-            write?.answer(SQLError.mapped(error))
+            write?.resume(SQLError.mapped(error))
         }
     }
 }

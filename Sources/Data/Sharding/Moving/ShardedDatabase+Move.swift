@@ -48,7 +48,7 @@ extension ShardedDatabase {
     private func run(
         _ goals: [(slot: Int, shard: String?)], verifying: Bool = true, progress report: (ShardMoveProgress) -> Void
     ) async throws -> ShardMoveProgress {
-        var reports = await survey().compactMapValues { try? $0.get() }
+        var reports = await pollShards().compactMapValues { try? $0.get() }
         for name in Set(goals.compactMap(\.shard)).sorted() { try await member(name).read { _ in } }
         func plan(_ slot: Int, to shard: String?) -> SlotMove {
             SlotMove(to: shard, records: reports.compactMapValues { $0.records[slot] })
@@ -61,7 +61,7 @@ extension ShardedDatabase {
         for (slot, shard) in open {
             let move = plan(slot, to: shard)
             // Asking again would cost a timeout for each slot of an unavailable shard.
-            if let missing = shardNames.first(where: { reports[$0] == nil && (move.step == .look || $0 == shard) }) {
+            if let missing = shardNames.first(where: { reports[$0] == nil && (move.step == .read || $0 == shard) }) {
                 failure = failure ?? SQLError(.unavailable, "slot \(slot) needs shard \(missing), which cannot be used")
                 continue
             }
@@ -72,7 +72,7 @@ extension ShardedDatabase {
                 report(progress)
             } catch let error as SQLError where error.retry == .soon {
                 failure = failure ?? error
-                reports = await survey().compactMapValues { try? $0.get() }
+                reports = await pollShards().compactMapValues { try? $0.get() }
             }
         }
         await checkpoint()

@@ -13,7 +13,7 @@ struct SlotMove {
 
     enum Step: Equatable {
         /// Read the records again, and call `didRead`.
-        case look
+        case read
         /// Compare-and-swap the record, and call `swapped`.
         case swap(at: String, from: SlotRecord?, to: SlotRecord)
         /// Empty the target, and copy all rows. Like the next three, it is followed by `completed` or `rejected`.
@@ -37,7 +37,7 @@ struct SlotMove {
     /// How long writers wait for a frozen slot, in milliseconds. It doubles every `thawsPerGrace` aborted cutovers.
     static let graces: ClosedRange<Int64> = 40...10_240
     static let thawsPerGrace = 5
-    static let maxLooks = 8
+    static let maxReads = 8
 
     /// The target shard, or nil to complete a move that is in progress.
     private var goal: String?
@@ -49,7 +49,7 @@ struct SlotMove {
     /// The round in which writers last aborted a cutover.
     private var thawedRound: Int64 = 0
     private var verified: Transfer?
-    private var looks = 0
+    private var reads = 0
     private(set) var thaws = 0
     private(set) var hasSwitched = false
 
@@ -57,7 +57,7 @@ struct SlotMove {
 
     var step: Step { transfer.map(advance) ?? tidy() ?? begin() }
 
-    mutating func looked(_ records: [String: SlotRecord]) { (self.records, looks) = (records, looks + 1) }
+    mutating func didRead(_ records: [String: SlotRecord]) { (self.records, reads) = (records, reads + 1) }
 
     /// - Parameter found: the record before the swap.
     mutating func swapped(found: SlotRecord?) {
@@ -94,16 +94,16 @@ struct SlotMove {
     }
 
     /// Reports that a step found a different record than it was planned from.
-    mutating func refused(at shard: String, found: SlotRecord?) { records[shard] = found }
+    mutating func rejected(at shard: String, found: SlotRecord?) { records[shard] = found }
 
-    private var lookAgain: Step { looks < Self.maxLooks ? .look : .stuck }
+    private var readAgain: Step { reads < Self.maxReads ? .read : .stuck }
 
     private func advance(_ transfer: Transfer) -> Step {
         guard let source = records[transfer.source], source.epoch == transfer.epoch else { return .fenced }
         let target = records[transfer.target]
         if target != transfer.arriving {
             guard target?.epoch ?? 0 < transfer.epoch else { return .fenced }
-            return target?.serves == true ? lookAgain : .swap(at: transfer.target, from: target, to: transfer.arriving)
+            return target?.serves == true ? readAgain : .swap(at: transfer.target, from: target, to: transfer.arriving)
         }
         guard let nextRound else { return .copy(transfer) }
         if nextRound < source.round { return .catchUp(transfer, rounds: nextRound..<source.round) }
@@ -123,7 +123,7 @@ struct SlotMove {
             if record.state == .arriving, record.epoch < latest { return .remove(at: shard, record) }
             guard record.state == .left else { continue }
             if record.epoch < latest { return .remove(at: shard, record) }
-            guard let target = records[record.peer], target.epoch == record.epoch else { return lookAgain }
+            guard let target = records[record.peer], target.epoch == record.epoch else { return readAgain }
             let transfer = Transfer(source: shard, target: record.peer, epoch: record.epoch)
             switch target.state {
             case .arriving: return .swap(at: record.peer, from: target, to: target.becoming(.arrived))
@@ -139,7 +139,7 @@ struct SlotMove {
         if hasSwitched { return .done }
         let latest = records.values.map(\.epoch).max()
         let owners = records.filter { $0.value.serves && $0.value.epoch == latest }
-        guard owners.count == 1, let (shard, record) = owners.first, record.state != .arrived else { return lookAgain }
+        guard owners.count == 1, let (shard, record) = owners.first, record.state != .arrived else { return readAgain }
         let goal = goal ?? (record.state == .owned ? shard : record.peer)
         if goal == shard, record.state == .owned { return .done }
         let next =

@@ -3,7 +3,7 @@ import ApusSQL
 
 /// Carries out the steps of a `SlotMove`.
 struct SlotMover: Sendable {
-    private struct Refusal: Error {
+    private struct RecordMismatchError: Error {
         let shard: String
         let found: SlotRecord?
     }
@@ -31,7 +31,7 @@ struct SlotMover: Sendable {
             try Task.checkCancellation()
             do {
                 switch move.step {
-                case .look: move.looked(await look())
+                case .read: move.didRead(await readRecords())
                 case .swap(let shard, let old, let new):
                     let thaws: Int = move.thaws
                     move.swapped(found: try await swap(at: shard, old, new))
@@ -50,7 +50,7 @@ struct SlotMover: Sendable {
                     // writers of all slots.
                     try await remove(at: shard, record, leaving: nil)
                     let found = try await swap(at: shard, record, record.becoming(.gone))
-                    guard found == record else { throw Refusal(shard: shard, found: found) }
+                    guard found == record else { throw RecordMismatchError(shard: shard, found: found) }
                     move.completed()
                 case .remove(let shard, let record):
                     try await remove(at: shard, record, leaving: record.becoming(.gone))
@@ -62,8 +62,8 @@ struct SlotMover: Sendable {
                 case .stuck:
                     throw SQLError(.unavailable, "a shard that slot \(slot) needs is unavailable or not trusted")
                 }
-            } catch let error as Refusal {
-                move.refused(at: error.shard, found: error.found)
+            } catch let error as RecordMismatchError {
+                move.rejected(at: error.shard, found: error.found)
             } catch let error as SQLError where error.code == .conflict {
                 // The step conflicted with writers on every attempt. All steps are safe to repeat.
             }
@@ -71,7 +71,7 @@ struct SlotMover: Sendable {
         throw SQLError(.busy, "slot \(slot) was not moved in \(Self.maxSteps) steps")
     }
 
-    private func look() async -> [String: SlotRecord] {
+    private func readRecords() async -> [String: SlotRecord] {
         await shards.each(shards.shardNames) { shard in
             try await shard.use { session in try await session.database.read { try session.record(of: slot, .none, $0) }
             }
@@ -204,7 +204,7 @@ struct SlotMover: Sendable {
         try await shards.shard(shard).use { session in
             try await session.database.read { connection in
                 let found = try session.record(of: slot, .none, connection)
-                guard found.map(fits) == true else { throw Refusal(shard: shard, found: found) }
+                guard found.map(fits) == true else { throw RecordMismatchError(shard: shard, found: found) }
                 return try body(connection)
             }
         }
@@ -217,7 +217,7 @@ struct SlotMover: Sendable {
         try await shards.shard(shard).use { session in
             try await session.database.transaction { connection in
                 let found = try session.record(of: slot, lock, connection)
-                guard found == expected else { throw Refusal(shard: shard, found: found) }
+                guard found == expected else { throw RecordMismatchError(shard: shard, found: found) }
                 return try body(session, connection)
             }
         }

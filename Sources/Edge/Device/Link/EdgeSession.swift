@@ -69,14 +69,14 @@ package final class EdgeSession: Sendable {
             return (state.peer, state.calls)
         }
         guard calls <= 2 * EdgeLink.maxCalls else { return channel.close(promise: nil) }
-        guard let peer else { return answer(id, Result { try greet(payload, as: own, authorize: authorize) }) }
+        guard let peer else { return respond(id, Result { try greet(payload, as: own, authorize: authorize) }) }
         Task {
             do {
                 var request = ByteReader(payload)
                 let call: EdgeCall = try request.readCase()
-                answer(id, .success(try await handle(self, peer, call, request)))
+                respond(id, .success(try await handle(self, peer, call, request)))
             } catch {
-                answer(id, .failure(error))
+                respond(id, .failure(error))
             }
         }
     }
@@ -95,7 +95,7 @@ package final class EdgeSession: Sendable {
     }
 
     /// A call counts as pending until its response is written, so a peer that does not read is disconnected.
-    private func answer(_ id: UInt32, _ outcome: Result<[UInt8], any Error>) {
+    private func respond(_ id: UInt32, _ outcome: Result<[UInt8], any Error>) {
         let payload = ByteWriter.bytes { writer in
             switch outcome {
             case .success(let bytes):

@@ -26,7 +26,7 @@ package final class DiskQueue {
 
     /// - Throws: `DiskError`, `SegmentedLog.Damage`.
     package init(in path: String, maxBytes: Int, overflow: QueueOverflow, disk: Disk) throws {
-        installation = EdgeFolder.installation(at: path, disk: disk)
+        installation = EdgeStorage.installation(at: path, disk: disk)
         (self.maxBytes, self.overflow) = (maxBytes, overflow)
         do {
             try open()
@@ -37,7 +37,7 @@ package final class DiskQueue {
 
     package var count: Int { items.count }
 
-    private var folder: DiskFolder { installation.folder }
+    private var directory: DiskFolder { installation.folder }
 
     /// Returns when all of `new` are on the disk.
     ///
@@ -48,7 +48,7 @@ package final class DiskQueue {
         while excess > 0 {
             guard overflow == .dropOldest, drops < items.count else {
                 throw EdgeError(
-                    .queueFull, "the queue in \(folder.path) is full: \(count) reports, at most \(maxBytes) bytes")
+                    .queueFull, "the queue in \(directory.path) is full: \(count) reports, at most \(maxBytes) bytes")
             }
             (excess, drops) = (excess - Self.size(items[drops]), drops + 1)
         }
@@ -93,9 +93,9 @@ package final class DiskQueue {
         } catch let error as DiskError where error.isFull && items.isEmpty && log?.bytesSinceCheckpoint ?? 0 > 0 {
             // The log itself may fill the disk, and compacting it needs space. The queue is empty, so delete the log.
             log = nil
-            for segment in try folder.numbers(Self.prefix) {
+            for segment in try directory.numbers(Self.prefix) {
                 try installation.remove([DiskFolder.name(Self.prefix, segment)])
-                try folder.sync()
+                try directory.sync()
             }
             try appendToLog(record)
         }
@@ -119,7 +119,7 @@ package final class DiskQueue {
             apply(first: oldest, try reader.readList { try $0.readBlob() })
         }
         try log?.removeSegments { _ in true }
-        try installation.recordAll(SegmentedLog.parts(in: folder, prefix: Self.prefix))
+        try installation.recordAll(SegmentedLog.parts(in: directory, prefix: Self.prefix))
     }
 
     private func compact() {
@@ -128,7 +128,7 @@ package final class DiskQueue {
             try log.roll(checkpoint: Self.record(first: first, Array(items)), spare: 0)
             try log.removeSegments { _ in true }
         } catch {
-            if classify(error).code == .diskFull { try? folder.remove("draft") }
+            if classify(error).code == .diskFull { try? directory.remove("draft") }
         }
     }
 

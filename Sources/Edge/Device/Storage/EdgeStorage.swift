@@ -3,7 +3,7 @@ import ApusRuntime
 import ApusStorage
 
 /// The data directory of a device or a node: its queue, settings and models. Disk I/O runs on its own thread.
-final class EdgeFolder: Sendable {
+final class EdgeStorage: Sendable {
     private struct Files {
         let lock: DiskFile
         let queue: DiskQueue
@@ -13,7 +13,7 @@ final class EdgeFolder: Sendable {
     private static let revocationsName: String = "revocations"
 
     private let installation: Installation
-    private let folder: DiskFolder
+    private let directory: DiskFolder
     private let fingerprint: [UInt8]
     /// Locked only on `thread`, so there is no contention.
     private let files: Locked<Files?>
@@ -25,10 +25,10 @@ final class EdgeFolder: Sendable {
         self.fingerprint = fingerprint
         guard !path.isEmpty else { throw EdgeError(.invalid, "the path of the data directory is empty") }
         installation = Self.installation(at: path, disk: settings.disk)
-        folder = installation.folder
+        directory = installation.folder
         do {
             try installation.checkAll()
-            let lock = try Self.lock(folder)
+            let lock = try Self.lock(directory)
             let queue = try DiskQueue(
                 in: path, maxBytes: settings.maxQueueBytes, overflow: settings.overflow, disk: settings.disk)
             try installation.add([.constant(Self.copyName), .constant(Self.revocationsName)])
@@ -51,11 +51,11 @@ final class EdgeFolder: Sendable {
     }
 
     /// On a full disk, locks without writing the process ID, so that the queued reports can still be uploaded.
-    private static func lock(_ folder: DiskFolder) throws -> DiskFile {
+    private static func lock(_ directory: DiskFolder) throws -> DiskFile {
         do {
-            return try folder.open()
+            return try directory.open()
         } catch let error as DiskError where error.isFull {
-            let file = try DiskFile(folder.file("lock"), .readWrite)
+            let file = try DiskFile(directory.file("lock"), .readWrite)
             guard try file.lock() else { throw error }
             return file
         }
@@ -68,7 +68,7 @@ final class EdgeFolder: Sendable {
         try await thread.perform { [self] in
             files.withLock { files in
                 Result {
-                    guard let queue = files?.queue else { throw EdgeError(.storage, "\(folder.path) is closed") }
+                    guard let queue = files?.queue else { throw EdgeError(.storage, "\(directory.path) is closed") }
                     defer { counts.withLock { $0 = (queue.count, queue.dropped) } }
                     return try body(queue)
                 }
@@ -90,19 +90,19 @@ final class EdgeFolder: Sendable {
 
     /// Throws if the list is damaged, because a node without it would accept revoked devices while it is offline.
     func readRevocations() throws(EdgeError) -> RevocationList {
-        guard folder.has(Self.revocationsName) else { return RevocationList() }
+        guard directory.has(Self.revocationsName) else { return RevocationList() }
         guard var reader = read(Self.revocationsName), let list = try? RevocationList(from: &reader) else {
-            let signal: String = folder.file(Installation.signal(for: Self.revocationsName))
+            let signal: String = directory.file(Installation.signal(for: Self.revocationsName))
             throw EdgeError(
                 .storage,
-                "\(folder.file(Self.revocationsName)) is damaged, or was written by a later release; "
+                "\(directory.file(Self.revocationsName)) is damaged, or was written by a later release; "
                     + "to fetch the list from a center again, remove the file and create \(signal)")
         }
         return list
     }
 
     private func read(_ name: String) -> ByteReader? {
-        guard let file = try? DiskFile(folder.file(name), .read), var frames = try? FrameReader(file),
+        guard let file = try? DiskFile(directory.file(name), .read), var frames = try? FrameReader(file),
             case .frame(let frame) = try? frames.next()
         else { return nil }
         return ByteReader(frame.payload)

@@ -28,7 +28,7 @@ extension EdgeUplink {
             hasTried.send()
             try? await settings.time.sleep(for: settings.backOff.delay(afterAttempt: failures, using: &random))
         }
-        await folder.close()
+        await storage.close()
         state.withLock { $0.uploaded }.fail(EdgeError(.unavailable, "\(credential) has stopped"))
     }
 
@@ -37,7 +37,7 @@ extension EdgeUplink {
         let link = try await dialer.connect(to: address)
         defer { link.close() }
         var reported = NodeHealth()
-        let first = try await sync(on: link, told: &reported, devices: devices())
+        let first = try await sync(on: link, since: &reported, devices: devices())
         state.withLock { $0.listener }?.setSuspended(false)
         state.withLock { ($0.link, $0.problem) = (link, nil) }
         hasTried.send()
@@ -49,7 +49,7 @@ extension EdgeUplink {
                 var (reported, wait) = (reported, first)
                 while true {
                     try await self.settings.time.sleep(for: wait * Double.random(in: 0.75...1.25))
-                    wait = try await self.sync(on: link, told: &reported, devices: devices())
+                    wait = try await self.sync(on: link, since: &reported, devices: devices())
                 }
             }
             defer { group.cancelAll() }
@@ -58,10 +58,10 @@ extension EdgeUplink {
     }
 
     /// - Returns: the time until the next sync.
-    private func sync(on link: EdgeLink, told: inout NodeHealth, devices: Int) async throws -> Duration {
+    private func sync(on link: EdgeLink, since last: inout NodeHealth, devices: Int) async throws -> Duration {
         let health = health(devices: devices)
-        var response = try await link.call(.sync, timeout: EdgeLink.patience) { health.write(since: told, to: &$0) }
-        told = health
+        var response = try await link.call(.sync, timeout: EdgeLink.patience) { health.write(since: last, to: &$0) }
+        last = health
         let interval = min(max(try response.readSpan(), Self.intervals.lowerBound), Self.intervals.upperBound)
         var offer = try FleetOffer(from: &response)
         if !settings.holdsModel { offer.updates = [] }
@@ -90,7 +90,7 @@ extension EdgeUplink {
         let needsSaving = state.withLock { state in
             state.copy = after
             if isNewModel || after.running != before.running { state.tally = (0, 0) }
-            if rejection != nil || (isNewModel && !offer.updates.isEmpty) { state.refusal = rejection }
+            if rejection != nil || (isNewModel && !offer.updates.isEmpty) { state.rejection = rejection }
             if after.generation != before.generation || isNewModel || !offer.updates.isEmpty {
                 state.isCopySaved = false
             }
@@ -100,7 +100,7 @@ extension EdgeUplink {
         if isNewModel { logger.notice("activated model \(after.active?.version ?? 0)") }
         guard needsSaving else { return }
         do {
-            try await folder.save(after, state.withLock { $0.revocations })
+            try await storage.save(after, state.withLock { $0.revocations })
             state.withLock { ($0.isCopySaved, $0.isCopyDiskFull) = (true, false) }
         } catch {
             let isFull = (error as? DiskError)?.isFull == true
@@ -112,14 +112,14 @@ extension EdgeUplink {
 
     private func health(devices: Int) -> NodeHealth {
         var health = NodeHealth()
-        (health[.queued], health[.dropped], health[.devices]) = (folder.queued, folder.dropped, devices)
+        (health[.queued], health[.dropped], health[.devices]) = (storage.queued, storage.dropped, devices)
         health[.declinesModels] = settings.holdsModel ? 0 : 1
         state.withLock { state in
             if tier == .edge {
                 health.revocationVersion = state.revocations.version
                 health.revocationDigest = state.revocations.digest
             }
-            (health[.generation], health.refusal) = (state.copy.generation, state.refusal)
+            (health[.generation], health.refusal) = (state.copy.generation, state.rejection)
             (health[.stable], health[.trial]) = (state.copy.stable?.version ?? 0, state.copy.trial?.version ?? 0)
             (health[.tallyTrial], health[.outcomes]) = (state.copy.running, state.tally.outcomes)
             (health[.errors], health[.diskIsFull]) = (
@@ -134,14 +134,14 @@ extension EdgeUplink {
         let maxBytes = UplinkSettings.minQueueBytes * (tier == .device ? 1 : 4)
         var (failures, random) = (0, SystemRandomNumberGenerator())
         while true {
-            while folder.queued == 0 { _ = try await bell.receive() }
+            while storage.queued == 0 { _ = try await bell.receive() }
             let size = state.withLock { state in
                 let size = min(state.batchBytes, maxBytes)
                 // Halve the next batch in advance. A successful upload overrides this.
                 state.batchBytes = max(size / 2, maxBytes / 64)
                 return size
             }
-            let batch = try await folder.withQueue { $0.oldest(maxBytes: size) }
+            let batch = try await storage.withQueue { $0.oldest(maxBytes: size) }
             do {
                 _ = try await link.call(.reports, timeout: EdgeLink.patience) {
                     $0.write(list: batch.items) { $1.write(blob: $0) }
@@ -153,7 +153,7 @@ extension EdgeUplink {
                 continue
             }
             failures = 0
-            try await folder.withQueue { $0.remove(before: batch.end) }
+            try await storage.withQueue { $0.remove(before: batch.end) }
             state.withLock { state in
                 (state.problem, state.batchBytes) = (nil, size + maxBytes / 8)
                 return exchange(&state.uploaded, with: Signal())

@@ -13,7 +13,7 @@ package final class EdgeUplink: Sendable {
         var listener: EdgeListener?
         var link: EdgeLink?
         var problem: String?
-        var refusal: ModelRefusal?
+        var rejection: ModelRefusal?
         var isQueueDiskFull = false
         var isCopyDiskFull = false
         var isCopySaved = true
@@ -31,7 +31,7 @@ package final class EdgeUplink: Sendable {
     let settings: UplinkSettings
     let logger: Logger
     let dialer: EdgeLink.Dialer
-    let folder: EdgeFolder
+    let storage: EdgeStorage
     let state: Locked<State>
     let bell = Channel<Void>(capacity: 1)
     /// Fires when the first attempt to connect has succeeded or failed.
@@ -49,12 +49,12 @@ package final class EdgeUplink: Sendable {
         addresses = tier == .device ? try EdgeAddress.list(above) : try EdgeAddress.list(above).shuffled()
         dialer = try EdgeLink.Dialer(credential, shaper: settings.shaper)
         // A node keeps its generation when its credential changes: only centers set it, and its devices depend on it.
-        folder = try EdgeFolder(path, fingerprint: tier == .device ? credential.fingerprint : [], settings: settings)
+        storage = try EdgeStorage(path, fingerprint: tier == .device ? credential.fingerprint : [], settings: settings)
         cache = TierCache(tier: tier, maxBytes: settings.maxCacheBytes, time: settings.time)
-        var saved = folder.readCopy()
+        var saved = storage.readCopy()
         if !settings.holdsModel { saved?.updates = [] }
         let copy: FleetCopy = saved.map { FleetCopy(restoring: $0, verify: credential.verify) } ?? FleetCopy()
-        state = Locked(State(copy: copy, revocations: try folder.readRevocations()))
+        state = Locked(State(copy: copy, revocations: try storage.readRevocations()))
     }
 
     /// Makes `listener` enforce the saved revocations and all later ones. Call it before running uplink or listener.
@@ -66,10 +66,10 @@ package final class EdgeUplink: Sendable {
     package var copy: FleetCopy { state.withLock { $0.copy } }
 
     package var status: UplinkStatus {
-        let (queued, dropped) = (folder.queued, folder.dropped)
+        let (queued, dropped) = (storage.queued, storage.dropped)
         return state.withLock {
             UplinkStatus(
-                isConnected: $0.link != nil, problem: $0.problem, model: $0.copy.active?.version, refusal: $0.refusal,
+                isConnected: $0.link != nil, problem: $0.problem, model: $0.copy.active?.version, refusal: $0.rejection,
                 queued: queued, dropped: dropped, isDiskFull: $0.isQueueDiskFull || $0.isCopyDiskFull)
         }
     }
@@ -98,7 +98,7 @@ package final class EdgeUplink: Sendable {
     /// Returns when the reports are on disk. `make` runs on the disk thread, so reports are created in queue order.
     package func enqueue(_ make: @escaping @Sendable () throws -> [EdgeReport]) async throws {
         do {
-            try await folder.withQueue { try $0.append(make().map(\.bytes)) }
+            try await storage.withQueue { try $0.append(make().map(\.bytes)) }
         } catch let error as EdgeError where error.code == .diskFull {
             let wasFull = state.withLock { exchange(&$0.isQueueDiskFull, with: true) }
             if !wasFull { logger.error("\(error)") }
@@ -128,7 +128,7 @@ package final class EdgeUplink: Sendable {
     package func flush() async throws {
         while true {
             let uploaded = state.withLock { $0.uploaded }
-            if folder.queued == 0 { return }
+            if storage.queued == 0 { return }
             try await uploaded.value
         }
     }

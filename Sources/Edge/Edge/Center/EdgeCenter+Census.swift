@@ -38,7 +38,7 @@ extension EdgeCenter {
             try await revocations.refresh()
             try await ledger.refresh()
             try await publishCensus(&watch)
-            try await judgeTrial(&watch)
+            try await evaluateTrial(&watch)
             EdgeMetrics.recordStoreContact()
         }
         throw CancellationError()
@@ -87,7 +87,7 @@ extension EdgeCenter {
         watch.written = census
     }
 
-    private func judgeTrial(_ watch: inout Watch) async throws {
+    private func evaluateTrial(_ watch: inout Watch) async throws {
         let state = ledger.state
         guard let trial = state.trial else { return }
         let (census, now) = (try await census(running: state.copy.running).census, TimeSource.continuous.now())

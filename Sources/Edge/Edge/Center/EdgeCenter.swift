@@ -64,7 +64,7 @@ public final class EdgeCenter: Service {
             try await cancelWhenGracefulShutdown { [self] in
                 try await waitForStore()
                 try await withThrowingDiscardingTaskGroup { group in
-                    group.addTask { try await self.listener.run(self.answer) }
+                    group.addTask { try await self.listener.run(self.respond) }
                     group.addTask { try await self.reports.run() }
                     group.addTask { try await self.watchOverFleet() }
                 }
@@ -73,7 +73,7 @@ public final class EdgeCenter: Service {
     }
 
     @Sendable
-    private func answer(_ session: EdgeSession, _ peer: EdgeCredential, _ call: EdgeCall, _ request: ByteReader)
+    private func respond(_ session: EdgeSession, _ peer: EdgeCredential, _ call: EdgeCall, _ request: ByteReader)
         async throws -> [UInt8]
     {
         try peer.require(call == .operate ? .operator : .node)
@@ -106,7 +106,7 @@ public final class EdgeCenter: Service {
             guard let model = ledger.genuine else { throw EdgeError(.unavailable, "no model has been published yet") }
             return ByteWriter.bytes(try EdgeJudgement(request.readFloats(), by: model, at: .cloud).write)
         case .operate:
-            session.expect(within: EdgeOperator.trainingPatience)
+            session.expect(within: EdgeOperator.trainingTimeout)
             return try await operate(request.readBlob(), by: peer)
         case .hello:
             throw EdgeError(.invalid, "\(peer) has already completed the handshake")

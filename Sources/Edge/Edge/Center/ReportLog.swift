@@ -32,7 +32,7 @@ final class ReportLog: Sendable {
     /// The number of batches in one read, so that a response of full batches stays below gRPC's limit of 4 MiB.
     private static let pageBatches = 12
     /// The interval between batches, unless a full one is pending. It limits the store's write rate for any fleet size.
-    private static let pause = Duration.milliseconds(100)
+    private static let batchInterval = Duration.milliseconds(100)
 
     private let store: any CoordinationStore
     private let prefix: String
@@ -86,7 +86,7 @@ final class ReportLog: Sendable {
                 outcome = .failure(error)
             }
             for upload in uploads { upload.stored.settle(outcome) }
-            try await TimeSource.continuous.sleep(for: hasMore ? .zero : Self.pause)
+            try await TimeSource.continuous.sleep(for: hasMore ? .zero : Self.batchInterval)
         }
     }
 

@@ -56,7 +56,7 @@ package struct FleetState: Equatable, Sendable, Codable {
     /// Applies the verdict of `ModelTrial.evaluate`. Statistics of another canary are ignored.
     package mutating func judge(_ census: FleetCensus, age: Duration, silentFor: Duration) {
         guard let model = copy.trial, census.running == model.version else { return }
-        switch trial?.judge(census, age: age, silentFor: silentFor) {
+        switch trial?.evaluate(census, age: age, silentFor: silentFor) {
         case .undecided, nil: break
         case .takeBack(let reason): takeBack(model.version, because: reason)
         case .promote(let reason):

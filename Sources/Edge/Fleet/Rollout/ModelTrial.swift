@@ -7,7 +7,7 @@ package struct ModelTrial: Equatable, Sendable, Codable {
     }
 
     /// The maximum number of statistical tests. Each has an error rate of 0.05 %, so the total is at most 1 %.
-    static let maxLooks = 20
+    static let maxTests = 20
     /// How far the share of missing nodes in the canary group may exceed that in the rest.
     static let maxMissing = 0.25
     /// The missing share that is tolerated if both groups have it. A center's restart briefly counts nodes twice.
@@ -34,7 +34,7 @@ package struct ModelTrial: Equatable, Sendable, Codable {
     /// - Parameters:
     ///   - age: how long the canary has run.
     ///   - silentFor: how long `isSilent` has held.
-    mutating func judge(_ census: FleetCensus, age: Duration, silentFor: Duration) -> Verdict {
+    mutating func evaluate(_ census: FleetCensus, age: Duration, silentFor: Duration) -> Verdict {
         let (trial, rest) = (census.trial, census.rest)
         (peakTrial, peakRest) = (max(peakTrial, trial.enrolled, trial.heard), max(peakRest, rest.enrolled, rest.heard))
         if trial.refusing * 2 > max(trial.heard, peakTrial / 2) {
@@ -60,7 +60,7 @@ package struct ModelTrial: Equatable, Sendable, Codable {
             if excess.lowerBound > 0 { return .takeBack("it is worse: \(finding)") }
             if excess.upperBound < plan.margin, mayPromote { return .promote("it is not worse: \(finding)") }
         }
-        return age >= plan.maxDuration || looks == Self.maxLooks ? .takeBack("still undecided: \(finding)") : .undecided
+        return age >= plan.maxDuration || looks == Self.maxTests ? .takeBack("still undecided: \(finding)") : .undecided
     }
 
     private func isDue(_ trial: TrialGroup, _ rest: TrialGroup, mayPromote: Bool) -> Bool {
@@ -69,7 +69,7 @@ package struct ModelTrial: Equatable, Sendable, Codable {
         else { return false }
         if mayPromote { return !hasLookedAfterMinimum || trial.outcomes >= nextLook }
         // Tests before promotion is possible are further apart, and may use only half of `maxTests`.
-        return looks < Self.maxLooks / 2 && trial.outcomes >= nextLook * 1.6
+        return looks < Self.maxTests / 2 && trial.outcomes >= nextLook * 1.6
     }
 
     private static func missing(_ group: TrialGroup, of peak: Int) -> Double {

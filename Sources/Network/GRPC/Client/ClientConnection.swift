@@ -19,7 +19,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
     }
 
     let settings: GRPCClientSettings
-    private(set) var door: ClientDoor!
+    private(set) var sharedHandle: ClientHandle!
     private let onChange: (Change) -> Void
     /// Indexed by the stream's slot in the codec.
     private var calls: [ClientStream?] = []
@@ -43,7 +43,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
         templates = ClientTemplates(scheme: scheme, authority: authority)
         clock = ClientClock(settings: settings, now: TimeSource.continuous.now())
         super.init(role: .client, configuration: settings.http2, channel: channel)
-        door = ClientDoor(mailbox: Mailbox<ClientPost>(loop: loop) { [weak self] in self?.takePosts() })
+        sharedHandle = ClientHandle(mailbox: Mailbox<ClientPost>(loop: loop) { [weak self] in self?.takePosts() })
     }
 
     // MARK: Events
@@ -129,7 +129,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
         perform {
             var posts: [ClientPost] = []
             swap(&posts, &spare)
-            door.mailbox.take(&posts)
+            sharedHandle.mailbox.take(&posts)
             for post in posts { take(post) }
             posts.removeAll(keepingCapacity: true)
             swap(&posts, &spare)
@@ -179,7 +179,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
         isOver = true
         goingAway()
         // Fail the calls that were posted meanwhile, and reject later posts.
-        door.mailbox.close()
+        sharedHandle.mailbox.close()
         takePosts()
         onChange(.closed(failure))
     }

@@ -21,9 +21,9 @@ final class ClientCore: Sendable {
         var backends: [GRPCBackend] = []
         /// `subchannels` and `handles` have one entry for each of `backends`, in the same order.
         var subchannels: [Subchannel] = []
-        var doors: [ClientDoor?] = []
+        var handles: [ClientHandle?] = []
         /// All open connections, including those that are draining.
-        var open: [ObjectIdentifier: ClientDoor] = [:]
+        var open: [ObjectIdentifier: ClientHandle] = [:]
         var waiting: [UInt64: Waiting] = [:]
         var cancelled: Set<UInt64> = []
         var nextWaiting: UInt64 = 0
@@ -37,7 +37,7 @@ final class ClientCore: Sendable {
 
     private struct Waiting {
         let head: GRPCCallHead
-        let continuation: CheckedContinuation<ClientDoor, any Error>
+        let continuation: CheckedContinuation<ClientHandle, any Error>
     }
 
     init(settings: GRPCClientSettings, group: any EventLoopGroup) throws {
@@ -59,18 +59,18 @@ final class ClientCore: Sendable {
     /// Replaces the backends. Connections to the remaining ones are kept, and the others are drained.
     func update(_ backends: [GRPCBackend]) {
         guard !backends.isEmpty else { return }
-        let gone = state.withLock { state -> [ClientDoor] in
+        let gone = state.withLock { state -> [ClientHandle] in
             guard !state.isClosed, state.backends != backends else { return [] }
             var old: [GRPCEndpoint: Int] = [:]
             for (index, subchannel) in state.subchannels.enumerated() { old[subchannel.endpoint] = index }
             var states: [Balancer.State] = []
-            var handles: [ClientDoor?] = []
+            var handles: [ClientHandle?] = []
             var subchannels: [Subchannel] = []
             var kept: Set<Int> = []
             for endpoint in backends.map(\.endpoint) {
                 if let known = old[endpoint], kept.insert(known).inserted {
                     subchannels.append(state.subchannels[known])
-                    handles.append(state.doors[known])
+                    handles.append(state.handles[known])
                     states.append(state.balancer.states[known])
                 } else {
                     let own = connectsToAll ? group.next() : loop
@@ -79,10 +79,10 @@ final class ClientCore: Sendable {
                     states.append(.idle)
                 }
             }
-            let gone = state.doors.enumerated().compactMap { kept.contains($0.offset) ? nil : $0.element }
+            let gone = state.handles.enumerated().compactMap { kept.contains($0.offset) ? nil : $0.element }
             state.balancer.update(backends.map { EndpointTable.Endpoint($0) }, states: states)
             state.backends = backends
-            state.doors = handles
+            state.handles = handles
             state.subchannels = subchannels
             return gone
         }
@@ -93,15 +93,15 @@ final class ClientCore: Sendable {
     // MARK: Picking
 
     /// Returns a connection for a call if one is ready now.
-    func pick(for head: GRPCCallHead) throws -> ClientPlace? {
-        let (connection, connects) = try state.withLock { state throws -> (ClientPlace?, [Subchannel]) in
+    func pick(for head: GRPCCallHead) throws -> PickedConnection? {
+        let (connection, connects) = try state.withLock { state throws -> (PickedConnection?, [Subchannel]) in
             if state.isClosed { throw Self.closed }
             // A ready endpoint always has a connection handle.
             guard case .endpoint(let index, let lease) = state.balancer.pick(for: key(of: head), at: now),
-                let handle = state.doors[index]
+                let handle = state.handles[index]
             else { return (nil, []) }
-            guard let lease else { return (ClientPlace(handle), []) }
-            return (ClientPlace(handle, lease, of: self), state.balancer.toConnect().map { state.subchannels[$0] })
+            guard let lease else { return (PickedConnection(handle), []) }
+            return (PickedConnection(handle, lease, of: self), state.balancer.toConnect().map { state.subchannels[$0] })
         }
         for subchannel in connects { subchannel.connect() }
         return connection
@@ -112,11 +112,11 @@ final class ClientCore: Sendable {
         state.withLock { $0.balancer.responded(lease, at: now) }
     }
 
-    func ended(_ lease: EndpointTable.Lease, _ outcome: Result<HTTP2Headers, GRPCError>, isJudged: Bool) {
+    func ended(_ lease: EndpointTable.Lease, _ outcome: Result<HTTP2Headers, GRPCError>, isRecorded: Bool) {
         let now = now
         let result: EndpointTable.Outcome =
             switch outcome {
-            case .success: isJudged ? .ignored : .success
+            case .success: isRecorded ? .ignored : .success
             case .failure(let error): EndpointTable.Outcome(error, after: now - lease.started)
             }
         state.withLock { $0.balancer.ended(lease, result, at: now) }
@@ -130,7 +130,7 @@ final class ClientCore: Sendable {
     private var now: MonotonicTime { connectsToAll ? TimeSource.continuous.now() : .zero }
 
     /// Waits for a connection. Without wait-for-ready, it throws as soon as all endpoints have failed.
-    func waitForConnection(for head: GRPCCallHead) async throws -> ClientDoor {
+    func waitForConnection(for head: GRPCCallHead) async throws -> ClientHandle {
         let id = state.withLock { state in
             state.nextWaiting += 1
             return state.nextWaiting
@@ -139,7 +139,7 @@ final class ClientCore: Sendable {
         defer { state.withLock { _ = $0.cancelled.remove(id) } }
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
-                let outcome: Result<ClientDoor, any Error>? = state.withLock { state in
+                let outcome: Result<ClientHandle, any Error>? = state.withLock { state in
                     if state.cancelled.remove(id) != nil { return .failure(CancellationError()) }
                     if state.isClosed { return .failure(Self.closed) }
                     state.waiting[id] = Waiting(head: head, continuation: continuation)
@@ -161,15 +161,15 @@ final class ClientCore: Sendable {
     /// Gives the waiting calls a connection or an error, and starts connecting for the rest.
     private func serveWaiting() {
         let (outcomes, connects) = state.withLock {
-            state -> ([(Waiting, Result<ClientDoor, any Error>)], [Subchannel]) in
-            var outcomes: [(Waiting, Result<ClientDoor, any Error>)] = []
+            state -> ([(Waiting, Result<ClientHandle, any Error>)], [Subchannel]) in
+            var outcomes: [(Waiting, Result<ClientHandle, any Error>)] = []
             let now = now
             for (id, waiting) in state.waiting.sorted(by: { $0.key < $1.key }) {
                 switch state.balancer.pick(for: key(of: waiting.head), at: now) {
                 case .endpoint(let index, let lease):
                     // Return the lease now, because the waiting call may have been cancelled and would never do so.
                     if let lease { state.balancer.ended(lease, .ignored, at: now) }
-                    guard let handle = state.doors[index] else { continue }
+                    guard let handle = state.handles[index] else { continue }
                     state.waiting[id] = nil
                     outcomes.append((waiting, .success(handle)))
                 case .fail:
@@ -191,21 +191,21 @@ final class ClientCore: Sendable {
     // MARK: From the subchannels
 
     /// Records a subchannel's new state. `handle` is set if the subchannel is ready.
-    func changed(_ subchannel: Subchannel, _ new: Balancer.State, door: ClientDoor? = nil, failure: GRPCError? = nil) {
+    func changed(_ source: Subchannel, _ new: Balancer.State, handle: ClientHandle? = nil, failure: GRPCError? = nil) {
         state.withLock { state in
-            guard let index = state.subchannels.firstIndex(where: { $0 === subchannel }) else {
-                door?.mailbox.post(.drain)
+            guard let index = state.subchannels.firstIndex(where: { $0 === source }) else {
+                handle?.mailbox.post(.drain)
                 return
             }
             if let failure { state.lastFailure = failure }
-            state.doors[index] = door
+            state.handles[index] = handle
             state.balancer.set(index, new)
         }
         serveWaiting()
     }
 
     /// Registers a connection. Returns false if the client has stopped.
-    func opened(_ handle: ClientDoor) -> Bool {
+    func opened(_ handle: ClientHandle) -> Bool {
         state.withLock { state in
             guard !state.isClosed else { return false }
             state.open[ObjectIdentifier(handle)] = handle
@@ -213,7 +213,7 @@ final class ClientCore: Sendable {
         }
     }
 
-    func closed(_ handle: ClientDoor) {
+    func closed(_ handle: ClientHandle) {
         let waiting = state.withLock { state -> CheckedContinuation<Void, Never>? in
             state.open[ObjectIdentifier(handle)] = nil
             guard state.open.isEmpty else { return nil }

@@ -7,11 +7,11 @@ import NIOCore
 // its state.
 final class ClientStream: @unchecked Sendable, MessagePort {
     enum Form {
-        case unary(ByteBuffer, CheckedContinuation<Answer, any Error>)
+        case unary(ByteBuffer, CheckedContinuation<Response, any Error>)
         case stream(MessagePipe)
     }
 
-    struct Answer: Sendable {
+    struct Response: Sendable {
         var message: ByteBuffer
         var headers: HTTP2Headers
         var trailers: HTTP2Headers
@@ -27,7 +27,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
 
     let head: GRPCCallHead
     let previousAttempts: Int
-    let place: ClientPlace
+    let connection: PickedConnection
     var form: Form?
     var phase = Phase.waiting
     /// Whether the event loop has received the `start` post.
@@ -40,23 +40,23 @@ final class ClientStream: @unchecked Sendable, MessagePort {
     let began: Signal<GRPCMetadata>?
     let trailers: Signal<GRPCMetadata>?
 
-    init(head: GRPCCallHead, previousAttempts: Int, place: ClientPlace, limit: Int, hasStreams: Bool) {
+    init(head: GRPCCallHead, previousAttempts: Int, connection: PickedConnection, limit: Int, hasStreams: Bool) {
         self.head = head
         self.previousAttempts = previousAttempts
-        self.place = place
+        self.connection = connection
         decoder = MessageDecoder(limit: limit)
         began = hasStreams ? Signal() : nil
         trailers = hasStreams ? Signal() : nil
     }
 
-    var door: ClientDoor { place.door }
+    var handle: ClientHandle { connection.handle }
 
     /// A streaming call counts as a success once its response begins, because its duration is not a latency.
     private var hasRespondingServer: Bool { began != nil && headers != nil }
 
     func receivedHeaders(_ headers: HTTP2Headers) {
         self.headers = headers
-        if hasRespondingServer { place.responded() }
+        if hasRespondingServer { connection.responded() }
     }
 
     var pipe: MessagePipe? {
@@ -64,18 +64,18 @@ final class ClientStream: @unchecked Sendable, MessagePort {
     }
 
     func postOutgoing() {
-        door.mailbox.post(.outgoing(self))
+        handle.mailbox.post(.outgoing(self))
     }
 
     func postConsumed(_ bytes: Int) {
-        door.mailbox.post(.consumed(self, bytes))
+        handle.mailbox.post(.consumed(self, bytes))
     }
 
     /// Ends the attempt. Only the first outcome counts.
     func finish(_ outcome: Result<HTTP2Headers, GRPCError>) {
         guard phase != .over else { return }
         phase = .over
-        place.leave(outcome, isJudged: hasRespondingServer)
+        connection.release(outcome, isRecorded: hasRespondingServer)
         defer { form = nil }
         switch (form, outcome) {
         case (.unary(_, let continuation), .success(let trailers)):
@@ -84,7 +84,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
                     throwing: GRPCError(.internalError, "status OK without a message", reach: .answered))
             }
             continuation.resume(
-                returning: Answer(message: message, headers: headers ?? HTTP2Headers(), trailers: trailers))
+                returning: Response(message: message, headers: headers ?? HTTP2Headers(), trailers: trailers))
         case (.unary(_, let continuation), .failure(let error)): continuation.resume(throwing: error)
         case (.stream(let pipe), .success(let fields)):
             trailers?.send(fields.metadata)
@@ -100,18 +100,18 @@ final class ClientStream: @unchecked Sendable, MessagePort {
 }
 
 /// The connection chosen for an attempt.
-struct ClientPlace: Sendable {
-    let door: ClientDoor
+struct PickedConnection: Sendable {
+    let handle: ClientHandle
     /// The lease to return to the endpoint table, if there is one.
     private let lease: (core: ClientCore, lease: EndpointTable.Lease)?
 
-    init(_ handle: ClientDoor) {
-        self.door = handle
+    init(_ handle: ClientHandle) {
+        self.handle = handle
         lease = nil
     }
 
-    init(_ handle: ClientDoor, _ lease: EndpointTable.Lease, of core: ClientCore) {
-        self.door = handle
+    init(_ handle: ClientHandle, _ lease: EndpointTable.Lease, of core: ClientCore) {
+        self.handle = handle
         self.lease = (core, lease)
     }
 
@@ -120,13 +120,13 @@ struct ClientPlace: Sendable {
     }
 
     /// Returns the lease to the endpoint table. `isRecorded` means that `responded` has already counted a success.
-    func leave(_ outcome: Result<HTTP2Headers, GRPCError>, isJudged: Bool) {
-        if let lease { lease.core.ended(lease.lease, outcome, isJudged: isJudged) }
+    func release(_ outcome: Result<HTTP2Headers, GRPCError>, isRecorded: Bool) {
+        if let lease { lease.core.ended(lease.lease, outcome, isRecorded: isRecorded) }
     }
 }
 
 /// The handle through which other threads reach a connection.
-final class ClientDoor: Sendable {
+final class ClientHandle: Sendable {
     let mailbox: Mailbox<ClientPost>
 
     init(mailbox: Mailbox<ClientPost>) {

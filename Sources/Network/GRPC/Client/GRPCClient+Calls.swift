@@ -23,7 +23,7 @@ extension GRPCClient {
 
     private func call(
         _ path: String, _ message: ByteBuffer, _ options: GRPCCallOptions
-    ) async throws -> ClientStream.Answer {
+    ) async throws -> ClientStream.Response {
         try await intercepted(path, options) { head in
             let (bytes, _) = try MessageEncoding.prepare(
                 message, compresses: head.compresses, limit: core.settings.maxSendBytes)
@@ -71,15 +71,14 @@ extension GRPCClient {
 
     private func attempts(
         _ head: GRPCCallHead, _ message: ByteBuffer, _ policy: GRPCRetryPolicy
-    ) async throws -> ClientStream.Answer {
+    ) async throws -> ClientStream.Response {
         var state = RetryState(policy: policy)
         do {
             while true {
-                let connection = try await place(for: head)
+                let connection = try await pickConnection(for: head)
                 let stream = ClientStream(
-                    head: head, previousAttempts: state.attempts - 1, place: connection,
-                    limit: core.settings.maxReceiveBytes,
-                    hasStreams: false)
+                    head: head, previousAttempts: state.attempts - 1, connection: connection,
+                    limit: core.settings.maxReceiveBytes, hasStreams: false)
                 do {
                     let response = try await attempt(stream, message)
                     if policy.maxAttempts > 1 { core.attemptEnded(isFailure: false) }
@@ -95,24 +94,24 @@ extension GRPCClient {
         }
     }
 
-    private func attempt(_ stream: ClientStream, _ message: ByteBuffer) async throws -> ClientStream.Answer {
+    private func attempt(_ stream: ClientStream, _ message: ByteBuffer) async throws -> ClientStream.Response {
         try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
                 stream.form = .unary(message, continuation)
-                stream.door.start(stream)
+                stream.handle.start(stream)
                 // Post the cancellation again, because the connection ignores one that arrives before the start.
-                if Task.isCancelled { stream.door.mailbox.post(.cancel(stream)) }
+                if Task.isCancelled { stream.handle.mailbox.post(.cancel(stream)) }
             }
         } onCancel: {
-            stream.door.mailbox.post(.cancel(stream))
+            stream.handle.mailbox.post(.cancel(stream))
         }
     }
 
     /// Returns a ready connection, and waits for one if necessary.
-    func place(for head: GRPCCallHead) async throws -> ClientPlace {
+    func pickConnection(for head: GRPCCallHead) async throws -> PickedConnection {
         if let connection = try core.pick(for: head) { return connection }
-        guard let deadline = head.deadline else { return ClientPlace(try await core.waitForConnection(for: head)) }
-        return ClientPlace(try await deadline.run { [core] in try await core.waitForConnection(for: head) })
+        guard let deadline = head.deadline else { return PickedConnection(try await core.waitForConnection(for: head)) }
+        return PickedConnection(try await deadline.run { [core] in try await core.waitForConnection(for: head) })
     }
 }
 

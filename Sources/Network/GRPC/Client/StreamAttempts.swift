@@ -47,13 +47,13 @@ final class StreamAttempts: Sendable {
         _ client: GRPCClient, _ head: GRPCCallHead, previousAttempts: Int
     ) async throws -> (ClientStream, MessagePipe) {
         let settings = client.core.settings
-        let connection = try await client.place(for: head)
+        let connection = try await client.pickConnection(for: head)
         let stream = ClientStream(
-            head: head, previousAttempts: previousAttempts, place: connection, limit: settings.maxReceiveBytes,
+            head: head, previousAttempts: previousAttempts, connection: connection, limit: settings.maxReceiveBytes,
             hasStreams: true)
         let pipe = MessagePipe(port: stream, window: settings.http2.streamWindow)
         stream.form = .stream(pipe)
-        connection.door.start(stream)
+        connection.handle.start(stream)
         return (stream, pipe)
     }
 
@@ -119,7 +119,7 @@ final class StreamAttempts: Sendable {
             state.isCancelled = true
             return state.stream
         }
-        stream.door.mailbox.post(.cancel(stream))
+        stream.handle.mailbox.post(.cancel(stream))
     }
 
     // MARK: The next attempt
@@ -147,7 +147,7 @@ final class StreamAttempts: Sendable {
                     state.move(to: stream, pipe)
                     return state.isCancelled
                 }
-                if isCancelled { stream.door.mailbox.post(.cancel(stream)) }
+                if isCancelled { stream.handle.mailbox.post(.cancel(stream)) }
                 signal.send()
             } catch {
                 let final = state.withLock { state in

@@ -103,7 +103,7 @@ final class Subchannel: @unchecked Sendable {
             self.changed(current, change, attempt)
         }
         connection = new
-        guard core.opened(new.door) else { throw ChannelError.ioOnClosedChannel }
+        guard core.opened(new.sharedHandle) else { throw ChannelError.ioOnClosedChannel }
         try channel.pipeline.syncOperations.addHandler(new)
     }
 
@@ -114,14 +114,14 @@ final class Subchannel: @unchecked Sendable {
             connected = nil
             failures = 0
             state = .ready(connection)
-            core.changed(self, .ready, door: connection.door)
+            core.changed(self, .ready, handle: connection.sharedHandle)
         case .tooManyPings: core.tooManyPings()
         case .goingAway:
             guard case .ready(let current) = state, current === connection else { return }
             state = .idle
             core.changed(self, .idle)
         case .closed(let error):
-            core.closed(connection.door)
+            core.closed(connection.sharedHandle)
             if let connected, connected === connection.channel { failed(error ?? ChannelError.eof) }
         }
     }

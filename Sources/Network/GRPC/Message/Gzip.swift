@@ -45,7 +45,7 @@ package enum Gzip {
             stream.avail_in = UInt32(input.count)
             while status == Z_OK, output.readableBytes <= limit {
                 let made = output.writeWithUnsafeMutableBytes(minimumWritableBytes: chunk) { space in
-                    let room = min(space.count, max(limit + 1 - stream.madeBytes, 1))
+                    let room = min(space.count, max(limit + 1 - stream.outputBytes, 1))
                     stream.next_out = space.baseAddress?.assumingMemoryBound(to: UInt8.self)
                     stream.avail_out = UInt32(room)
                     status = inflate(&stream, Z_NO_FLUSH)
@@ -63,5 +63,5 @@ package enum Gzip {
 }
 
 extension z_stream {
-    fileprivate var madeBytes: Int { Int(total_out) }
+    fileprivate var outputBytes: Int { Int(total_out) }
 }

@@ -93,7 +93,7 @@ public final class GRPCServer: Service {
             listening.send(address)
             logger.info("gRPC server is listening", metadata: ["address": "\(address.text)"])
         }
-        let isGraceful = await Self.waitForTheEnd()
+        let isGraceful = await Self.waitForShutdown()
         try? await channel.close()
         if isGraceful {
             core.drain()
@@ -114,7 +114,7 @@ public final class GRPCServer: Service {
     }
 
     /// Waits until the server must stop. Returns true for a graceful shutdown, and false for a cancellation.
-    private static func waitForTheEnd() async -> Bool {
+    private static func waitForShutdown() async -> Bool {
         do {
             try await gracefulShutdown()
             return !Task.isCancelled
@@ -178,7 +178,7 @@ extension ServerConnection {
 
     static func serve(_ channel: any Channel, _ core: ServerCore, opened: MonotonicTime) throws {
         let connection = ServerConnection(core: core, channel: channel, opened: opened)
-        guard core.serves(channel, connection.door) else {
+        guard core.serves(channel, connection.sharedHandle) else {
             channel.close(promise: nil)
             return
         }

@@ -6,13 +6,13 @@ extension ServerConnection {
 
     func begin(_ stream: HTTP2Stream, _ headers: HTTP2Headers, endStream: Bool) {
         clock.callBegan()
-        guard headers.has(.method, "POST"), headers.isGRPC else { return refuseHTTP(stream, headers) }
+        guard headers.has(.method, "POST"), headers.isGRPC else { return rejectHTTP(stream, headers) }
         let method = headers.withValue(of: .path) { core.methods.find($0) } ?? nil
         let path = method?.path ?? String((headers.string(.path) ?? "").drop { $0 == "/" })
         let call = ServerStream(
             stream: stream, method: method,
             head: GRPCRequestHead(path: path, isKnown: method != nil, headers: headers, peer: peer),
-            limit: core.settings.maxReceiveBytes, began: now, door: door)
+            limit: core.settings.maxReceiveBytes, began: now, connection: sharedHandle)
         let slot = Int(stream.slot)
         while calls.count <= slot { calls.append(nil) }
         calls[slot] = call
@@ -57,7 +57,7 @@ extension ServerConnection {
     }
 
     /// Rejects a request that is not gRPC, with an HTTP status.
-    private func refuseHTTP(_ stream: HTTP2Stream, _ headers: HTTP2Headers) {
+    private func rejectHTTP(_ stream: HTTP2Stream, _ headers: HTTP2Headers) {
         var fields = HTTP2Headers()
         let isPost = headers.has(.method, "POST")
         fields.append(.status, isPost ? "415" : "405")
@@ -123,18 +123,18 @@ extension ServerConnection {
         case .onLoop(let handler):
             guard let message = call.message else { return failWithoutMessage(call) }
             call.message = nil
-            answer(call, Result { try handler(message, GRPCLoopCall(stream: call)) })
+            respond(call, Result { try handler(message, GRPCLoopCall(stream: call)) })
         case .deferred(let handler):
             guard let message = call.message else { return failWithoutMessage(call) }
             call.message = nil
             running += 1
-            let connection = call.door
+            let connection = call.connection
             let memory = core.settings.memory
             handler(
                 message, call.head,
                 GRPCAnswer { result in
                     memory.add(Self.counted(result))
-                    connection.mailbox.post(.answer(call, result))
+                    connection.mailbox.post(.response(call, result))
                 })
         case .unary(let handler):
             guard let message = call.message else { return failWithoutMessage(call) }

@@ -12,7 +12,7 @@ extension ServerConnection {
         _ handler: @escaping @Sendable (ByteBuffer, GRPCServerCall) async throws -> ByteBuffer
     ) {
         let context = GRPCServerCall(head: call.head)
-        let connection = call.door
+        let connection = call.connection
         let memory = core.settings.memory
         running += 1
         call.context = context
@@ -24,7 +24,7 @@ extension ServerConnection {
                 result = .failure(error)
             }
             memory.add(Self.counted(result))
-            connection.mailbox.post(.answer(call, result))
+            connection.mailbox.post(.response(call, result))
         }
     }
 
@@ -38,7 +38,7 @@ extension ServerConnection {
         let pipe = MessagePipe(port: call, window: http2.configuration.streamWindow)
         let compresses = call.compresses
         let limit = core.settings.maxSendBytes
-        let connection = call.door
+        let connection = call.connection
         call.context = context
         call.pipe = pipe
         running += 1
@@ -66,7 +66,7 @@ extension ServerConnection {
 
     // MARK: Responses
 
-    func answer(_ call: ServerStream, _ result: Result<ByteBuffer, any Error>) {
+    func respond(_ call: ServerStream, _ result: Result<ByteBuffer, any Error>) {
         guard call.phase == .open else { return }
         if let context = call.context { call.take(context.takeAdditions()) }
         do {
@@ -133,7 +133,7 @@ extension ServerConnection {
             fields = HTTP2Headers()
             fields!.append(call.trailers)
         }
-        call.phase = .answered
+        call.phase = .responded
         http2.sendTrailers(templates.okTrailers, adding: fields, on: call.stream)
         ended(call, nil)
     }
@@ -142,7 +142,7 @@ extension ServerConnection {
     func fail(_ call: ServerStream, _ error: GRPCError) {
         guard call.phase == .open else { return }
         if let context = call.context { call.take(context.takeAdditions()) }
-        call.phase = .answered
+        call.phase = .responded
         if error.cause is CancellationError {
             http2.reset(call.stream, .cancel)
         } else {

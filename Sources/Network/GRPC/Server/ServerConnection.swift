@@ -9,7 +9,7 @@ import NIOSSL
 // Safe: it is created and used on its event loop, and other threads reach it through `sharedHandle`.
 final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     let core: ServerCore
-    private(set) var door: ServerDoor!
+    private(set) var sharedHandle: ServerHandle!
     let templates: ServerTemplates
     /// Indexed by the stream's slot in the codec.
     var calls: [ServerStream?] = []
@@ -20,12 +20,12 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     /// Bytes of incomplete requests.
     var heldBytes = 0
     /// The bytes held by this connection as last reported to the server's budget.
-    private var saidBytes = 0
+    private var reportedBytes = 0
     /// Handlers that have not returned.
-    var running = 0 { didSet { leaveWhenDone() } }
+    var running = 0 { didSet { unregisterWhenDone() } }
     private var isOver = false
     /// Keeps the connection alive until its last handler returns, because a closed channel releases it.
-    private var own: ServerConnection?
+    private var retainedSelf: ServerConnection?
 
     var clock: ServerClock
     /// A lower bound on the deadlines of this connection's calls.
@@ -41,13 +41,13 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         templates = ServerTemplates()
         super.init(role: .server, configuration: core.settings.http2, channel: channel)
         let mailbox = Mailbox<ServerPost>(loop: loop) { [weak self] in self?.takePosts() }
-        door = ServerDoor(mailbox: mailbox)
+        sharedHandle = ServerHandle(mailbox: mailbox)
         templates.register(&http2)
     }
 
     /// Retains the connection until it has ended and its handlers have returned.
     func admitted() {
-        own = self
+        retainedSelf = self
     }
 
     // MARK: Events
@@ -95,7 +95,7 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         release(call)
         if http2.openStreams == 0 { clock.idle(since: now) }
         guard call.phase != .closed else { return }
-        let hadResponded = call.phase == .answered
+        let hadResponded = call.phase == .responded
         call.phase = .closed
         if let pipe = call.pipe {
             pipe.failed(GRPCError(.cancelled, "the call was aborted: \(reason)", reach: .unknown))
@@ -110,7 +110,7 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         perform {
             var posts: [ServerPost] = []
             swap(&posts, &spare)
-            door.mailbox.take(&posts)
+            sharedHandle.mailbox.take(&posts)
             for post in posts { take(post) }
             posts.removeAll(keepingCapacity: true)
             swap(&posts, &spare)
@@ -119,10 +119,10 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
 
     private func take(_ post: ServerPost) {
         switch post {
-        case .answer(let call, let result):
+        case .response(let call, let result):
             running -= 1
             core.settings.memory.add(-Self.counted(result))
-            answer(call, result)
+            respond(call, result)
         case .outgoing(let call):
             if let pipe = call.pipe { send(call, pipe) }
         case .consumed(let call, let bytes): http2.consumed(bytes, on: call.stream)
@@ -135,9 +135,9 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
 
     override func burstEnded() {
         let bytes = isOver ? 0 : (heldBytes + http2.queuedBytes) & ~(GRPCMemoryBudget.step - 1)
-        guard bytes != saidBytes else { return }
-        core.settings.memory.add(bytes - saidBytes)
-        saidBytes = bytes
+        guard bytes != reportedBytes else { return }
+        core.settings.memory.add(bytes - reportedBytes)
+        reportedBytes = bytes
     }
 
     /// Returns the bytes charged to the memory budget for a response on its way from its handler to the event loop.
@@ -151,13 +151,13 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     override func ended() {
         isOver = true
         burstEnded()
-        leaveWhenDone()
+        unregisterWhenDone()
     }
 
-    private func leaveWhenDone() {
+    private func unregisterWhenDone() {
         guard isOver, running == 0 else { return }
-        core.leave(channel)
-        own = nil
+        core.unregister(channel)
+        retainedSelf = nil
     }
 
     override func failed(_ error: any Error) {

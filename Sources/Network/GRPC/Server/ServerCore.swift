@@ -15,15 +15,15 @@ final class ServerCore: Sendable {
     let sslContext: NIOSSLContext?
     private let state = Locked(State())
 
-    private enum Guest {
+    private enum Connection {
         /// A connection with an unknown or different protocol. It becomes `calls` if it turns out to be HTTP/2.
         case other(any Channel)
         /// An HTTP/2 connection, which is tracked until its handlers have returned.
-        case calls(ServerDoor)
+        case calls(ServerHandle)
     }
 
     private struct State {
-        var connections: [ObjectIdentifier: Guest] = [:]
+        var connections: [ObjectIdentifier: Connection] = [:]
         var isDraining = false
         var isReleased: Bool = false
         var whenEmpty: CheckedContinuation<Void, Never>?
@@ -46,7 +46,7 @@ final class ServerCore: Sendable {
     var isHolding: Bool { settings.holdsConnections && !state.withLock { $0.isReleased } }
 
     func release() {
-        let connections: [Guest] = state.withLock { state in
+        let connections: [Connection] = state.withLock { state in
             state.isReleased = true
             return Array(state.connections.values)
         }
@@ -64,8 +64,8 @@ final class ServerCore: Sendable {
         }
     }
 
-    /// Marks a connection as HTTP/2, which stays registered until `leave`. Returns false if the server is stopping.
-    func serves(_ channel: any Channel, _ handle: ServerDoor) -> Bool {
+    /// Marks a connection as HTTP/2, which is tracked until `unregister`. Returns false if the server is stopping.
+    func serves(_ channel: any Channel, _ handle: ServerHandle) -> Bool {
         state.withLock { state in
             guard !state.isDraining, state.connections[ObjectIdentifier(channel)] != nil else { return false }
             state.connections[ObjectIdentifier(channel)] = .calls(handle)
@@ -74,13 +74,13 @@ final class ServerCore: Sendable {
     }
 
     /// Unregisters an HTTP/2 connection once its handlers have returned.
-    func leave(_ channel: any Channel) { remove(channel) { _ in true } }
+    func unregister(_ channel: any Channel) { remove(channel) { _ in true } }
 
     func closed(_ channel: any Channel) {
         remove(channel) { if case .other = $0 { true } else { false } }
     }
 
-    private func remove(_ channel: any Channel, if condition: (Guest) -> Bool) {
+    private func remove(_ channel: any Channel, if condition: (Connection) -> Bool) {
         let waiting = state.withLock { state -> CheckedContinuation<Void, Never>? in
             guard let connection = state.connections[ObjectIdentifier(channel)], condition(connection) else {
                 return nil
@@ -104,7 +104,7 @@ final class ServerCore: Sendable {
 
     /// Stops accepting calls on every connection, and rejects new connections.
     func drain() {
-        for connection in guests(draining: true) {
+        for connection in allConnections(draining: true) {
             switch connection {
             case .calls(let handle): handle.mailbox.post(.drain)
             case .other(let channel): channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
@@ -114,7 +114,7 @@ final class ServerCore: Sendable {
 
     /// Ends every connection and cancels its handlers.
     func close() {
-        for connection in guests(draining: true) {
+        for connection in allConnections(draining: true) {
             switch connection {
             case .calls(let handle): handle.mailbox.post(.close)
             case .other(let channel): channel.close(promise: nil)
@@ -122,7 +122,7 @@ final class ServerCore: Sendable {
         }
     }
 
-    private func guests(draining: Bool) -> [Guest] {
+    private func allConnections(draining: Bool) -> [Connection] {
         state.withLock { state in
             state.isDraining = draining
             return Array(state.connections.values)
@@ -143,7 +143,7 @@ final class ServerCore: Sendable {
 }
 
 /// The handle through which other threads reach a connection.
-final class ServerDoor: Sendable {
+final class ServerHandle: Sendable {
     let mailbox: Mailbox<ServerPost>
 
     init(mailbox: Mailbox<ServerPost>) {
@@ -154,7 +154,7 @@ final class ServerDoor: Sendable {
 /// A message to a connection from another thread.
 enum ServerPost: Sendable {
     /// A unary handler has returned.
-    case answer(ServerStream, Result<ByteBuffer, any Error>)
+    case response(ServerStream, Result<ByteBuffer, any Error>)
     case outgoing(ServerStream)
     case consumed(ServerStream, Int)
     case returned(ServerStream)

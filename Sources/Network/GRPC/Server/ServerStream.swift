@@ -8,7 +8,7 @@ final class ServerStream: @unchecked Sendable, MessagePort {
         /// The request is arriving, or the handler is running.
         case open
         /// The status has been passed to the codec. → `closed`.
-        case answered
+        case responded
         /// Nothing is sent or received any more.
         case closed
     }
@@ -16,7 +16,7 @@ final class ServerStream: @unchecked Sendable, MessagePort {
     let stream: HTTP2Stream
     let method: ServerMethod?
     let began: MonotonicTime
-    let door: ServerDoor
+    let connection: ServerHandle
     var head: GRPCRequestHead
     var phase = Phase.open
     var decoder: MessageDecoder
@@ -37,13 +37,13 @@ final class ServerStream: @unchecked Sendable, MessagePort {
 
     init(
         stream: HTTP2Stream, method: ServerMethod?, head: GRPCRequestHead, limit: Int, began: MonotonicTime,
-        door: ServerDoor
+        connection: ServerHandle
     ) {
         self.stream = stream
         self.method = method
         self.head = head
         self.began = began
-        self.door = door
+        self.connection = connection
         decoder = MessageDecoder(limit: limit)
     }
 
@@ -53,10 +53,10 @@ final class ServerStream: @unchecked Sendable, MessagePort {
     }
 
     func postOutgoing() {
-        door.mailbox.post(.outgoing(self))
+        connection.mailbox.post(.outgoing(self))
     }
 
     func postConsumed(_ bytes: Int) {
-        door.mailbox.post(.consumed(self, bytes))
+        connection.mailbox.post(.consumed(self, bytes))
     }
 }

@@ -45,13 +45,13 @@ public struct GRPCReflection: Sendable {
                         requests: GRPCMessages<Grpc_Reflection_V1_ServerReflectionRequest>,
                         replies: GRPCMessageWriter<Grpc_Reflection_V1_ServerReflectionResponse>, _
                     ) in
-                    for try await request in requests { try await replies.send(answer(request)) }
+                    for try await request in requests { try await replies.send(respond(request)) }
                 }
             }
         }
     }
 
-    private func answer(
+    private func respond(
         _ request: Grpc_Reflection_V1_ServerReflectionRequest
     ) throws -> Grpc_Reflection_V1_ServerReflectionResponse {
         var response = Grpc_Reflection_V1_ServerReflectionResponse()

@@ -68,8 +68,8 @@ public final class HTTP1ClientHandler: ChannelInboundHandler {
             try head.parse(bytes, forHead: false, maxFields: 128)
             decoder = BodyDecoder(head.body)
         }
-        while let piece = try decoder?.next(&input) {
-            switch piece {
+        while let part = try decoder?.next(&input) {
+            switch part {
             case .data(let bytes): bytes.withUnsafeReadableBytes { body += $0 }
             case .more: return false
             case .end: return true

@@ -47,9 +47,9 @@ package struct RequestReader {
     package mutating func next() throws(RequestFault) -> Part? {
         // Drop our reference, because NIO reuses its read buffer only if nothing else holds it.
         defer { if input.readableBytes == 0, input.capacity > 0 { input = ByteBuffer() } }
-        let piece: BodyDecoder.Piece?
-        do { piece = try body?.next(&input) } catch { throw .malformedChunk }
-        switch piece {
+        let part: BodyDecoder.Piece?
+        do { part = try body?.next(&input) } catch { throw .malformedChunk }
+        switch part {
         case nil: return try nextHead()
         case .more: return nil
         case .data(let data):

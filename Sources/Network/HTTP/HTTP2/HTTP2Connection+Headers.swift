@@ -95,14 +95,14 @@ extension HTTP2Connection {
         }
         lastStreamID = id
         guard streams.openCount < configuration.maxConcurrentStreams else {
-            return refuse(id, HTTP2Failure(.refusedStream, "too many streams: maxConcurrentStreams"))
+            return reject(id, HTTP2Failure(.refusedStream, "too many streams: maxConcurrentStreams"))
         }
-        if let rule = rules.verdict(as: .request) { return refuse(id, HTTP2Failure(.protocolError, "\(rule)")) }
+        if let rule = rules.verdict(as: .request) { return reject(id, HTTP2Failure(.protocolError, "\(rule)")) }
         if rules.isTooLong {
-            return refuse(id, HTTP2Failure(.enhanceYourCalm, "field list too large: limits.headerListBytes"))
+            return reject(id, HTTP2Failure(.enhanceYourCalm, "field list too large: limits.headerListBytes"))
         }
         if endStream, let length = rules.contentLength, length > 0 {
-            return refuse(id, HTTP2Failure(.protocolError, "content-length without DATA (8.1.1)"))
+            return reject(id, HTTP2Failure(.protocolError, "content-length without DATA (8.1.1)"))
         }
         let slot = streams.open(
             id: id, sendWindow: peer.initialWindowSize, receiveWindow: initialReceiveWindow)
@@ -113,7 +113,7 @@ extension HTTP2Connection {
     }
 
     /// Rejects a new stream with RST_STREAM.
-    private mutating func refuse(_ id: UInt32, _ failure: HTTP2Failure) -> HTTP2Event? {
+    private mutating func reject(_ id: UInt32, _ failure: HTTP2Failure) -> HTTP2Event? {
         guard guards.resets.take(now: now) else {
             return fail(.enhanceYourCalm, "too many refused streams: limits.resets")
         }

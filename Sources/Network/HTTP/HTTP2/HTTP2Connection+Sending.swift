@@ -23,7 +23,7 @@ extension HTTP2Connection {
     public mutating func openStream(
         _ template: HTTP2Template? = nil, adding fields: HTTP2Headers? = nil, endStream: Bool = false
     ) throws(HTTP2OpenRefusal) -> HTTP2Stream {
-        if let error = refusal { throw error }
+        if let error = openError { throw error }
         lastStreamID = lastStreamID == 0 ? 1 : lastStreamID + 2
         let id = lastStreamID
         let slot = streams.open(
@@ -34,7 +34,7 @@ extension HTTP2Connection {
         return HTTP2Stream(id: id, slot: slot)
     }
 
-    var refusal: HTTP2OpenRefusal? {
+    var openError: HTTP2OpenRefusal? {
         if isGoingAway || role == .server { return .goingAway }
         if lastStreamID >= 0x7FFF_FFFD { return .outOfStreams }
         return streams.openCount >= peer.maxConcurrentStreams ? .tooManyStreams : nil

@@ -105,7 +105,7 @@ extension HTTP2Connection {
     public var isGoingAway: Bool { shutdown != .none || peerLastStreamID != nil || hasEnded }
 
     /// Whether a client may open a stream now.
-    public var canOpenStream: Bool { refusal == nil }
+    public var canOpenStream: Bool { openError == nil }
 
     /// The bytes waiting for `takeOutput`, excluding the streams' queues.
     public var outputBytes: Int { outputIsTaken ? 0 : output.readableBytes }

@@ -6,7 +6,7 @@ struct HTTP2SendQueue: Sendable {
     static let copiedBytes = 4_096
     private static let ownBytes = 8_192
 
-    private var pieces: [ByteBuffer] = []
+    private var chunks: [ByteBuffer] = []
     private var head = 0
     /// Whether the last chunk is our own buffer, which may be appended to.
     private var ownsLast = false
@@ -19,29 +19,29 @@ struct HTTP2SendQueue: Sendable {
         guard size > 0 else { return }
         count += size
         guard size <= Self.copiedBytes else {
-            pieces.append(chunk)
+            chunks.append(chunk)
             ownsLast = false
             return
         }
         let last = own(size)
-        pieces[last].writeImmutableBuffer(chunk)
+        chunks[last].writeImmutableBuffer(chunk)
     }
 
     /// Appends a gRPC message with its five-byte prefix.
     mutating func append(message: ByteBuffer, compressed: Bool) {
         count += 5
         let last = own(5)
-        pieces[last].writeMultipleIntegers(UInt8(compressed ? 1 : 0), UInt32(truncatingIfNeeded: message.readableBytes))
+        chunks[last].writeMultipleIntegers(UInt8(compressed ? 1 : 0), UInt32(truncatingIfNeeded: message.readableBytes))
         append(message)
     }
 
     /// Returns the index of a chunk that we own and that has room for `count` bytes.
     private mutating func own(_ count: Int) -> Int {
-        if !ownsLast || head == pieces.count || pieces[pieces.count - 1].writableBytes < count {
-            pieces.append(ByteBufferAllocator().buffer(capacity: max(Self.ownBytes, count)))
+        if !ownsLast || head == chunks.count || chunks[chunks.count - 1].writableBytes < count {
+            chunks.append(ByteBufferAllocator().buffer(capacity: max(Self.ownBytes, count)))
             ownsLast = true
         }
-        return pieces.count - 1
+        return chunks.count - 1
     }
 
     /// Moves the first `count` bytes, which must be present, to `output`.
@@ -49,25 +49,25 @@ struct HTTP2SendQueue: Sendable {
         self.count -= count
         var left = count
         while left > 0 {
-            let size = min(left, pieces[head].readableBytes)
-            pieces[head].readWithUnsafeReadableBytes { bytes in
+            let size = min(left, chunks[head].readableBytes)
+            chunks[head].readWithUnsafeReadableBytes { bytes in
                 output.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[..<size]))
                 return size
             }
             left -= size
-            guard pieces[head].readableBytes == 0 else { continue }
+            guard chunks[head].readableBytes == 0 else { continue }
             if isEmpty, left == 0 { return removeAll() }
-            pieces[head] = ByteBuffer()
+            chunks[head] = ByteBuffer()
             head += 1
-            if head >= 16, head * 2 >= pieces.count {
-                pieces.removeFirst(head)
+            if head >= 16, head * 2 >= chunks.count {
+                chunks.removeFirst(head)
                 head = 0
             }
         }
     }
 
     mutating func removeAll() {
-        if !pieces.isEmpty { pieces = [] }
+        if !chunks.isEmpty { chunks = [] }
         head = 0
         ownsLast = false
         count = 0

@@ -22,11 +22,11 @@ public final class MutualTLS: Sendable {
 
     /// The metadata key for the SPIFFE ID of an instance that accepts mutual TLS.
     package static let metadataKey = "mesh.id"
-    private static let pauseBetweenComplaints = TimeAmount.seconds(1)
+    private static let warningInterval = TimeAmount.seconds(1)
 
     private let logger: Logger
     private let current = Locked<Setup?>(nil)
-    private let nextComplaint = Locked(NIODeadline.distantPast)
+    private let nextWarning = Locked(NIODeadline.distantPast)
 
     /// No TLS connection can be made or accepted before the first `update`.
     package init(logger: Logger = Logger(label: "apus.mesh")) {
@@ -96,11 +96,11 @@ public final class MutualTLS: Sendable {
     }
 
     /// Logs a failed handshake at most once a second, because anyone can cause a flood of them.
-    func complain(_ reason: String, of address: SocketAddress?) {
+    func warn(_ reason: String, of address: SocketAddress?) {
         let now = NIODeadline.now()
-        let isDue = nextComplaint.withLock { next in
+        let isDue = nextWarning.withLock { next in
             guard now >= next else { return false }
-            next = now + Self.pauseBetweenComplaints
+            next = now + Self.warningInterval
             return true
         }
         guard isDue else { return }

@@ -104,7 +104,7 @@ final class MutualTLSCheck: ChannelDuplexHandler, RemovableChannelHandler {
     }
 
     private func fail(_ reason: String, _ context: ChannelHandlerContext) {
-        tls.complain(reason, of: context.remoteAddress)
+        tls.warn(reason, of: context.remoteAddress)
         end(reason)
         context.fireErrorCaught(MutualTLS.Failure(description: reason))
         context.close(promise: nil)

@@ -13,8 +13,8 @@ struct CommandReceiver: Sendable {
             throw command.error("expected a list of a program and its arguments, like [logger, -t, alerts]")
         }
         let path = ProcessInfo.processInfo.environment["PATH"]?.split(separator: ":") ?? []
-        let places = program.contains("/") ? [command.resolve(program)] : path.map { "\($0)/\(program)" }
-        guard let found = places.first(where: FileManager.default.isExecutableFile) else {
+        let candidates = program.contains("/") ? [command.resolve(program)] : path.map { "\($0)/\(program)" }
+        guard let found = candidates.first(where: FileManager.default.isExecutableFile) else {
             throw command.error("there is no program '\(program)' that can be run")
         }
         self.words = [found] + words.dropFirst()

@@ -36,7 +36,7 @@ struct Integration: Sendable {
     /// Such as `team/webhook[0]`.
     let name: String
     let sendsResolved: Bool
-    /// The limit of one attempt, or for a mail that of each response.
+    /// The timeout of one attempt. For a mail, it is the timeout of each SMTP response.
     let timeout: Duration
     let target: Target
 
@@ -51,7 +51,6 @@ struct Integration: Sendable {
         return mail.fixedRecipients ?? [""]
     }
 
-    /// The keys of all its recipients in the notification log.
     var logKeys: [String] { recipients.map(logKey) }
 
     func logKey(of recipient: String) -> String { recipient.isEmpty ? name : "\(name) \(recipient)" }

@@ -4,7 +4,7 @@ import ApusPrimitives
 import Foundation
 
 struct MailReceiver: Sendable {
-    /// Fields that `global` can give, with `smtp_` in front.
+    /// The fields that default to the field of `global` with the prefix `smtp_`.
     private static let shared: [String] = [
         "from", "smarthost", "hello", "auth_username", "auth_password", "auth_password_file", "auth_secret",
         "auth_secret_file", "auth_identity", "require_tls", "force_implicit_tls", "tls_config",
@@ -29,7 +29,7 @@ struct MailReceiver: Sendable {
     private let threadLayout: String?
 
     init(_ node: PolicyNode, timeout: Duration, in file: RoutingFile) throws {
-        // Many published files have these two, although Alertmanager rejects them too.
+        // Many published files have these two fields. Alertmanager rejects them as well, so name the right ones.
         for (name, meant) in [("subject", "headers: {Subject: …}"), ("body", "text or html")] {
             if let wrong = try PolicyFields(node)[name] { throw wrong.error("unknown field; use \(meant)") }
         }

@@ -16,7 +16,6 @@ struct NoticeMessage: Encodable, Sendable {
         let fingerprint: String
     }
 
-    /// The most alerts that a mail's default text lists.
     private static let maxListedAlerts = 100
 
     let version = "4"
@@ -69,7 +68,6 @@ struct NoticeMessage: Encodable, Sendable {
 
     func json() throws -> [UInt8] { try JSONCoding.encode(self) }
 
-    /// The default plain text of a mail.
     var text: String {
         var paragraphs = alerts.prefix(Self.maxListedAlerts).map { alert in
             let start: String = alert.startsAt.rfc3339
@@ -112,7 +110,7 @@ extension RecentChange {
 }
 
 extension String {
-    /// With a space for each line break or other control character.
+    /// The text with each line break or other control character replaced by a space.
     var singleLine: String {
         let breaking: [Unicode.GeneralCategory] = [.control, .lineSeparator, .paragraphSeparator]
         return String(

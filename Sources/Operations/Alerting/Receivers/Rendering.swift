@@ -9,7 +9,6 @@ struct FieldTemplate: Sendable {
     let fallback: GoTemplate?
 }
 
-/// Fields of a receiver that are templates, by name.
 typealias FieldTemplates = [(name: String, template: FieldTemplate)]
 
 /// Expands the templates of a receiver for one notification.

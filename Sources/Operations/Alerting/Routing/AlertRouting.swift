@@ -15,9 +15,9 @@ public struct AlertRouting: Sendable {
         var repeatInterval: Int64 = 14_400_000
         var continues = false
         var children: [Route] = []
-        /// Children inherit neither these nor the active intervals.
+        /// Child routes inherit neither the mute intervals nor the active intervals.
         var muteIntervals: [CalendarInterval] = []
-        /// Nil for always.
+        /// The intervals in which the route notifies; nil means always.
         var activeIntervals: [CalendarInterval]?
 
         func isMuted(at time: Int64) -> Bool {

@@ -11,7 +11,6 @@ struct Notice: Sendable {
     /// Those of the integration's recipients that need this notice.
     var recipients: Set<String>
 
-    /// The keys of its recipients in the notification log.
     var logKeys: Set<String> { Set(recipients.map(integration.logKey)) }
 
     var isFiring: Bool { alerts.contains { $0.state == .firing } }
@@ -24,12 +23,18 @@ struct Notice: Sendable {
 struct NoticeMachine: Codable {
     private enum CodingKeys: String, CodingKey { case groups }
 
-    private struct Told: Codable {
+    private struct LogEntry: Codable {
         var firing: Set<Labels>
         var time: Int64
     }
 
     private struct Group: Codable {
+        enum CodingKeys: String, CodingKey {
+            case key, labels, receiver, interval, repeatInterval, alerts, due
+            case notified = "told"
+            case waiting
+        }
+
         let key: String
         let labels: Labels
         let receiver: String
@@ -38,7 +43,7 @@ struct NoticeMachine: Codable {
         var alerts: [Labels: Alert] = [:]
         var due: Int64
         /// By `Integration.logKey`.
-        var told: [String: Told] = [:]
+        var notified: [String: LogEntry] = [:]
         /// The number of notifications in flight.
         var waiting = 0
     }
@@ -85,7 +90,7 @@ struct NoticeMachine: Codable {
                 (group.interval, group.repeatInterval) = (route.groupInterval, route.repeatInterval)
                 // The clock may have been set back, or the file changed.
                 group.due = min(group.due, now + max(route.groupWait, route.groupInterval))
-                group.told = group.told.mapValues { Told(firing: $0.firing, time: min($0.time, now)) }
+                group.notified = group.notified.mapValues { LogEntry(firing: $0.firing, time: min($0.time, now)) }
                 group.alerts[alert.labels] = alert
                 groups[id] = group
                 routed[alert.labels]?.insert(id)
@@ -96,7 +101,7 @@ struct NoticeMachine: Codable {
                 // An alert that still fires was routed elsewhere by a new routing file.
                 if routed[labels] == nil {
                     groups[id]?.alerts[labels]?.resolvedAt = now
-                    if group.told.values.contains(where: { $0.time > now }) {
+                    if group.notified.values.contains(where: { $0.time > now }) {
                         groups[id]?.due = min(group.due, now + group.interval)
                     }
                 } else {
@@ -124,18 +129,18 @@ struct NoticeMachine: Codable {
             let firing = Set(audible.filter { $0.state == .firing }.map(\.labels))
             for integration in routing.receivers[group.receiver] ?? [] {
                 // Earlier releases stored one entry for all recipients of a mail.
-                if let shared = group.told.removeValue(forKey: integration.name) {
-                    for key in integration.logKeys { group.told[key] = shared }
+                if let shared = group.notified.removeValue(forKey: integration.name) {
+                    for key in integration.logKeys { group.notified[key] = shared }
                 }
                 let first: Int = notices.count
                 for recipient in integration.recipients
                 where detached[id]?.contains(integration.logKey(of: recipient)) != true {
-                    let told = group.told[integration.logKey(of: recipient)] ?? Told(firing: [], time: now)
+                    let entry = group.notified[integration.logKey(of: recipient)] ?? LogEntry(firing: [], time: now)
                     let alerts = audible.filter {
-                        $0.state == .firing || integration.sendsResolved && told.firing.contains($0.labels)
+                        $0.state == .firing || integration.sendsResolved && entry.firing.contains($0.labels)
                     }
-                    let repeats = !firing.isEmpty && now - told.time >= group.repeatInterval
-                    guard repeats || !firing.isSubset(of: told.firing) || alerts.count > firing.count else { continue }
+                    let repeats = !firing.isEmpty && now - entry.time >= group.repeatInterval
+                    guard repeats || !firing.isSubset(of: entry.firing) || alerts.count > firing.count else { continue }
                     if let same = notices[first...].firstIndex(where: {
                         $0.alerts.map(\.labels) == alerts.map(\.labels)
                     }) {
@@ -155,16 +160,16 @@ struct NoticeMachine: Codable {
             for integration in routing.receivers[group.receiver] ?? [] {
                 // Recipients that get no resolution must forget the alert, so that they are notified if it fires again.
                 let limit: Int64 = integration.isMail ? Self.maxResolvedMailMilliseconds : Self.maxResolvedMilliseconds
-                let unheard = group.alerts.values.filter { alert in
+                let unreported = group.alerts.values.filter { alert in
                     alert.resolvedAt.map {
                         !integration.sendsResolved || !isAudible.contains(alert.labels)
                             || now - $0 > limit
                     } ?? false
                 }
-                for key in integration.logKeys { group.told[key]?.firing.subtract(unheard.map(\.labels)) }
+                for key in integration.logKeys { group.notified[key]?.firing.subtract(unreported.map(\.labels)) }
             }
             let keys: Set<String> = Set(routing.receivers[group.receiver]?.flatMap(\.logKeys) ?? [])
-            group.told = group.told.filter { keys.contains($0.key) }
+            group.notified = group.notified.filter { keys.contains($0.key) }
             groups[id] = detached[id] == nil ? pruned(group) : group
         }
         return notices
@@ -181,7 +186,7 @@ struct NoticeMachine: Codable {
         for recipient in notice.recipients.subtracting(failed) {
             // Muted alerts were left out and are not recorded, so they count as new when their silence ends.
             let firing = notice.alerts.filter { $0.state == .firing }.map(\.labels)
-            group.told[notice.integration.logKey(of: recipient)] = Told(firing: Set(firing), time: now)
+            group.notified[notice.integration.logKey(of: recipient)] = LogEntry(firing: Set(firing), time: now)
         }
         groups[notice.groupID] = detached[notice.groupID] == nil ? pruned(group) : group
     }
@@ -191,7 +196,7 @@ struct NoticeMachine: Codable {
         guard group.waiting == 0 else { return group }
         var group = group
         group.alerts = group.alerts.filter { labels, alert in
-            alert.state == .firing || group.told.values.contains { $0.firing.contains(labels) }
+            alert.state == .firing || group.notified.values.contains { $0.firing.contains(labels) }
         }
         return group.alerts.isEmpty ? nil : group
     }

@@ -29,7 +29,7 @@ struct SilenceList: Codable {
         all.append(silence)
     }
 
-    /// Without effect on a silence that has ended.
+    /// Ends a silence now. Does nothing if it has already ended.
     mutating func expire(_ id: String, by who: String, at now: Int64) throws(AlertingError) {
         guard let index = all.firstIndex(where: { $0.id == id }) else {
             throw AlertingError(.notFound, "there is no silence \(String(id.prefix(40)).quoted)")

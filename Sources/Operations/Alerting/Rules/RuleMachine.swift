@@ -3,7 +3,7 @@ import ApusPromQL
 /// The alerts of one rule and the series that it writes, from one evaluation to the next, as in Prometheus.
 struct RuleMachine: Sendable {
     let rule: RuleGroup.Rule
-    /// Pending and firing, sorted by labels.
+    /// The pending and firing alerts, sorted by labels.
     var alerts: [Alert] = []
     private(set) var evaluatedAt: Int64?
     private(set) var error: String?
@@ -56,7 +56,7 @@ struct RuleMachine: Sendable {
         for index in output.indices {
             output[index].labels[Labels.metricName] = rule.name
             for field in rule.labels { output[index].labels[field.name] = field.text }
-            guard seen.insert(output[index].labels).inserted else { throw Self.doubled(output[index].labels) }
+            guard seen.insert(output[index].labels).inserted else { throw Self.duplicateError(output[index].labels) }
         }
         return output
     }
@@ -111,18 +111,18 @@ struct RuleMachine: Sendable {
             labels["alertname"] = rule.name
             var alert = Alert(labels: labels, expression: rule.expression, value: sample.value.goText(), activeAt: now)
             for field in rule.annotations { alert.annotations[field.name] = field.template?.text(for: data, in: scope) }
-            guard found.updateValue(alert, forKey: labels) == nil else { throw Self.doubled(labels) }
+            guard found.updateValue(alert, forKey: labels) == nil else { throw Self.duplicateError(labels) }
         }
         return found
     }
 
-    private static func doubled(_ labels: Labels) -> QueryError {
+    private static func duplicateError(_ labels: Labels) -> QueryError {
         QueryError(.execution, "with the rule's labels, more than one series has the labels \(labels)")
     }
 }
 
 extension Alert {
-    /// Nil for one that never fired.
+    /// Returns the alert as resolved at `now`, or nil if it never fired.
     func resolved(at now: Int64) -> Alert? {
         var alert = self
         alert.resolvedAt = now

@@ -10,7 +10,7 @@ struct GoTemplate: Sendable {
                 : ["Receiver", "Status", "Alerts", "GroupLabels", "CommonLabels", "CommonAnnotations", "ExternalURL"]
         }
 
-        /// With the fields that they stand for.
+        /// The predefined variables, each with the field that it stands for.
         var variables: [String: String] {
             self == .rule
                 ? [
@@ -23,7 +23,7 @@ struct GoTemplate: Sendable {
             self == .rule ? TemplateFunction.forRules : TemplateFunction.forNotices
         }
 
-        /// The limit of the output, and of every string on the way to it. A notification can list many alerts.
+        /// The size limit of the output and of every intermediate string. A notification can list many alerts.
         var maxBytes: Int { self == .rule ? 1 << 18 : 1 << 21 }
         var maxSteps: Int { self == .rule ? 100_000 : 1_000_000 }
     }

@@ -4,7 +4,6 @@ import Foundation
 
 /// An instant and a time zone, like Go's `time.Time`.
 struct GoTime: Sendable, Encodable, CustomStringConvertible {
-    /// The calendar date and the time of day in a zone.
     struct Fields {
         var year: Int = 0
         var month: Int = 1
@@ -34,7 +33,7 @@ struct GoTime: Sendable, Encodable, CustomStringConvertible {
     /// Covers the years 0 to 9999, for which `CivilDate` is defined.
     private static let range: ClosedRange<Int128> = (-62_167_219_200 * second)...(253_402_300_799 * second)
 
-    /// Since 1970.
+    /// The nanoseconds since 1970.
     let nanoseconds: Int128
     let zone: TimeZone
 

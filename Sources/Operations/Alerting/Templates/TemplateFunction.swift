@@ -22,7 +22,7 @@ struct TemplateFunction: Sendable {
     }
 
     private static let ofGo: [String: Self] = [
-        // The evaluator short-circuits these two. If it gets here, the result is the last argument.
+        // The evaluator short-circuits `and` and `or`. If a call gets here, its result is the last argument.
         "and": plain(1...64) { $0[$0.count - 1] },
         "or": plain(1...64) { $0[$0.count - 1] },
         "not": plain(1...1) { .bool(!$0[0].isTrue) },

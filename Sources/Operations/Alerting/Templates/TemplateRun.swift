@@ -10,7 +10,7 @@ struct TemplateRun {
 
     private let template: GoTemplate
     private let scope: TemplateScope
-    /// The innermost last.
+    /// The variables in scope, with the innermost last.
     private var variables: [(name: String, value: TemplateValue)] = []
     private var output = ""
     private var steps = 0

@@ -32,7 +32,7 @@ enum TemplateValue: Sendable {
         init(_ description: String) { self.description = description }
     }
 
-    /// As Go's `%v`.
+    /// The value as Go's `%v` prints it.
     var text: String {
         switch self {
         case .nothing: "<no value>"
@@ -100,7 +100,7 @@ enum TemplateValue: Sendable {
         }
     }
 
-    /// With their keys, sorted, or their indexes.
+    /// Returns the elements for `range`: those of a map with their keys, sorted, or those of a list with their indexes.
     func elements() throws -> [(key: TemplateValue, value: TemplateValue)] {
         switch self {
         case .nothing: []
@@ -135,7 +135,7 @@ enum TemplateValue: Sendable {
 struct TemplateScope: Sendable {
     var engine = QueryEngine()
     var source: any SeriesSource = MemorySeries()
-    /// Of queries, in Unix milliseconds.
+    /// The evaluation time of queries, in Unix milliseconds.
     var time: Int64 = 0
     var externalLabels: [String: String] = [:]
     var externalURL = ""

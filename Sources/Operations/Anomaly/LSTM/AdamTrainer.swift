@@ -20,21 +20,21 @@ struct AdamTrainer: Sendable {
     mutating func descend(along gradient: [Double]) {
         let shortening = max(1, gradient.reduce(0) { $0 + $1 * $1 }.squareRoot() / Self.maxGradientNorm)
         bias = (bias.first * Self.decay.first, bias.second * Self.decay.second)
-        for place in weights.indices {
-            let slope = gradient[place] / shortening
-            let first = Self.decay.first * Double(firstMoments[place]) + (1 - Self.decay.first) * slope
-            let second = Self.decay.second * Double(secondMoments[place]) + (1 - Self.decay.second) * slope * slope
-            (firstMoments[place], secondMoments[place]) = (Float(first), Float(second))
+        for index in weights.indices {
+            let slope = gradient[index] / shortening
+            let first = Self.decay.first * Double(firstMoments[index]) + (1 - Self.decay.first) * slope
+            let second = Self.decay.second * Double(secondMoments[index]) + (1 - Self.decay.second) * slope * slope
+            (firstMoments[index], secondMoments[index]) = (Float(first), Float(second))
             let step = first / (1 - bias.first) / ((second / (1 - bias.second)).squareRoot() + 1e-8)
-            weights[place] -= Float(Self.learningRate * step)
+            weights[index] -= Float(Self.learningRate * step)
         }
     }
 
     mutating func transfer(_ archive: inout StateArchive) {
-        for place in weights.indices {
-            archive.transfer(&weights[place], in: -Float.greatestFiniteMagnitude...Float.greatestFiniteMagnitude)
-            archive.transfer(&firstMoments[place], in: -1...1)
-            archive.transfer(&secondMoments[place], in: 0...1)
+        for index in weights.indices {
+            archive.transfer(&weights[index], in: -Float.greatestFiniteMagnitude...Float.greatestFiniteMagnitude)
+            archive.transfer(&firstMoments[index], in: -1...1)
+            archive.transfer(&secondMoments[index], in: 0...1)
         }
         archive.transfer(&bias.first, in: 0...1)
         archive.transfer(&bias.second, in: 0...1)

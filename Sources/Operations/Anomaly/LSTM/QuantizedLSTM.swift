@@ -8,11 +8,11 @@ struct QuantizedLSTM: Sendable {
 
     init(_ network: LSTMNetwork) {
         for row in 0..<LSTMNetwork.rows {
-            let places = row * LSTMNetwork.columns..<(row + 1) * LSTMNetwork.columns
-            let scale = places.reduce(0) { max($0, abs(network.weights[$1])) } / 127
+            let indices = row * LSTMNetwork.columns..<(row + 1) * LSTMNetwork.columns
+            let scale = indices.reduce(0) { max($0, abs(network.weights[$1])) } / 127
             scales[row] = Float(scale)
-            for place in places {
-                weights[place] = Int8(network.weights[place].measured(in: scale, limit: 127).rounded())
+            for index in indices {
+                weights[index] = Int8(network.weights[index].measured(in: scale, limit: 127).rounded())
             }
         }
     }

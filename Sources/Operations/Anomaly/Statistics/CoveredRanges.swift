@@ -2,7 +2,7 @@
 struct CoveredRanges: Sendable {
     static let maxCount = 8
 
-    /// Ascending, with room for one more than `maxCount`.
+    /// The ranges in ascending order. The array has room for one more than `maxCount`.
     private var ranges = InlineArray<9, (low: Double, high: Double)>(repeating: (0, 0))
     private(set) var count = 0
 
@@ -13,41 +13,41 @@ struct CoveredRanges: Sendable {
 
     /// Returns the distance from `value` to the nearest range, or infinity if there is none.
     func distance(to value: Double, by measure: (_ low: Double, _ high: Double) -> Double) -> Double {
-        let place = firstPlace(reaching: value)
-        if place < count, ranges[place].low <= value { return 0 }
+        let index = firstPosition(reaching: value)
+        if index < count, ranges[index].low <= value { return 0 }
         return min(
-            place < count ? measure(value, ranges[place].low) : .infinity,
-            place > 0 ? measure(ranges[place - 1].high, value) : .infinity)
+            index < count ? measure(value, ranges[index].low) : .infinity,
+            index > 0 ? measure(ranges[index - 1].high, value) : .infinity)
     }
 
     mutating func cover(_ value: Double, by measure: (_ low: Double, _ high: Double) -> Double) {
-        let place = firstPlace(reaching: value)
-        if place < count, ranges[place].low <= value { return }
-        for later in (place..<count).reversed() { ranges[later + 1] = ranges[later] }
-        ranges[place] = (value, value)
+        let index = firstPosition(reaching: value)
+        if index < count, ranges[index].low <= value { return }
+        for later in (index..<count).reversed() { ranges[later + 1] = ranges[later] }
+        ranges[index] = (value, value)
         count += 1
         guard count > Self.maxCount else { return }
 
-        var narrowest = (place: 0, width: Double.infinity)
-        for place in 0..<count - 1 {
-            let width = measure(ranges[place].high, ranges[place + 1].low)
-            if width < narrowest.width { narrowest = (place, width) }
+        var narrowest = (index: 0, width: Double.infinity)
+        for index in 0..<count - 1 {
+            let width = measure(ranges[index].high, ranges[index + 1].low)
+            if width < narrowest.width { narrowest = (index, width) }
         }
-        ranges[narrowest.place].high = ranges[narrowest.place + 1].high
+        ranges[narrowest.index].high = ranges[narrowest.index + 1].high
         count -= 1
-        for later in narrowest.place + 1..<count { ranges[later] = ranges[later + 1] }
+        for later in narrowest.index + 1..<count { ranges[later] = ranges[later + 1] }
     }
 
-    private func firstPlace(reaching value: Double) -> Int {
-        var place = 0
-        while place < count, ranges[place].high < value { place += 1 }
-        return place
+    private func firstPosition(reaching value: Double) -> Int {
+        var index = 0
+        while index < count, ranges[index].high < value { index += 1 }
+        return index
     }
 
     mutating func transfer(_ archive: inout StateArchive) {
-        for place in ranges.indices {
-            archive.transfer(&ranges[place].low)
-            archive.transfer(&ranges[place].high)
+        for index in ranges.indices {
+            archive.transfer(&ranges[index].low)
+            archive.transfer(&ranges[index].high)
         }
         archive.transfer(&count, in: 0...Self.maxCount)
     }

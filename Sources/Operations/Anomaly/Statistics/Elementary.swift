@@ -35,7 +35,6 @@ enum Elementary {
 }
 
 extension Double {
-    /// Clamps the value to ±`limit`.
     func clamped(to limit: Double) -> Double { self > limit ? limit : self < -limit ? -limit : self }
 
     /// Returns the value in multiples of `unit`, clamped to ±`limit`. A constant metric has a unit of zero, for which

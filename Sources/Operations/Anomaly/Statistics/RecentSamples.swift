@@ -1,4 +1,3 @@
-/// The last `size` samples.
 struct RecentSamples<let size: Int>: Sendable {
     private var samples = InlineArray<size, Double>(repeating: 0)
     /// The number of samples added, including overwritten ones.

@@ -34,10 +34,10 @@ struct ProgramAccess: Sendable {
     func admits(authorization: String?, from address: SocketAddress?, toSend: Bool) throws -> Bool {
         let words = authorization?.split(separator: " ") ?? []
         let token = words.count == 2 && words[0].lowercased() == "bearer" ? String(words[1]) : nil
-        let visitor = gate.visitor(token: token, at: address?.ipAddress)
-        try visitor.checkLockout()
+        let principal = gate.principal(token: token, at: address?.ipAddress)
+        try principal.checkLockout()
         if toSend, let token, SHA256.hash(data: Array(token.utf8)) == senderDigest { return true }
-        guard toSend else { return visitor.isAdmitted }
-        return visitor.mayChange && (gate.asks || senderDigest == nil)
+        guard toSend else { return principal.isAdmitted }
+        return principal.mayChange && (gate.asks || senderDigest == nil)
     }
 }

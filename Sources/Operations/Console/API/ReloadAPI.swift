@@ -20,7 +20,7 @@ struct ReloadAPI: Service {
         for method in [HTTPRequest.Method.post, .put] {
             router.on("/-/reload", method: method) { request, context -> Response in
                 try access.check(request, context)
-                guard gate.visitor(request, context).mayChange else {
+                guard gate.principal(request, context).mayChange else {
                     throw Problem.forbidden("This token may only read.")
                 }
                 var failures: String = ""

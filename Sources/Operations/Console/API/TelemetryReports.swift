@@ -103,7 +103,7 @@ struct TraceReport: Codable, Sendable {
         var span: SpanReport
         var depth: Int
         var isOrphan: Bool
-        /// From the start of the trace.
+        /// The time since the start of the trace.
         var offsetSeconds: Double
         var logs: [LineReport]
     }

@@ -8,7 +8,7 @@ import Hummingbird
 import NIOCore
 
 /// The principal of a request, and its permissions.
-struct Visitor: Sendable {
+struct Principal: Sendable {
     /// Nil without a valid token.
     var holder: String?
     var author: String
@@ -57,55 +57,55 @@ struct Gate: Sendable {
         return isOpen && !config.access(token: nil).may(.read, in: "*")
     }
 
-    func visitor(_ request: Request, _ context: ServiceContext) -> Visitor {
+    func principal(_ request: Request, _ context: ServiceContext) -> Principal {
         let address = context.remoteAddress?.ipAddress
         let parts = (request.cookies[SignIn.cookieName]?.value ?? "").split(separator: ":").map {
             $0.removingPercentEncoding ?? ""
         }
-        let cookie = visitor(token: parts.first, name: parts.dropFirst().first ?? "", at: address)
+        let cookie = principal(token: parts.first, name: parts.dropFirst().first ?? "", at: address)
         // Prefer a valid cookie, or a proxy's own bearer token would count as a wrong guess.
         if cookie.holder != nil, parts.first.map(Self.digest) == tokenDigest { return cookie }
         if let words = request.headers[.authorization]?.split(separator: " ", maxSplits: 1), words.count == 2,
             words[0].lowercased() == "bearer"
         {
             // A proxy in front may have a bearer token of its own.
-            let bearer = visitor(token: String(words[1]), at: address)
+            let bearer = principal(token: String(words[1]), at: address)
             if bearer.holder != nil || bearer.retryAfter != nil { return bearer }
         }
         return cookie
     }
 
     /// - Parameter name: a self-chosen name, used only with the console's own token, which identifies nobody.
-    func visitor(token: String?, name: String = "", at address: String?) -> Visitor {
-        let place = "console at \(address ?? "an unknown address")"
+    func principal(token: String?, name: String = "", at address: String?) -> Principal {
+        let origin = "console at \(address ?? "an unknown address")"
         if let throttle = tokens.current.throttle, let token, !token.isEmpty,
             config?.access(token: token).holder == nil,
             let backoff = throttle.backoff(after: token, from: address ?? "")
         {
-            return Visitor(author: place, isAdmitted: false, mayChange: false, retryAfter: backoff)
+            return Principal(author: origin, isAdmitted: false, mayChange: false, retryAfter: backoff)
         }
         // Comparing digests keeps the timing independent of the token.
         if let token, Self.digest(token) == tokenDigest {
             let name = Self.plain(name)
-            let author = "\(name.isEmpty ? "somebody" : name) (\(place))"
-            return Visitor(
+            let author = "\(name.isEmpty ? "somebody" : name) (\(origin))"
+            return Principal(
                 holder: name.isEmpty ? "operator" : name, author: author,
                 access: config?.access(token: nil, name: author),
                 isAdmitted: true, mayChange: true)
         }
-        let (access, asks) = (config?.access(token: token, name: place), asks)
-        var visitor = Visitor(
-            holder: access?.holder, author: access?.holder ?? place, access: access, isAdmitted: true, mayChange: true,
+        let (access, asks) = (config?.access(token: token, name: origin), asks)
+        var principal = Principal(
+            holder: access?.holder, author: access?.holder ?? origin, access: access, isAdmitted: true, mayChange: true,
             isUnguarded: isOpen && !asks)
         if asks {
-            let granted = visitor.holder.map(permissions) ?? []
-            visitor.isAdmitted = !granted.isEmpty
-            visitor.mayChange = !granted.subtracting([.read]).isEmpty
+            let granted = principal.holder.map(permissions) ?? []
+            principal.isAdmitted = !granted.isEmpty
+            principal.mayChange = !granted.subtracting([.read]).isEmpty
         }
-        return visitor
+        return principal
     }
 
-    /// The value of the cookie that `visitor` reads.
+    /// Returns the value of the session cookie, which `principal` reads.
     static func session(token: String, name: String) -> String {
         [token, plain(name)].filter { !$0.isEmpty }.map(\.percentEncoded).joined(separator: ":")
     }

@@ -1,6 +1,6 @@
 import ApusJSON
 
-/// Keeps the visitor's token in a cookie. Any console that knows the token accepts it, and revoking it ends the session.
+/// Keeps the user's token in a cookie. Any console that knows the token accepts it, and revoking it ends the session.
 struct SignIn {
     static let path = "/sign-in"
     static let signOutPath = "/sign-out"
@@ -8,9 +8,9 @@ struct SignIn {
 
     let gate: Gate
 
-    static func control(for visitor: Visitor) -> HTML {
-        guard let holder = visitor.holder else {
-            return visitor.access != nil && visitor.isAdmitted ? .button("Sign in", to: path) : ""
+    static func control(for principal: Principal) -> HTML {
+        guard let holder = principal.holder else {
+            return principal.access != nil && principal.isAdmitted ? .button("Sign in", to: path) : ""
         }
         return "<form method='post' action='\(signOutPath)'><span>\(holder)</span> <button>Sign out</button></form>"
     }
@@ -19,11 +19,11 @@ struct SignIn {
         routes.get(Self.path) { page(next: $0["next"]) }
         routes.post(Self.path) { visit in
             let token = visit.trimmed("token")
-            let visitor = gate.visitor(token: token, at: visit.address)
-            try visitor.checkLockout()
-            guard let holder = visitor.holder else { return try refusal("This token is unknown.", visit) }
-            guard visitor.isAdmitted else {
-                return try refusal("\(holder) has no grant in the namespace \(Gate.namespace).", visit)
+            let principal = gate.principal(token: token, at: visit.address)
+            try principal.checkLockout()
+            guard let holder = principal.holder else { return try rejection("This token is unknown.", visit) }
+            guard principal.isAdmitted else {
+                return try rejection("\(holder) has no grant in the namespace \(Gate.namespace).", visit)
             }
             let cookie: PageCookie = PageCookie(name: Self.cookieName, isSecure: visit.isHTTPS)
             let session = Gate.session(token: token, name: visit.trimmed("name"))
@@ -39,7 +39,7 @@ struct SignIn {
 
     private func safe(_ next: String) -> String { SameOrigin.path(next) ?? home }
 
-    private func refusal(_ reason: String, _ visit: Visit) throws -> PageRoutes.Outcome {
+    private func rejection(_ reason: String, _ visit: Visit) throws -> PageRoutes.Outcome {
         .page(try PageFailure(Problem.forbidden(reason)).shown(on: page(next: visit["next"])))
     }
 

@@ -24,7 +24,7 @@ struct AlertPage: Sendable {
             in: telemetry)
         // For a failing call, the callee is the likely cause.
         let service = ["peer", "service", "job"].map { alert.labels[$0] }.first(where: telemetry.services.contains)
-        let changes = await timeline.read(for: visit.visitor)
+        let changes = await timeline.read(for: visit.principal)
         let chart = try await SerialWork.pages.perform { self.chart(period, marks: changes.entries) }
         let search: KeyValuePairs<String, String> = [
             "service": service ?? "", "last": period.name, "until": alert.resolvedAt.map(String.init) ?? "",

@@ -67,7 +67,6 @@ struct SilencePages: Sendable {
     }
 }
 
-/// The audit entries for added and ended silences.
 struct SilenceHistory: AuditSource {
     let name = "silences"
     let alerts: AlertService

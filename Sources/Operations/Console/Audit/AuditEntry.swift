@@ -31,7 +31,7 @@ public struct AuditEntry: Sendable {
     public var undo: Undo?
     /// The namespace of the config center whose readers may see it; nil for everybody in the console.
     public var namespace: String?
-    /// Identifies the change for `ChangeDesk`; nil if that cannot revert it.
+    /// Identifies the change, so that a program can revert it; nil if that is not possible.
     package var origin: ChangeOrigin?
 
     public init(

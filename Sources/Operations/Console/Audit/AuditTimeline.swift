@@ -24,10 +24,10 @@ struct AuditTimeline: Sendable {
 
     let sources: [any AuditSource]
 
-    /// Omits the entries that the visitor may not see, and the undo buttons that they may not use.
-    func read(for visitor: Visitor) async -> Reading {
+    /// Omits the entries that the principal may not see, and the undo buttons that they may not use.
+    func read(for principal: Principal) async -> Reading {
         var reading = await entries(within: Self.timeout)
-        reading.entries = reading.entries.compactMap { $0.seen(by: visitor) }
+        reading.entries = reading.entries.compactMap { $0.seen(by: principal) }
         return reading
     }
 
@@ -53,13 +53,13 @@ struct AuditTimeline: Sendable {
 }
 
 extension AuditEntry {
-    func seen(by visitor: Visitor) -> AuditEntry? {
+    func seen(by principal: Principal) -> AuditEntry? {
         var entry = self
         if let namespace {
-            guard let access = visitor.access, access.may(.read, in: namespace) else { return nil }
+            guard let access = principal.access, access.may(.read, in: namespace) else { return nil }
             if !access.may(.publish, in: namespace) { entry.undo = nil }
         }
-        if !visitor.mayChange { entry.undo = nil }
+        if !principal.mayChange { entry.undo = nil }
         return entry
     }
 }
@@ -85,7 +85,6 @@ extension AuditTimeline.Reading {
         return "\(if: !missing.isEmpty, warning)\(table)"
     }
 
-    /// Returns a card with the changes shortly before `moment`.
     func card(before moment: Date) -> HTML {
         let span = Figures.age(seconds: AuditTimeline.shortlyBefore)
         return .card(

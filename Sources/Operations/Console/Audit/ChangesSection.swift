@@ -12,7 +12,7 @@ struct ChangesSection: ConsoleSection {
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             let moment = try visit.moment("before")
-            var reading = await timeline.read(for: visit.visitor)
+            var reading = await timeline.read(for: visit.principal)
             if let moment {
                 return ConsolePage(
                     title: tab.title, subtitle: "Changes before \(HTML.time(moment)).",

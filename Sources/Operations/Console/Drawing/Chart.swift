@@ -24,7 +24,7 @@ struct Chart {
     let lines: [Line]
     var format: (Double) -> String = Figures.number
     var dots: [Dot] = []
-    /// Changes, as dashed verticals.
+    /// The changes to mark with dashed vertical lines.
     var marks: [AuditEntry] = []
 
     /// - Parameter title: the text for screen readers.

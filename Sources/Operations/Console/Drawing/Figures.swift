@@ -38,14 +38,14 @@ enum Figures {
 
     static func duration(nanoseconds: Int64) -> String { duration(seconds: Double(nanoseconds) / 1e9) }
 
-    /// In whole units.
+    /// Formats an age as a whole number of seconds, minutes, hours or days.
     static func age(seconds: Double) -> String {
         let (factor, unit): (Double, String) =
             seconds < 120 ? (1, "s") : seconds < 7_200 ? (60, "min") : seconds < 172_800 ? (3_600, "h") : (86_400, "d")
         return "\(number((seconds / factor).rounded(.down))) \(unit)"
     }
 
-    /// `14:05:09` in UTC, with `length` 5 `14:05`, and with 12 `14:05:09.123`.
+    /// Formats the time of day in UTC: `14:05:09`, or `14:05` for a `length` of 5 and `14:05:09.123` for 12.
     static func clock(_ date: Date, length: Int = 8) -> String {
         String(date.ISO8601Format(.init(includingFractionalSeconds: true)).dropFirst(11).prefix(length))
     }

@@ -15,7 +15,7 @@ struct GraphDrawing {
             .prefix(Self.maximumNodes).sorted { $0.name < $1.name }
         let indexes = Dictionary(nodes.enumerated().map { ($1.name, $0) }) { first, _ in first }
         // Draw failing edges last, so that they are on top in a shared lane.
-        let edges = graph.edges.sorted { $0.calls.trouble < $1.calls.trouble }.compactMap { edge in
+        let edges = graph.edges.sorted { $0.calls.urgency < $1.calls.urgency }.compactMap { edge in
             indexes[edge.from].flatMap { from in indexes[edge.to].map { (from: from, to: $0, edge: edge) } }
         }
         let layout = GraphLayout(count: nodes.count, edges: edges.map { ($0.from, $0.to) })
@@ -74,7 +74,7 @@ extension CallSummary {
     var timeTone: HTML.Tone { p99Seconds ?? 0 > 1 ? .warning : .plain }
     var overallTone: HTML.Tone { tone == .plain ? timeTone : tone }
     /// A sort key that is larger for what needs attention first.
-    var trouble: (Double, Double) { (errorShare, p99Seconds ?? 0) }
+    var urgency: (Double, Double) { (errorShare, p99Seconds ?? 0) }
 
     var text: String {
         "\(Figures.rate(callsPerSecond)), \(Figures.percent(errorShare)) errors, p99 \(Figures.duration(seconds: p99Seconds))"

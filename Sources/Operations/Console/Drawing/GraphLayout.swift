@@ -3,24 +3,24 @@
 struct GraphLayout {
     struct Point: Equatable {
         let row: Int
-        /// In percent of the width.
+        /// The horizontal position, in percent of the width.
         let x: Double
     }
 
-    /// As many as fit on a phone's screen.
+    /// The number of nodes that fit side by side on a phone's screen.
     static let maximumNodesInRow = 3
-    /// Relative to the width of a node.
+    /// The width of a lane, relative to the width of a node.
     private static let laneWidth = 0.14
 
     private enum Slot: Hashable {
         case node(Int)
-        /// Shared by all edges from that node.
+        /// The lane that all edges from this node share.
         case lane(Int)
     }
 
     private(set) var rowCount = 0
     private var rows: [Int]
-    private var places: [[Slot: Double]] = []
+    private var positions: [[Slot: Double]] = []
 
     /// - Parameter edges: between `0..<count`; cycles and loops are allowed.
     init(count: Int, edges: [(from: Int, to: Int)]) {
@@ -29,16 +29,16 @@ struct GraphLayout {
         let downward = edges.filter { $0.from != $0.to }.map {
             rows[$0.from] < rows[$0.to] ? $0 : (from: $0.to, to: $0.from)
         }
-        for row in 0..<rowCount { places.append(place(row, downward)) }
+        for row in 0..<rowCount { positions.append(place(row, downward)) }
     }
 
-    func point(of node: Int) -> Point { Point(row: rows[node], x: places[rows[node]][.node(node)] ?? 50) }
+    func point(of node: Int) -> Point { Point(row: rows[node], x: positions[rows[node]][.node(node)] ?? 50) }
 
-    /// From the upper of the two nodes to the lower, a point in each row; empty for a loop.
+    /// Returns one point in each row, from the upper of the two nodes to the lower. A loop has no points.
     func path(between one: Int, _ other: Int) -> [Point] {
         guard one != other else { return [] }
         let (upper, lower) = rows[one] < rows[other] ? (one, other) : (other, one)
-        let lanes = (rows[upper] + 1..<rows[lower]).map { Point(row: $0, x: places[$0][.lane(upper)] ?? 50) }
+        let lanes = (rows[upper] + 1..<rows[lower]).map { Point(row: $0, x: positions[$0][.lane(upper)] ?? 50) }
         return [point(of: upper)] + lanes + [point(of: lower)]
     }
 
@@ -58,7 +58,9 @@ struct GraphLayout {
 
     /// Orders the slots of a row by the mean position of their predecessors.
     private func place(_ row: Int, _ edges: [(from: Int, to: Int)]) -> [Slot: Double] {
-        func above(_ source: Int) -> Double { places[row - 1][.node(source)] ?? places[row - 1][.lane(source)] ?? 50 }
+        func above(_ source: Int) -> Double {
+            positions[row - 1][.node(source)] ?? positions[row - 1][.lane(source)] ?? 50
+        }
         let passing = Set(edges.filter { rows[$0.from] < row && row < rows[$0.to] }.map(\.from)).sorted()
         let lanes = passing.map { (slot: Slot.lane($0), wish: above($0), width: Self.laneWidth) }
         let nodes = rows.indices.filter { rows[$0] == row }.map { node in

@@ -27,7 +27,6 @@ struct PartitionLoad: Sendable {
         history = try telemetry.range(rate, in: period)
     }
 
-    /// Returns a cell for each of `columns`.
     func cells(of lease: PartitionLease) -> [HTML] {
         guard let number = lease.number else { return ["", "", ""] }
         func matches(_ labels: Labels) -> Bool {

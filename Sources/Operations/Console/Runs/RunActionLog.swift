@@ -24,11 +24,12 @@ struct RunActionLog: AuditSource {
     let store: any CoordinationStore
 
     /// Records a request once, and deletes the oldest records beyond `maxRecords`.
-    func add(_ request: RunRequest, at place: RunPlace) async throws {
+    func add(_ request: RunRequest, at location: RunLocation) async throws {
         let record = Record(
             time: Date().unixMilliseconds, author: request.by, action: request.action.kind.rawValue,
-            subject: "\(place.source.service) \(place.title)" + (request.action.step.map { ", \($0)" } ?? ""),
-            reason: request.reason, service: place.source.service, partition: place.source.partition, run: place.run)
+            subject: "\(location.source.service) \(location.title)" + (request.action.step.map { ", \($0)" } ?? ""),
+            reason: request.reason, service: location.source.service, partition: location.source.partition,
+            run: location.run)
         _ = try await store.putIfAbsent(Bytes(Self.prefix + request.requestID), Bytes(try JSONEncoder().encode(record)))
         let newest = RangeRequest(.prefix(Bytes(Self.prefix)), sortOrder: .descend, sortTarget: .mod, keysOnly: true)
         for old in try await store.range(newest).kvs.dropFirst(Self.maxRecords) { _ = try await store.delete(old.key) }
@@ -37,10 +38,11 @@ struct RunActionLog: AuditSource {
     func entries() async throws -> [AuditEntry] {
         try await store.list(prefix: Bytes(Self.prefix)).kvs.map { entry in
             let record: Record = try JSONDecoder().decode(Record.self, from: Data(entry.value.array))
-            let place = RunPlace(source: .init(service: record.service, partition: record.partition), run: record.run)
+            let location = RunLocation(
+                source: .init(service: record.service, partition: record.partition), run: record.run)
             return AuditEntry(
                 time: Date(unixMilliseconds: record.time), author: record.author, action: record.action,
-                subject: record.subject, note: record.reason, link: place.link())
+                subject: record.subject, note: record.reason, link: location.link())
         }
     }
 }

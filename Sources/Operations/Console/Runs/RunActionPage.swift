@@ -11,8 +11,8 @@ struct RunActionPage: Sendable {
     let client: RunClient
     let log: RunActionLog
 
-    static func link(to action: RunAction, at place: RunPlace) -> String {
-        place.link(path).with(["action": action.kind.rawValue, "step": action.step ?? ""])
+    static func link(to action: RunAction, at location: RunLocation) -> String {
+        location.link(path).with(["action": action.kind.rawValue, "step": action.step ?? ""])
     }
 
     func addRoutes(to routes: PageRoutes) {
@@ -21,28 +21,28 @@ struct RunActionPage: Sendable {
 
     /// Returns the link to the run.
     private func perform(_ visit: Visit) async throws -> String {
-        let place = try RunPlace(visit)
+        let location = try RunLocation(visit)
         let action: RunAction = try Self.action(of: visit)
         guard !visit.trimmed("reason").isEmpty else { throw Problem.unprocessable("Give a reason.") }
-        let request: RunRequest = Self.request(action, at: place, from: visit)
-        try await client.perform(request, at: place.source)
+        let request: RunRequest = Self.request(action, at: location, from: visit)
+        try await client.perform(request, at: location.source)
         do {
-            try await log.add(request, at: place)
+            try await log.add(request, at: location)
         } catch let error as CoordinationError {
             throw Problem.badGateway(
                 "The run was \(action.kind.pastTense), but that is not listed under Changes: \(error.message). "
                     + "Submit this form again to list it.")
         }
-        return place.link().with(["done": action.kind.rawValue])
+        return location.link().with(["done": action.kind.rawValue])
     }
 
-    static func request(_ action: RunAction, at place: RunPlace, from visit: Visit) -> RunRequest {
+    static func request(_ action: RunAction, at location: RunLocation, from visit: Visit) -> RunRequest {
         let reason: String = visit.trimmed("reason")
         // Resubmitting the same form gives the same ID, and an edited form gives a new one.
-        let fields: [String] = [visit["nonce"], link(to: action, at: place), visit["payload"], reason, visit.author]
+        let fields: [String] = [visit["nonce"], link(to: action, at: location), visit["payload"], reason, visit.author]
         let digest = Gate.digest(fields.map(\.percentEncoded).joined(separator: " "))
         return RunRequest(
-            requestID: digest.prefix(16).map { String(format: "%02x", $0) }.joined(), run: place.run, action: action,
+            requestID: digest.prefix(16).map { String(format: "%02x", $0) }.joined(), run: location.run, action: action,
             payload: visit["payload"], by: visit.author, reason: reason)
     }
 
@@ -54,15 +54,16 @@ struct RunActionPage: Sendable {
     }
 
     private func form(_ visit: Visit, nonce: String) throws -> ConsolePage {
-        let place = try RunPlace(visit)
+        let location = try RunLocation(visit)
         let action: RunAction = try Self.action(of: visit)
         let payload: HTML = .input("Payload, as JSON", name: "payload", value: visit["payload"], "required")
         return ConsolePage(
-            title: action.label, subtitle: "The \(place.title) in the service \(place.source.name).",
-            tools: .button("Back to the run", to: place.link()),
+            title: action.label, subtitle: "The \(location.title) in the service \(location.source.name).",
+            tools: .button("Back to the run", to: location.link()),
             content: """
-                <section class='card'>\(HTML.remark(Self.effect(of: action.kind, on: place.run.kind), .plain))
-                <form class='row' method='post' action='\(Self.link(to: action, at: place))'>\(HTML.hidden("nonce", nonce))
+                <section class='card'>\(HTML.remark(Self.effect(of: action.kind, on: location.run.kind), .plain))
+                <form class='row' method='post' action='\(Self.link(to: action, at: location))'>\
+                \(HTML.hidden("nonce", nonce))
                 \(if: action.kind == .signal, payload)
                 \(HTML.input("Reason", name: "reason", value: visit["reason"], "required maxlength='500'"))
                 <button class='primary'>\(action.label)</button></form>

@@ -87,13 +87,13 @@ struct RunClient: Sendable {
     }
 
     /// Returns nil if the source does not have the run.
-    func detail(at place: RunPlace) async throws -> RunDetail? {
-        let token: String = try await token(of: place.source)
+    func detail(at location: RunLocation) async throws -> RunDetail? {
+        let token: String = try await token(of: location.source)
         do {
-            return try await post(place.run, to: RunAPI.detailPath, of: place.source, token: token)
+            return try await post(location.run, to: RunAPI.detailPath, of: location.source, token: token)
                 .decode([RunDetail].self).first
         } catch {
-            throw Problem.badGateway("The run cannot be read from \(place.source.name): \(Self.reason(for: error))")
+            throw Problem.badGateway("The run cannot be read from \(location.source.name): \(Self.reason(for: error))")
         }
     }
 

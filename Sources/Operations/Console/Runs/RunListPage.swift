@@ -5,7 +5,7 @@ struct RunListPage: Sendable {
     static let path: String = SagasSection.path + "/runs"
     static let pageSize: Int = 50
     private static let previewSize: Int = 10
-    /// The length of a UUID.
+    /// The longest ID that is shown on one line, which is the length of a UUID.
     private static let maxUnwrappedIDLength: Int = 36
     private static let unfinished: String = "unfinished"
 
@@ -30,8 +30,8 @@ struct RunListPage: Sendable {
         let query: RunQuery = try Self.query(visit)
         let result: RunClient.Findings = try await client.list(query, of: try visit.identifier("service"))
         let exact: [RunSummary] = result.listing.exactMatches
-        let exactLinks: [String] = exact.map { RunPlace($0).link() }
-        let runs: [RunSummary] = exact + result.listing.runs.filter { !exactLinks.contains(RunPlace($0).link()) }
+        let exactLinks: [String] = exact.map { RunLocation($0).link() }
+        let runs: [RunSummary] = exact + result.listing.runs.filter { !exactLinks.contains(RunLocation($0).link()) }
         let first: String = Self.path.with([
             "q": visit["q"], "name": visit["name"], "status": visit["status"], "kind": visit["kind"],
             "service": visit["service"],
@@ -91,13 +91,13 @@ struct RunListPage: Sendable {
 
     private static func table(_ runs: [RunSummary], whenEmpty: String) -> HTML {
         .table(["ID", "Name", "Service", "Status", "Start time", "Duration"], runs, whenEmpty: whenEmpty) { run in
-            let place = RunPlace(run)
+            let location = RunLocation(run)
             let detail: String = [run.step, run.error?.headline(160)].compactMap(\.self).joined(separator: ": ")
             let seconds: Double? = run.endedAt.map { max(0, Double($0) - Double(run.startedAt)) / 1e3 }
-            let link: HTML = .link(run.reference.id.shortened(to: 120), to: place.link())
+            let link: HTML = .link(run.reference.id.shortened(to: 120), to: location.link())
             return [
                 "<code\(if: run.reference.id.count > maxUnwrappedIDLength, " class='long'")>\(link)</code>",
-                "<b>\(run.name)</b> <small>\(run.reference.kind.rawValue)</small>", "\(place.source.name)",
+                "<b>\(run.name)</b> <small>\(run.reference.kind.rawValue)</small>", "\(location.source.name)",
                 "\(run.status.badge)<small class='long'>\(detail)</small>",
                 .instant(run.startedAt), .number(Figures.duration(seconds: seconds)),
             ]

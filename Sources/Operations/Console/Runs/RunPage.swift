@@ -18,49 +18,50 @@ struct RunPage: Sendable {
     func addRoutes(to routes: PageRoutes) {
         routes.get(Self.path) { try await page($0) }
         routes.get(Self.tracesPath) { visit in
-            let place = try RunPlace(visit)
-            guard let run = try await client.detail(at: place) else { return Self.missing(place) }
+            let location = try RunLocation(visit)
+            guard let run = try await client.detail(at: location) else { return Self.missing(location) }
             let spans: [SpanRecord] = try await spans(of: run.summary, until: run.summary.endedAt)
             let table: HTML = TracesSection.table(
                 spans,
                 whenEmpty: "There is none. It was not sampled, is older than what is kept, or has not arrived yet.")
             return ConsolePage(
-                title: "Traces of the \(place.title)", subtitle: "A run that waits or is resumed can have several.",
-                tools: .button("Back to the run", to: place.link()), content: "<section class='card'>\(table)</section>"
+                title: "Traces of the \(location.title)", subtitle: "A run that waits or is resumed can have several.",
+                tools: .button("Back to the run", to: location.link()),
+                content: "<section class='card'>\(table)</section>"
             )
         }
     }
 
-    static func missing(_ place: RunPlace) -> ConsolePage {
-        let text: String = "\(place.source.name) has no \(place.title). It may have been purged, or have moved."
+    static func missing(_ location: RunLocation) -> ConsolePage {
+        let text: String = "\(location.source.name) has no \(location.title). It may have been purged, or have moved."
         return ConsolePage(
-            title: "Not Found", tools: .button("Search everywhere", to: RunListPage.path.with(["q": place.run.id])),
+            title: "Not Found", tools: .button("Search everywhere", to: RunListPage.path.with(["q": location.run.id])),
             content: .notice(text, .bad), status: 404)
     }
 
     private func page(_ visit: Visit) async throws -> ConsolePage {
-        let place = try RunPlace(visit)
-        guard let run = try await client.detail(at: place) else { return Self.missing(place) }
+        let location = try RunLocation(visit)
+        guard let run = try await client.detail(at: location) else { return Self.missing(location) }
         let summary: RunSummary = run.summary
         let firstEnd: Int64 = min(summary.endedAt ?? .max, summary.startedAt &+ Self.firstTraceMilliseconds)
         let first: SpanRecord? = try await spans(of: summary, until: firstEnd).min {
             $0.startUnixNanoseconds < $1.startUnixNanoseconds
         }
         var buttons: [HTML] = (visit.mayChange ? run.actions : []).map {
-            .button($0.label, to: RunActionPage.link(to: $0, at: place))
+            .button($0.label, to: RunActionPage.link(to: $0, at: location))
         }
         if let first { buttons.append(.button("First trace", to: TracesSection.link(to: first.traceID))) }
-        buttons.append(.button("All traces", to: place.link(Self.tracesPath)))
+        buttons.append(.button("All traces", to: location.link(Self.tracesPath)))
         let done: RunAction.Kind? = try visit.choice("done")
         let isConfirmed: Bool = done != nil && run.interventions.last?.action.kind == done
         let cards: [HTML] = [
-            .card("Summary", "\(Self.facts(of: run, at: place))<div class='row'>\(buttons)</div>"),
+            .card("Summary", "\(Self.facts(of: run, at: location))<div class='row'>\(buttons)</div>"),
             .card("Steps", Self.steps(of: run)), .card("History", RunHistory(run).table),
         ]
         return ConsolePage(
             title: summary.reference.id,
             subtitle:
-                "A run of the \(summary.reference.kind.rawValue) <b>\(summary.name)</b> in the service \(place.source.name).",
+                "A run of the \(summary.reference.kind.rawValue) <b>\(summary.name)</b> in the service \(location.source.name).",
             tools: .button("All runs", to: RunListPage.path), refresh: summary.status.isUnfinished ? .seconds(1) : nil,
             content: "\(if: isConfirmed, .notice("The run was \(done?.pastTense ?? "").", .accent))\(cards)")
     }
@@ -76,7 +77,7 @@ struct RunPage: Sendable {
         return try await telemetry.spans(query).filter { $0.attributes[key: key]?.description == run.reference.id }
     }
 
-    private static func facts(of run: RunDetail, at place: RunPlace) -> HTML {
+    private static func facts(of run: RunDetail, at location: RunLocation) -> HTML {
         let summary: RunSummary = run.summary
         var pairs: [(String, HTML)] = [("Status", summary.status.badge)]
         if let step = summary.step { pairs.append(("Step", "\(step)")) }
@@ -88,7 +89,8 @@ struct RunPage: Sendable {
         if let end = summary.endedAt { pairs.append(("Ended", .instant(end))) }
         if let owner = run.owner { pairs.append(("Instance", "<code>\(owner)</code>")) }
         if let parent = run.parent {
-            let link: String = RunPlace(source: place.source, run: RunReference(kind: .workflow, id: parent)).link()
+            let link: String = RunLocation(source: location.source, run: RunReference(kind: .workflow, id: parent))
+                .link()
             pairs.append(("Parent", .link(parent, to: link)))
         }
         return .pairs(pairs)

@@ -11,7 +11,6 @@ struct StuckRunsPage: Sendable {
     let client: RunClient
     let log: RunActionLog
 
-    /// Returns the buttons for a list of stuck runs.
     static func buttons(for visit: Visit) -> [HTML] {
         [RunAction.Kind.retry, .cancel].map { .button(label(of: $0), to: link(to: $0, for: visit)) }
     }
@@ -55,13 +54,13 @@ struct StuckRunsPage: Sendable {
                     query.before = found.listing.runs[index - 1].position
                     break
                 }
-                let place = RunPlace(run)
-                var request: RunRequest = RunActionPage.request(action, at: place, from: visit)
+                let location = RunLocation(run)
+                var request: RunRequest = RunActionPage.request(action, at: location, from: visit)
                 request.requiresStuck = true
                 do {
-                    try await client.perform(request, at: place.source)
+                    try await client.perform(request, at: location.source)
                     count += 1
-                    try await log.add(request, at: place)
+                    try await log.add(request, at: location)
                 } catch let problem as Problem where problem.status < 500 {
                     problems.insert(problem.detail ?? problem.title)
                 }

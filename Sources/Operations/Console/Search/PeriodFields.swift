@@ -6,7 +6,6 @@ struct PeriodFields: Sendable {
     var since: String = ""
     var until: String = ""
 
-    /// The inputs of a form.
     var html: HTML {
         let lengths: [(value: String, text: String)] = Period.lengths.map { ($0.name, "last \($0.name)") }
         // Without a script, choosing a length cannot clear the dates, so it is sent as `reset`, which overrides them.

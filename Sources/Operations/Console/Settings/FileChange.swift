@@ -18,7 +18,7 @@ enum FileChange: String, CaseIterable {
     }
 }
 
-extension FileVisit {
+extension FileRequest {
     func perform(_ change: FileChange) async throws -> PageRoutes.Outcome {
         func outcome() async throws -> PageRoutes.Outcome {
             try await apply(change)
@@ -31,7 +31,7 @@ extension FileVisit {
         let write = ConfigWrite(note: visit.trimmed("note"), expecting: try visit.number("version"))
         if change == .approve || change == .discard { try await requireDraftAsShown() }
         switch change {
-        case .publish: try await access.publish(edit().text, to: path, gray: grayRule(), write)
+        case .publish: try await access.publish(edit().text, to: path, gray: canaryRule(), write)
         case .draft: try await access.saveDraft(edit().text, of: path, write)
         case .approve: try await access.publishDraft(of: path, write)
         case .discard: try await access.discardDraft(of: path)
@@ -49,7 +49,7 @@ extension FileVisit {
     }
 
     /// Nil only if all three fields are empty: a mistake in one must not publish to everybody.
-    private func grayRule() throws -> GrayRule? {
+    private func canaryRule() throws -> GrayRule? {
         func names(_ field: String) -> Set<String> {
             Set(visit[field].split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }).subtracting([""])
         }

@@ -151,7 +151,7 @@ extension ConfigCenter.Entry {
 extension Visit {
     func may(_ permissions: [ConfigPermission], in namespace: String) -> Bool {
         (permissions == [.read] || mayChange)
-            && permissions.allSatisfy { visitor.access?.may($0, in: namespace) == true }
+            && permissions.allSatisfy { principal.access?.may($0, in: namespace) == true }
     }
 
     func require(_ permissions: [ConfigPermission], in namespace: String) throws {

@@ -14,7 +14,7 @@ struct LiveSettingsPages {
         path.with(["application": application, "key": key])
     }
 
-    /// Those that differ from their default come first.
+    /// Lists the settings. Those that differ from their default come first.
     func list() throws -> HTML {
         let all = declared.centers.filter { visit.may([.read], in: $0.scope.namespace) }.flatMap { center in
             center.entries.map { (application: center.namespace, entry: $0) }
@@ -39,13 +39,13 @@ struct LiveSettingsPages {
     func page(history: LiveSettingsHistory, typed: String? = nil) async throws -> ConsolePage {
         let (center, entry) = try setting()
         let link = Self.link(to: entry.key, of: center.namespace)
-        var reading = await AuditTimeline(sources: [history]).read(for: visit.visitor)
+        var reading = await AuditTimeline(sources: [history]).read(for: visit.principal)
         reading.entries.removeAll { $0.link != link }
         let text = typed ?? entry.value.text
         let form: HTML = """
             <form class='row' method='post' action='\(link)'>\(HTML.hidden("revision", entry.revision.description))
             \(HTML.input("Value, of type \(entry.defaultValue.typeName)", name: "value", value: entry.isSecret ? "" : text))
-            \(FileVisit.reasonInput)<button class='primary'>Set</button>
+            \(FileRequest.reasonInput)<button class='primary'>Set</button>
             \(if: entry.revision != .zero, "<button name='reset' value='1'>Reset to default</button>")</form>
             """
         let mayChange = visit.may([.edit, .publish], in: center.scope.namespace)

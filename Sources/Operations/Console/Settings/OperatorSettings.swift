@@ -22,24 +22,26 @@ public final class OperatorSettings: Sendable {
         }
     }
 
-    private struct Drawer {
+    private struct RegisteredCenter {
         let center: ConfigCenter
         let check: Check
     }
 
     private static let maximumReasonBytes = 1_000
 
-    private let drawers = Locked<[String: Drawer]>([:])
+    private let registered = Locked<[String: RegisteredCenter]>([:])
 
     public init() {}
 
     /// Adds a service's settings. Only the first center of a namespace is kept. The caller runs it.
     public func add(_ center: ConfigCenter, check: @escaping Check = { _, _ in nil }) {
-        drawers.withLock { $0[center.namespace] = $0[center.namespace] ?? Drawer(center: center, check: check) }
+        registered.withLock {
+            $0[center.namespace] = $0[center.namespace] ?? RegisteredCenter(center: center, check: check)
+        }
     }
 
     /// Returns whether a center with this namespace has been added.
-    public func knows(_ namespace: String) -> Bool { drawers.withLock { $0[namespace] != nil } }
+    public func knows(_ namespace: String) -> Bool { registered.withLock { $0[namespace] != nil } }
 
     /// All settings, sorted by namespace and key.
     public var settings: [Setting] {
@@ -52,15 +54,15 @@ public final class OperatorSettings: Sendable {
         try await write(Self.text(of: value), to: key, in: namespace, note: SignedNote(reason: "", author: author))
     }
 
-    /// - Throws: `Problem` 404 for a setting that is not declared, or what the store throws.
+    /// - Throws: `Problem` 404 for a setting that is not declared; the store's errors.
     public func reset(_ key: String, in namespace: String, by author: String) async throws -> Setting {
         try await write(nil, to: key, in: namespace, note: SignedNote(reason: "", author: author))
     }
 
-    var centers: [ConfigCenter] { drawers.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value.center) }
+    var centers: [ConfigCenter] { registered.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value.center) }
 
     func center(of scope: ConfigScope) -> ConfigCenter? {
-        drawers.withLock { $0[scope.application]?.center }.flatMap { $0.scope == scope ? $0 : nil }
+        registered.withLock { $0[scope.application]?.center }.flatMap { $0.scope == scope ? $0 : nil }
     }
 
     /// - Parameter text: nil for the default.
@@ -68,21 +70,21 @@ public final class OperatorSettings: Sendable {
     func write(
         _ text: String?, to key: String, in namespace: String, expecting: Revision? = nil, note: SignedNote
     ) async throws -> Setting {
-        guard let drawer = drawers.withLock({ $0[namespace] }) else { throw Problem.notFound("Unknown namespace.") }
-        if let text, let flaw = drawer.check(key, text), drawer.center.value(for: key) != nil {
-            throw Problem.unprocessable("Invalid value for \(key): \(flaw).", field: "value")
+        guard let target = registered.withLock({ $0[namespace] }) else { throw Problem.notFound("Unknown namespace.") }
+        if let text, let message = target.check(key, text), target.center.value(for: key) != nil {
+            throw Problem.unprocessable("Invalid value for \(key): \(message).", field: "value")
         }
         guard note.reason.utf8.count <= Self.maximumReasonBytes else {
             throw Problem.unprocessable("The reason has more than \(Self.maximumReasonBytes) bytes.", field: "note")
         }
         do {
-            try await drawer.center.store(text, of: key, expecting: expecting, note: note)
+            try await target.center.store(text, of: key, expecting: expecting, note: note)
         } catch let error as CoordinationError where error.code == .unknownSetting {
             throw Problem.notFound(error.message)
         } catch let error as CoordinationError where error.code == .wrongType {
             throw Problem.unprocessable(error.message, field: "value")
         }
-        guard let entry = drawer.center.entry(for: key) else { throw Problem.notFound("Unknown setting.") }
+        guard let entry = target.center.entry(for: key) else { throw Problem.notFound("Unknown setting.") }
         return Setting(entry, in: namespace)
     }
 

@@ -7,19 +7,19 @@ struct SettingsSection: ConsoleSection {
     func addRoutes(to routes: PageRoutes) {
         routes.get("/settings") { try SettingsOverview(visit: $0).page(declared: declared) }
         routes.get("/settings/audit") { try await SettingsOverview(visit: $0).audit() }
-        routes.get("/settings/file") { try await FileVisit($0).page() }
-        routes.get("/settings/version") { try await FileVisit($0).versionPage() }
-        routes.get("/settings/rollback") { try await FileVisit($0).rollbackPage() }
+        routes.get("/settings/file") { try await FileRequest($0).page() }
+        routes.get("/settings/version") { try await FileRequest($0).versionPage() }
+        routes.get("/settings/rollback") { try await FileRequest($0).rollbackPage() }
         routes.post("/settings/edit") { visit in
-            let file = try FileVisit(visit)
+            let file = try FileRequest(visit)
             return .page(file.editorPage(try file.edit()))
         }
         routes.post("/settings/review") { visit in
-            let file = try FileVisit(visit)
+            let file = try FileRequest(visit)
             return try await file.keepingEdit { .page(try await file.reviewPage()) }
         }
         for change in FileChange.allCases {
-            routes.post("/settings/\(change)") { try await FileVisit($0).perform(change) }
+            routes.post("/settings/\(change)") { try await FileRequest($0).perform(change) }
         }
         routes.post(LiveSettingsHistory.takeBackPath) { visit in
             try await history.takeBack(visit)

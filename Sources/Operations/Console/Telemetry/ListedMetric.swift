@@ -39,7 +39,6 @@ struct ListedMetric {
         return metrics.values.sorted { $0.name < $1.name }
     }
 
-    /// Returns the names of the labels that its series can be grouped by.
     func labelNames(in period: Period, of telemetry: TelemetryStore) -> [String] {
         let counted: String = series[name + "_count"] == nil ? series.keys.min() ?? name : name + "_count"
         let matchers: [LabelMatcher] = [LabelMatcher(Labels.metricName, equals: counted)]

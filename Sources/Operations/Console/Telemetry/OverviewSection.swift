@@ -13,8 +13,8 @@ struct OverviewSection: ConsoleSection {
             let period = try Period(visit, standard: "5m", in: telemetry)
             var graph = try await SerialWork.pages.perform { telemetry.serviceGraph(last: period.length) }
             graph.edges.removeAll { $0.calls.calls == 0 }
-            graph.edges.sort { $0.calls.trouble > $1.calls.trouble }
-            graph.nodes.sort { $0.calls.trouble > $1.calls.trouble }
+            graph.edges.sort { $0.calls.urgency > $1.calls.urgency }
+            graph.nodes.sort { $0.calls.urgency > $1.calls.urgency }
             return ConsolePage(
                 title: tab.title, subtitle: "Services and their dependencies in \(period.text).",
                 tools: period.choices(at: tab.path),

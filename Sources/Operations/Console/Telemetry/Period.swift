@@ -12,9 +12,9 @@ struct Period: Sendable {
     private static let steps: Int64 = 60
 
     let fields: PeriodFields
-    /// Nil for now.
+    /// The end of the period; nil means now.
     let until: Date?
-    /// Since 1970.
+    /// The range in milliseconds since 1970.
     let milliseconds: ClosedRange<Int64>
 
     init(_ visit: Visit, standard: String = "15m", in telemetry: TelemetryStore) throws {
@@ -62,7 +62,7 @@ struct Period: Sendable {
     var nanoseconds: ClosedRange<Int64> {
         (milliseconds.lowerBound * 1_000_000)...(until == nil ? .max : milliseconds.upperBound * 1_000_000 + 999_999)
     }
-    /// For `rate` in a chart: at least two samples of a target that is scraped every 15 s.
+    /// The window of `rate` in a chart. It holds at least two samples of a target that is scraped every 15 s.
     var rateWindow: String { "\(max(30, 2 * stepMilliseconds / 1_000))s" }
     /// Long periods cost more, and are refreshed less often.
     var refresh: Duration? { until == nil ? max(.seconds(5), .milliseconds(stepMilliseconds / 6)) : nil }
@@ -97,7 +97,7 @@ struct Period: Sendable {
 }
 
 extension SerialWork {
-    /// For the parts of pages that run queries.
+    /// The queue on which pages run their queries.
     static let pages = SerialWork("apus-console-pages", maximumWaiting: 32)
 }
 

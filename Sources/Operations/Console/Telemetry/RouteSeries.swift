@@ -33,10 +33,10 @@ struct RouteSeries {
 
     let telemetry: TelemetryStore
     let period: Period
-    /// Nil for all.
+    /// The service whose routes are selected; nil for all services.
     let service: String?
 
-    /// In calls per second.
+    /// Returns the rate of each route, in calls per second.
     func rates(onlyFailed: Bool = false) throws -> [Key: [Sample]] {
         let own = try series(onlyFailed ? [#"status=~"5..""#] : []) { family, by, selector in
             "sum by (\(by)) (rate(\(family.counter)\(selector)))"
@@ -46,7 +46,7 @@ struct RouteSeries {
         }
     }
 
-    /// In seconds.
+    /// Returns a quantile of the latency of each route, in seconds.
     func quantile(_ share: Double) throws -> [Key: [Sample]] {
         let own = try series([]) { family, by, selector in
             "histogram_quantile(\(share), sum by (le, \(by)) (rate(\(family.histogram)_bucket\(selector))))"

@@ -17,13 +17,13 @@ struct RoutesSection: ConsoleSection {
         routes.get(Self.routePath) { try await route($0) }
     }
 
-    /// The failing first, then the slowest.
+    /// Lists the failing routes first, then the slowest.
     private func list(_ visit: Visit) throws -> ConsolePage {
         let (period, service) = (try Period(visit, standard: "5m", in: telemetry), visit.optional("service"))
         let shown = telemetry.routes(last: period.length).filter {
             $0.calls.calls > 0 && (service ?? $0.service) == $0.service
         }
-        .sorted { $0.calls.trouble > $1.calls.trouble }
+        .sorted { $0.calls.urgency > $1.calls.urgency }
         let series = RouteSeries(telemetry: telemetry, period: period, service: service)
         // If a query fails for too many series, only its chart is omitted.
         let charts = [try? series.rates(), try? series.rates(onlyFailed: true), try? series.quantile(0.99)]
@@ -68,7 +68,7 @@ struct RoutesSection: ConsoleSection {
         let search = TracesSection.path.with([
             "service": key.service, "name": key.service == ServiceGraph.gateway ? "" : key.route, "last": period.name,
         ])
-        let changes = await timeline.read(for: visit.visitor).entries
+        let changes = await timeline.read(for: visit.principal).entries
         let charts = try await SerialWork.pages.perform { try self.charts(key, period, exemplars, marks: changes) }
         return ConsolePage(
             title: key.route, subtitle: "A route of <b>\(key.service)</b>, in \(period.text).",

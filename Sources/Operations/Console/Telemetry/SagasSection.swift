@@ -33,7 +33,7 @@ struct SagasSection: ConsoleSection {
         StuckRunsPage(client: client, log: RunActionLog(store: client.store)).addRoutes(to: routes)
     }
 
-    /// - Parameter kind: in the names of the metrics, their label, and the attributes of the spans.
+    /// - Parameter kind: `saga` or `workflow`, as it appears in metric names, labels and span attributes.
     private func part(_ kind: String, _ heading: String, _ period: Period) async throws -> HTML {
         let query = SpanQuery(text: "\(kind).name=", time: period.nanoseconds, limit: 200)
         // Without a match, a search reads every span of the period.

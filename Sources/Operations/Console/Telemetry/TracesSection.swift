@@ -6,7 +6,7 @@ import Foundation
 struct TracesSection: ConsoleSection {
     static let path: String = "/traces"
     private static let pageSize: Int = 50
-    /// A trace has many spans, and the slowest need not be among the latest.
+    /// The spans to read at a time. It is large, because a trace has many spans and the slowest may not be the latest.
     private static let batchSize: Int = 5_000
     /// One huge trace can fill a batch, and must not hide the others.
     private static let maxBatches: Int = 6
@@ -143,7 +143,7 @@ struct TracesSection: ConsoleSection {
     }
 
     private func page(of trace: Trace, _ visit: Visit) async throws -> ConsolePage {
-        let changes: HTML = await timeline.read(for: visit.visitor).card(
+        let changes: HTML = await timeline.read(for: visit.principal).card(
             before: Date(unixNanoseconds: trace.startUnixNanoseconds))
         return try await SerialWork.pages.perform { try TracePage(trace, visit).page(changes: changes) }
     }

@@ -1,5 +1,5 @@
 extension ConsoleClient {
-    private static let pause = Duration.milliseconds(500)
+    private static let pollInterval = Duration.milliseconds(500)
     private static let linesAtOnce = 1000
 
     /// Prints the last lines that match the fields of `/api/logs`.
@@ -16,20 +16,20 @@ extension ConsoleClient {
         if report.lines.isEmpty, !follows, format == .text, fields["limit"] != "0" {
             remark("no log line matches; services send only lines at or above their log level")
         }
-        var (fields, isAway) = (fields, false)
+        var (fields, isDown) = (fields, false)
         (fields["limit"], fields["since"]) = (String(Self.linesAtOnce), nil)
         while true {
             try print(report.lines.flatMap { try $0.lines(format, showsResource: showsResource) })
             guard follows else { return }
-            if report.lines.count < Self.linesAtOnce { try await Task.sleep(for: Self.pause) }
+            if report.lines.count < Self.linesAtOnce { try await Task.sleep(for: Self.pollInterval) }
             fields["after"] = report.cursor
             do {
                 report = try await get("logs", fields)
-                if isAway { remark("the console is available again") }
-                isAway = false
+                if isDown { remark("the console is available again") }
+                isDown = false
             } catch let error as ConsoleError where error.isTemporary {
-                if !isAway { remark("the console at \(url) is unavailable; retrying") }
-                (isAway, report.lines) = (true, [])
+                if !isDown { remark("the console at \(url) is unavailable; retrying") }
+                (isDown, report.lines) = (true, [])
             }
         }
     }

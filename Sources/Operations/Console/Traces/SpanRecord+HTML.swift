@@ -1,7 +1,6 @@
 import ApusObservability
 
 extension SpanRecord {
-    /// The URL of this span's subtree.
     var link: String { Self.url(traceID, spanID) }
 
     /// Returns the attributes, events, links and resource.

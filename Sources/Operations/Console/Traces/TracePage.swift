@@ -100,7 +100,6 @@ struct TracePage {
         return "\(HTML.link("Whole trace", to: path))\(if: ancestors.count > links.count, " › …")\(links)"
     }
 
-    /// The reasons why the page may be incomplete.
     private var warnings: [String] {
         var warnings: [String] = []
         if trace.rows.isEmpty {
@@ -123,7 +122,6 @@ struct TracePage {
 }
 
 extension Trace {
-    /// The URL of the search for this trace's log lines.
     var logsLink: String {
         let times: [String] = [logs.first, logs.last].map { String(($0?.unixNanoseconds ?? 0) / 1_000_000) }
         return LogsSection.path.with(["q": id.description, "since": times[0], "until": times[1]])

@@ -7,11 +7,11 @@ import ApusPromQL
 /// The content of a page, which the console wraps in its layout.
 public struct ConsolePage: Sendable {
     public var title: String
-    /// Below the title.
+    /// The line below the title.
     public var subtitle: HTML
-    /// Beside the title.
+    /// The buttons and links beside the title.
     public var tools: HTML
-    /// Between the title and the content, and never refreshed: the place for a form that narrows the content.
+    /// The part between the title and the content. It is never refreshed, so it can hold a filter form.
     public var controls: HTML
     /// How often the browser fetches the content again; nil for never. Refreshed content must not contain a form.
     public var refresh: Duration?
@@ -51,7 +51,7 @@ struct PageFailure {
     /// - Throws: `error`, if it is unexpected.
     init(_ error: any Error) throws {
         switch error {
-        case let refusal as ConfigRefusal: (status, message) = (Self.statuses[refusal.code] ?? 500, refusal.description)
+        case let error as ConfigRefusal: (status, message) = (Self.statuses[error.code] ?? 500, error.description)
         case let problem as Problem: (status, message) = (problem.status, problem.detail ?? problem.title)
         case let error as CoordinationError where error.code == .conflict: (status, message) = (409, error.message)
         case let error as CoordinationError:

@@ -10,14 +10,14 @@
 public protocol ConsoleSection: Sendable {
     var tab: ConsoleTab { get }
 
-    /// Its paths begin with that of the tab.
+    /// Adds the section's pages, whose paths must begin with the path of its tab.
     func addRoutes(to routes: PageRoutes)
 }
 
 /// An entry of the navigation.
 public struct ConsoleTab: Sendable {
     public let title: String
-    /// Begins with a slash. Pages below it belong to the tab.
+    /// The path, which begins with a slash. Pages below it belong to the tab.
     public let path: String
 
     public init(title: String, path: String) {

@@ -117,7 +117,7 @@ extension HTML {
         """
     }
 
-    /// In UTC, to the second.
+    /// Shows a time in UTC, to the second.
     public static func time(_ date: Date) -> HTML {
         let exact = date.ISO8601Format()
         return "<time datetime='\(exact)'>\(exact.replacing("T", with: " ").replacing("Z", with: " UTC"))</time>"

@@ -2,17 +2,17 @@ struct PageLayout: Sendable {
     var name = "Apus"
     let tabs: [ConsoleTab]
 
-    /// With the console's own files for style and script.
-    func render(_ page: ConsolePage, at path: String, for visitor: Visitor) -> HTML {
+    /// Renders a page with links to the console's own style and script files.
+    func render(_ page: ConsolePage, at path: String, for principal: Principal) -> HTML {
         let head: HTML = """
             <link rel='icon' href='/icon.svg'><link rel='stylesheet' href='/console.css'>
             \(if: page.refresh != nil, "<script type='module' src='/live.js'></script>")
             """
         var layout = self
-        if !visitor.isAdmitted { layout = PageLayout(tabs: []) }
+        if !principal.isAdmitted { layout = PageLayout(tabs: []) }
         return layout.render(
-            page, at: path, head: head, account: SignIn.control(for: visitor),
-            warning: visitor.isUnguarded ? Self.unguardedNotice : nil)
+            page, at: path, head: head, account: SignIn.control(for: principal),
+            warning: principal.isUnguarded ? Self.unguardedNotice : nil)
     }
 
     func render(_ page: ConsolePage, at path: String, head: HTML, account: HTML = "", warning: HTML? = nil) -> HTML {

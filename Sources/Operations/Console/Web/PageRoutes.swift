@@ -13,11 +13,11 @@ public struct PageRoutes {
     /// The response to a form.
     public enum Outcome: Sendable {
         case page(ConsolePage)
-        /// After a change, so that reloading does not repeat it.
+        /// A redirect after a change, so that reloading the page does not repeat the change.
         case redirect(String, cookie: String? = nil)
     }
 
-    /// Shorter than the host's timeout, whose response is not an HTML page.
+    /// The timeout of a handler. It is shorter than the host's, whose response is not an HTML page.
     private static let timeout = Duration.seconds(8)
 
     let router: RouterGroup<ServiceContext>
@@ -29,7 +29,7 @@ public struct PageRoutes {
         on(.get, path) { .page(try await page($0)) }
     }
 
-    /// Adds the target of a form. It responds with 403 to a visitor who may only read.
+    /// Adds the target of a form. It responds with 403 to a user who may only read.
     public func post(_ path: String, _ handle: @escaping @Sendable (Visit) async throws -> Outcome) {
         on(.post, path, handle)
     }
@@ -46,27 +46,28 @@ public struct PageRoutes {
         _ method: HTTPRequest.Method, _ path: String, _ handle: @escaping @Sendable (Visit) async throws -> Outcome
     ) {
         router.on(RouterPath(path), method: method) { [layout, gate] request, context -> Response in
-            let isDoor = path == SignIn.path || path == SignIn.signOutPath
+            let isSignIn = path == SignIn.path || path == SignIn.signOutPath
             // An outdated cookie must not renew the lockout of somebody who is signing in.
-            let visitor = isDoor && method == .post ? gate.visitor(token: nil, at: nil) : gate.visitor(request, context)
-            if !isDoor { try visitor.checkLockout() }
-            guard visitor.isAdmitted || isDoor else {
+            let principal =
+                isSignIn && method == .post ? gate.principal(token: nil, at: nil) : gate.principal(request, context)
+            if !isSignIn { try principal.checkLockout() }
+            guard principal.isAdmitted || isSignIn else {
                 let page = SignIn(gate: gate).page(next: method == .get ? request.uri.description : "")
                 var response = Response(
-                    text: layout.render(page, at: path, for: visitor).text, type: "text/html", status: 401)
+                    text: layout.render(page, at: path, for: principal).text, type: "text/html", status: 401)
                 response.headers[.wwwAuthenticate] = "Bearer"
                 return response
             }
-            let visit = try await Visit(request, context, from: visitor)
+            let visit = try await Visit(request, context, from: principal)
             let outcome = try await Self.outcome(changes: method == .post) {
-                guard method == .get || visitor.mayChange || isDoor else {
+                guard method == .get || principal.mayChange || isSignIn else {
                     throw Problem.forbidden("Changes require permission to edit in the namespace \(Gate.namespace).")
                 }
                 return try await handle(visit)
             }
             switch outcome {
             case .page(let page):
-                let html = layout.render(page, at: path, for: visitor)
+                let html = layout.render(page, at: path, for: principal)
                 return Response(text: html.text, type: "text/html", status: page.status)
             case .redirect(let location, let cookie):
                 var response = Response(status: .seeOther, headers: [.location: location])

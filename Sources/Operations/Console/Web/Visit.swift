@@ -8,14 +8,14 @@ import NIOCore
 
 /// One page request: its principal, and the fields of its path, query and form.
 public struct Visit: Sendable {
-    let visitor: Visitor
+    let principal: Principal
     /// Whether a form was posted from an HTTPS page, through a proxy.
     let isHTTPS: Bool
     let address: String?
     private var fields: [String: String] = [:]
 
-    init(_ request: Request, _ context: ServiceContext, from visitor: Visitor) async throws {
-        self.visitor = visitor
+    init(_ request: Request, _ context: ServiceContext, from principal: Principal) async throws {
+        self.principal = principal
         address = context.remoteAddress?.ipAddress
         isHTTPS = request.headers[.origin]?.hasPrefix("https:") ?? false
         for (name, value) in try await QueryFields(request, context).pairs { fields[name] = value }
@@ -23,14 +23,14 @@ public struct Visit: Sendable {
     }
 
     /// The author to record for a change: the holder of the token, or else the client's address.
-    public var author: String { visitor.author }
+    public var author: String { principal.author }
 
-    /// Whether the visitor may post forms. If not, do not show any.
-    public var mayChange: Bool { visitor.mayChange }
+    /// Whether the user may post forms. If not, do not show any.
+    public var mayChange: Bool { principal.mayChange }
 
     var access: ConfigAccess {
         get throws {
-            guard let access = visitor.access else { throw Problem.notFound("This console has no config center.") }
+            guard let access = principal.access else { throw Problem.notFound("This console has no config center.") }
             return access
         }
     }

@@ -50,8 +50,7 @@ public enum ChaosFault: Hashable, Codable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The validation error, if a parameter is out of range.
-    var flaw: String? {
+    var validationError: String? {
         switch self {
         case .kill, .pause, .cut, .diskFull: nil
         case .delay(let time), .diskSlow(let time):

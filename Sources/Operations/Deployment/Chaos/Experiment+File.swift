@@ -70,7 +70,7 @@ extension Experiment {
             case "cpu": .cpu(threads: try amount.value("a number of threads") { Int($0) })
             default: throw amount.error("expected \(expected)")
             }
-        if let flaw = fault.flaw { throw amount.error(flaw) }
+        if let reason = fault.validationError { throw amount.error(reason) }
         return fault
     }
 

@@ -20,12 +20,13 @@ struct FaultFile {
     static func library() throws(DeploymentError) -> String {
         #if os(Linux)
             let folder = URL(filePath: ProcessCommand.ownProgram).deletingLastPathComponent()
-            let places = [folder, folder.deletingLastPathComponent().appending(path: "lib/apus")].map(\.path)
-            guard let path = places.map({ "\($0)/\(libraryName)" }).first(where: FileManager.default.isReadableFile)
+            let paths = [folder, folder.deletingLastPathComponent().appending(path: "lib/apus")].map(\.path)
+            guard
+                let path = paths.map({ "\($0)/\(libraryName)" }).first(where: FileManager.default.isReadableFile)
             else {
                 throw DeploymentError(
                     .failed,
-                    "chaos needs \(libraryName) in \(places.joined(separator: " or ")); build it with `swift build --product ApusFaults`"
+                    "chaos needs \(libraryName) in \(paths.joined(separator: " or ")); build it with `swift build --product ApusFaults`"
                 )
             }
             guard !path.contains(where: { $0 == " " || $0 == ":" }) else {

@@ -19,7 +19,7 @@ struct ControlRequest: Codable {
     let call: Call
 }
 
-struct ControlAnswer: Codable {
+struct ControlReply: Codable {
     var services: [DeployedService]?
     var faults: [ActiveFault]?
     var error: DeploymentError?

@@ -88,7 +88,7 @@ struct ControlServer: Sendable {
     private func serve(_ connection: ControlConnection) async {
         defer { connection.close() }
         guard let line = await connection.receive(within: Self.requestLimit) else { return }
-        var answer = ControlAnswer()
+        var reply = ControlReply()
         do {
             guard let request = try? JSONDecoder().decode(ControlRequest.self, from: line),
                 request.version == ControlRequest.currentVersion
@@ -97,23 +97,23 @@ struct ControlServer: Sendable {
                     .invalid, "the supervisor does not know this request; check that the versions match")
             }
             switch request.call {
-            case .services: answer.services = supervisor.services()
+            case .services: reply.services = supervisor.services()
             case .scale(let service, let replicas): try supervisor.scale(service, to: replicas)
             case .stop(let service): try supervisor.stop(service)
             case .start(let service): try supervisor.start(service)
             case .restartService(let service): try supervisor.restart(service: service)
             case .restartInstance(let instance, let force): try supervisor.restart(instance: instance, force: force)
             case .rollBack(let service, let from, let to): try await supervisor.rollBack(service, from: from, to: to)
-            case .faults: answer.faults = supervisor.faultBoard.active
+            case .faults: reply.faults = supervisor.faultController.active
             case .inject(let fault, let instances, let duration, let seed):
                 try await supervisor.withFault(fault, on: instances, for: duration, seed: seed) {
-                    try await connection.send(ControlAnswer())
+                    try await connection.send(ControlReply())
                     _ = await connection.receive(within: duration)
                 }
             }
         } catch {
-            answer.error = error as? DeploymentError ?? DeploymentError(.failed, "\(error)")
+            reply.error = error as? DeploymentError ?? DeploymentError(.failed, "\(error)")
         }
-        try? await connection.send(answer)
+        try? await connection.send(reply)
     }
 }

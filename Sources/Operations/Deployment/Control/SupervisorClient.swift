@@ -64,7 +64,7 @@ public struct SupervisorClient: Deployment {
     }
 
     @discardableResult
-    private func call(_ call: ControlRequest.Call) async throws -> ControlAnswer {
+    private func call(_ call: ControlRequest.Call) async throws -> ControlReply {
         let connection = try await connect()
         defer { connection.close() }
         return try await ask(call, on: connection)
@@ -86,14 +86,14 @@ public struct SupervisorClient: Deployment {
         }
     }
 
-    private func ask(_ call: ControlRequest.Call, on connection: ControlConnection) async throws -> ControlAnswer {
+    private func ask(_ call: ControlRequest.Call, on connection: ControlConnection) async throws -> ControlReply {
         try? await connection.send(ControlRequest(call: call))
         let line = await connection.receive(within: timeout)
         try Task.checkCancellation()
-        guard let line, let answer = try? JSONDecoder().decode(ControlAnswer.self, from: line) else {
+        guard let line, let reply = try? JSONDecoder().decode(ControlReply.self, from: line) else {
             throw DeploymentError(.unavailable, "the supervisor in \(folder) did not respond")
         }
-        if let error = answer.error { throw error }
-        return answer
+        if let error = reply.error { throw error }
+        return reply
     }
 }

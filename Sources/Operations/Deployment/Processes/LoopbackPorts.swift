@@ -10,9 +10,9 @@ public enum LoopbackPorts: Sendable {
     /// and a client that connects to a dead process there could connect to itself.
     private static let range = 20_000..<32_000
     private static let maxMisses = 100
-    /// Each takes a file descriptor, and `apus dev` asks for new ports after every build.
+    /// Each reservation takes a file descriptor, and `apus dev` asks for new ports after every build.
     private static let maxReservations: Int = 128
-    /// The oldest comes first.
+    /// The reservations, oldest first.
     private static let reservations: Locked<[PortReservation]> = Locked([])
 
     /// Reserves and returns different ports from 20000 to 31999 that were neither in use nor reserved.

@@ -33,11 +33,11 @@ public enum Probe: Hashable, Sendable {
     private func ask(within limit: Duration) async throws -> String? {
         switch self {
         case .http(let url, let status, let text):
-            let answer = try await Self.get(url)
-            guard status.map({ $0 == answer.status }) ?? (200..<400).contains(answer.status) else {
-                return "status \(answer.status)"
+            let response = try await Self.get(url)
+            guard status.map({ $0 == response.status }) ?? (200..<400).contains(response.status) else {
+                return "status \(response.status)"
             }
-            return text.flatMap { String(buffer: answer.body).contains($0) ? nil : "the response lacks '\($0)'" }
+            return text.flatMap { String(buffer: response.body).contains($0) ? nil : "the response lacks '\($0)'" }
         case .tcp(let host, let port):
             try await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connectTimeout(TimeAmount(limit))
                 .connect(host: host, port: port).get().close()
@@ -52,8 +52,8 @@ public enum Probe: Hashable, Sendable {
             return end.status == 0 ? nil : "the command \(end)"
         case .promQL(let query, let url, let above, let below, let allowsEmpty):
             let escaped = URLCoding.escape(query)
-            let answer = try await Self.get(url + (url.contains("?") ? "&" : "?") + "query=" + escaped)
-            let values = try QueryAnswer.values(in: Data(answer.body.readableBytesView), status: answer.status)
+            let response = try await Self.get(url + (url.contains("?") ? "&" : "?") + "query=" + escaped)
+            let values = try QueryResponse.values(in: Data(response.body.readableBytesView), status: response.status)
             guard !values.isEmpty else { return allowsEmpty ? nil : "the query has no result" }
             for value in values where !(value.isNaN && allowsEmpty) {
                 if let above, !(value > above) { return "\(value) is not above \(above)" }

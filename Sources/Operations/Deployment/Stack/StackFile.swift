@@ -28,10 +28,10 @@ public enum StackFile {
                         try plan(StackService(name, fields, ports: ports, data: data, environment: environment), fields)
                     }
                 }
-                if let flaw = ServicePlan.flaw(in: plans),
-                    let service = services.first(where: { $0.name == flaw.service })
+                if let invalid = ServicePlan.validationError(in: plans),
+                    let service = services.first(where: { $0.name == invalid.service })
                 {
-                    throw service.node.error(flaw.reason)
+                    throw service.node.error(invalid.reason)
                 }
                 return plans
             }

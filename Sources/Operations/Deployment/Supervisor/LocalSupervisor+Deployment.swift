@@ -53,7 +53,7 @@ extension LocalSupervisor: Deployment {
                 return instances
             }
             if let broken = missing.first(where: { $0.restarts >= Self.maxEnds }), let how = broken.lastEnd {
-                let words = lastWords(of: broken.name)
+                let words = lastLogLine(of: broken.name)
                 throw DeploymentError(.failed, "\(broken.name) \(how)" + (words.map { " repeatedly: \($0)" } ?? ""))
             }
             guard ContinuousClock.now < end else {
@@ -65,7 +65,7 @@ extension LocalSupervisor: Deployment {
     }
 
     /// Returns the last line of the instance's log, or nil if it never ran.
-    private func lastWords(of instance: String) -> String? {
+    private func lastLogLine(of instance: String) -> String? {
         FileManager.default.contents(atPath: log(of: instance)).map { bytes in
             let lines = String(decoding: bytes.suffix(4096), as: UTF8.self).split(whereSeparator: \.isNewline)
             return lines.last.map { String($0.prefix(1000)) } ?? "its log is empty"

@@ -22,7 +22,7 @@ public final class LocalSupervisor: Service {
 
     public let folder: String
     let state: Locked<State>
-    let faultBoard: FaultBoard
+    let faultController: FaultController
     let history: RevisionHistory
     private let plans: [ServicePlan]
     private let onEvent: @Sendable (SupervisorEvent) -> Void
@@ -38,12 +38,15 @@ public final class LocalSupervisor: Service {
         _ plans: [ServicePlan], folder: String, allowsChaos: Bool = false,
         onEvent: @escaping @Sendable (SupervisorEvent) -> Void = { _ in }
     ) throws(DeploymentError) {
-        if let flaw = ServicePlan.flaw(in: plans) { throw DeploymentError(.invalid, "\(flaw.service): \(flaw.reason)") }
+        if let invalid = ServicePlan.validationError(in: plans) {
+            throw DeploymentError(.invalid, "\(invalid.service): \(invalid.reason)")
+        }
         self.folder = URL(filePath: folder).standardizedFileURL.path
         (self.plans, self.onEvent) = (plans, onEvent)
         state = Locked(State(machine: SupervisorMachine(plans)))
         history = RevisionHistory(directory: self.folder + "/revisions")
-        faultBoard = FaultBoard(folder: self.folder + "/faults", library: allowsChaos ? try FaultFile.library() : nil)
+        faultController = FaultController(
+            folder: self.folder + "/faults", library: allowsChaos ? try FaultFile.library() : nil)
     }
 
     public var logs: String { folder + "/logs" }
@@ -111,20 +114,20 @@ public final class LocalSupervisor: Service {
             let plan = try plans[id.service].instance(id.number)
             let revision: String = state.withLock { $0.machine.revision(of: id) } ?? ""
             let command: ProcessCommand = history.command(plan.command, of: plans[id.service].name, at: revision)
-            let child = try await ChildProcess.start(faultBoard.equip(command, of: name), log: log(of: name))
+            let child = try await ChildProcess.start(faultController.equip(command, of: name), log: log(of: name))
             state.withLock { $0.children[name] = (child, plan) }
             change { $0.started(id, process: child.id, at: now, date: .now) }
-            tell(.started(instance: name, process: child.id, isAgain: isAgain))
+            notify(.started(instance: name, process: child.id, isAgain: isAgain))
             let end = await withTaskGroup(of: Void.self) { group in
                 group.addTask { try? await self.probe(id, by: plan.isReady) }
                 defer { group.cancelAll() }
                 return await child.end()
             }
             state.withLock { $0.children[name] = nil }
-            tell(.ended(instance: name, process: child.id, how: "\(end)"))
+            notify(.ended(instance: name, process: child.id, how: "\(end)"))
             change { $0.ended(id, how: "\(end)", at: now) }
         } catch {
-            tell(.ended(instance: name, process: nil, how: "failed to start: \(error)"))
+            notify(.ended(instance: name, process: nil, how: "failed to start: \(error)"))
             change { $0.ended(id, how: "failed to start: \(error)", at: now) }
         }
     }
@@ -143,7 +146,7 @@ public final class LocalSupervisor: Service {
         }
     }
 
-    private func tell(_ event: SupervisorEvent) {
+    private func notify(_ event: SupervisorEvent) {
         if state.withLock({ $0.isOpen && !$0.machine.isShuttingDown }) { onEvent(event) }
     }
 }

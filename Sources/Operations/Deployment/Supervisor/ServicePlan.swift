@@ -37,9 +37,9 @@ public struct ServicePlan: Sendable {
     }
 
     /// - Returns: the first service that cannot be run, and why.
-    static func flaw(in plans: [ServicePlan]) -> (service: String, reason: String)? {
+    static func validationError(in plans: [ServicePlan]) -> (service: String, reason: String)? {
         for plan in plans {
-            if let reason = plan.flaw(among: plans) { return (plan.name, reason) }
+            if let reason = plan.validationError(among: plans) { return (plan.name, reason) }
         }
         var left = plans
         while let free = left.firstIndex(where: { plan in !left.contains { plan.after.contains($0.name) } }) {
@@ -48,7 +48,7 @@ public struct ServicePlan: Sendable {
         return left.first.map { ($0.name, "'after' has a cycle among \(left.map(\.name).joined(separator: ", "))") }
     }
 
-    private func flaw(among plans: [ServicePlan]) -> String? {
+    private func validationError(among plans: [ServicePlan]) -> String? {
         if name.wholeMatch(of: /[A-Za-z][A-Za-z0-9_\-]{0,59}/) == nil {
             return "a name has 1 to 60 letters, digits, dashes and underscores, and begins with a letter"
         }

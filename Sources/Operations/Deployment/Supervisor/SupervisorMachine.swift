@@ -56,7 +56,7 @@ struct SupervisorMachine {
         var replicas: Int
         var replicasBeforeStop: Int
         var revision: String = "1"
-        /// A rollback does not lower it, so that no number is used twice.
+        /// The highest revision so far. A rollback does not lower it, so that no number is used twice.
         var highestRevision: Int = 1
         /// Whether the services in `plan.after` have been ready.
         var mayStart = false

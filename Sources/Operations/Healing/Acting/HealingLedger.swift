@@ -11,10 +11,16 @@ public struct HealingLedger: Hashable, Codable, Sendable {
             case undoing(tries: Int, next: Int64)
         }
 
+        private enum CodingKeys: String, CodingKey {
+            case id, incident, playbook
+            case remediation = "remedy"
+            case began, within, wellFor, keep, needsCalls, hadErrors, phase
+        }
+
         let id: Int
         let incident: Int
         let playbook: String
-        let remedy: Remedy
+        let remediation: Remediation
         let began: Int64
         /// These three are copied from the playbook, which may no longer exist after a restart.
         let within: Int64
@@ -60,13 +66,13 @@ public struct HealingLedger: Hashable, Codable, Sendable {
     /// - Returns: false if that question is no longer open.
     public mutating func answer(_ id: Int, approves: Bool, by person: String, at time: Int64) -> Bool {
         guard let question = open?.question, question.id == id, !question.isApproved else { return false }
-        let remedy = question.remedy
-        open?.note(approves ? .approved : .refused, remedy.words, on: remedy.target, by: person, at: time)
+        let remediation = question.remediation
+        open?.note(approves ? .approved : .refused, remediation.words, on: remediation.target, by: person, at: time)
         if approves {
             open?.question?.isApproved = true
         } else {
             open?.question = nil
-            open?.tried.append([question.playbook, remedy.target])
+            open?.tried.append([question.playbook, remediation.target])
         }
         return true
     }
@@ -83,7 +89,7 @@ public struct HealingLedger: Hashable, Codable, Sendable {
 
     mutating func note(_ kind: Incident.Event.Kind, _ text: String, of attempt: Attempt, at time: Int64) {
         guard let index = incidents.firstIndex(where: { $0.number == attempt.incident }) else { return }
-        incidents[index].note(kind, text, on: attempt.remedy.target, at: time)
+        incidents[index].note(kind, text, on: attempt.remediation.target, at: time)
     }
 
     /// - Parameter phase: nil removes the attempt.

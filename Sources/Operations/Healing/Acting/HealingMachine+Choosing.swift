@@ -6,7 +6,7 @@ extension HealingMachine {
     /// The first symptoms arrive one by one, so a cause is reported only after it has been likely for this long.
     private static let settling: Int64 = 900
     /// Operators are notified when the change timeline is this far behind.
-    private static let changesTake: Int64 = 5_000
+    private static let maxTimelineLag: Int64 = 5_000
     /// New instances are slow until their caches and connections are warm, so a deploy that is only slow gets this long.
     private static let coldStart: Int64 = 10_000
 
@@ -21,7 +21,7 @@ extension HealingMachine {
         else { return }
         if view.changesAsOf >= since {
             record(diagnosis, at: now)
-        } else if now - since >= Self.changesTake {
+        } else if now - since >= Self.maxTimelineLag {
             ledger.open?.noteOnce(.held, "remediation is suspended: the change timeline is unavailable", at: now)
         }
     }
@@ -33,7 +33,7 @@ extension HealingMachine {
         for cause in diagnosis.causes {
             guard let since = suspected[cause.description] else { continue }
             for playbook in candidates(for: cause) {
-                guard let remedy = remedy(playbook, for: cause, diagnosis, view) else { continue }
+                guard let remediation = allowedRemediation(playbook, for: cause, diagnosis, view) else { continue }
                 // A playbook that must still wait blocks the later ones, or their order would have no effect.
                 let mayBeCold: Bool =
                     cause.kind == .deploy && cause.signals.allSatisfy(\.isDegradation)
@@ -43,10 +43,10 @@ extension HealingMachine {
                 else { return nil }
                 record(diagnosis, at: now)
                 guard !playbook.isDryRun else {
-                    ledger.open?.noteOnce(.would, "\(remedy.words) (dry run of \(playbook.name))", at: now)
+                    ledger.open?.noteOnce(.would, "\(remediation.words) (dry run of \(playbook.name))", at: now)
                     continue
                 }
-                return pursue(remedy, of: playbook, hadErrors: cause.signals.contains(.errors), view)
+                return pursue(remediation, of: playbook, hadErrors: cause.signals.contains(.errors), view)
             }
         }
         ledger.open?.question = nil
@@ -63,19 +63,21 @@ extension HealingMachine {
 
     /// Returns the matching playbooks. Those recently used on this target come last, because their fix did not last.
     private func candidates(for cause: Cause) -> [Playbook] {
-        let fitting = playbooks.filter { $0.answers(cause) }
+        let fitting = playbooks.filter { $0.matches(cause) }
         func wasUsed(_ playbook: Playbook) -> Bool {
             ledger.uses.contains { $0.playbook == playbook.name && $0.target == cause.subject }
         }
         return fitting.filter { !wasUsed($0) } + fitting.filter(wasUsed)
     }
 
-    private mutating func remedy(
+    private mutating func allowedRemediation(
         _ playbook: Playbook, for cause: Cause, _ diagnosis: Diagnosis, _ view: SystemView
-    ) -> Remedy? {
-        do throws(Remedy.Refusal) {
-            guard let remedy = try Remedy.plan(playbook.action, for: cause, diagnosis.symptoms(apartFrom: cause), view),
-                ledger.open?.tried.contains([playbook.name, remedy.target]) == false
+    ) -> Remediation? {
+        do throws(Remediation.PlanError) {
+            guard
+                let remediation = try Remediation.plan(
+                    playbook.action, for: cause, diagnosis.symptoms(apartFrom: cause), view),
+                ledger.open?.tried.contains([playbook.name, remediation.target]) == false
             else { return nil }
             guard ledger.uses.count(where: { $0.playbook == playbook.name }) < playbook.times else {
                 let seconds = playbook.period.components.seconds
@@ -86,12 +88,12 @@ extension HealingMachine {
             }
             // Reverting a scale-up expects the replica count that it set, so two of them cannot overlap.
             guard
-                remedy.addedInstances == 0
+                remediation.addedInstances == 0
                     || !ledger.attempts.contains(where: {
-                        $0.remedy.service == remedy.service && $0.remedy.addedInstances > 0
+                        $0.remediation.service == remediation.service && $0.remediation.addedInstances > 0
                     })
-            else { throw .init(reason: "\(remedy.service) is scaled up already") }
-            return remedy
+            else { throw .init(reason: "\(remediation.service) is scaled up already") }
+            return remediation
         } catch {
             if view.time - (suspected[cause.description] ?? view.time) >= playbook.after.milliseconds {
                 ledger.open?.noteOnce(.held, "\(playbook.name) was skipped: \(error.reason)", at: view.time)
@@ -100,38 +102,40 @@ extension HealingMachine {
         }
     }
 
-    private mutating func pursue(_ remedy: Remedy, of playbook: Playbook, hadErrors: Bool, _ view: SystemView) -> Order?
+    private mutating func pursue(_ remediation: Remediation, of playbook: Playbook, hadErrors: Bool, _ view: SystemView)
+        -> Order?
     {
         guard let incident = ledger.open else { return nil }
-        let (now, words) = (view.time, "\(remedy.words) (playbook \(playbook.name))")
+        let (now, words) = (view.time, "\(remediation.words) (playbook \(playbook.name))")
         switch min(level, playbook.level) {
         case .tell:
             ledger.open?.noteOnce(.would, words, at: now)
             ledger.open?.question = nil
             return nil
-        case .ask where incident.question?.remedy != remedy || incident.question?.playbook != playbook.name:
-            let question = Incident.Question(id: ledger.nextID(), playbook: playbook.name, remedy: remedy)
+        case .ask where incident.question?.remediation != remediation || incident.question?.playbook != playbook.name:
+            let question = Incident.Question(id: ledger.nextID(), playbook: playbook.name, remediation: remediation)
             ledger.open?.question = question
-            ledger.open?.note(.asked, words, on: remedy.target, at: now)
+            ledger.open?.note(.asked, words, on: remediation.target, at: now)
             return nil
         case .ask where incident.question?.isApproved != true:
             return nil
         case .ask, .act:
             let within = playbook.within.milliseconds
             let attempt = HealingLedger.Attempt(
-                id: ledger.nextID(), incident: incident.number, playbook: playbook.name, remedy: remedy, began: now,
+                id: ledger.nextID(), incident: incident.number, playbook: playbook.name, remediation: remediation,
+                began: now,
                 within: within,
                 wellFor: playbook.wellFor.milliseconds, keep: playbook.keep?.milliseconds,
-                needsCalls: view.hasCalls(of: remedy.service), hadErrors: hadErrors,
+                needsCalls: view.hasCalls(of: remediation.service), hadErrors: hadErrors,
                 phase: .checking(until: now + within))
             ledger.attempts.append(attempt)
             ledger.uses.append(
-                .init(playbook: playbook.name, target: remedy.target, until: now + playbook.period.milliseconds))
+                .init(playbook: playbook.name, target: remediation.target, until: now + playbook.period.milliseconds))
             ledger.open?.question = nil
-            ledger.open?.tried.append([playbook.name, remedy.target])
+            ledger.open?.tried.append([playbook.name, remediation.target])
             ledger.note(.acted, words, of: attempt, at: now)
             recovery = nil
-            return order(remedy.steps, of: attempt, at: now)
+            return order(remediation.steps, of: attempt, at: now)
         }
     }
 }

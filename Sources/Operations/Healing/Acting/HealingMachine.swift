@@ -21,7 +21,7 @@ public struct HealingMachine: Sendable {
     public static let maximumUndoings = 5
     /// At this many incidents, the finished ones are dropped even if the caller has not taken them.
     static let maximumIncidents = 50
-    static let undoingPause: Int64 = 5_000
+    static let undoBackoff: Int64 = 5_000
     /// The wait after a revert, so that the symptoms can settle before the next diagnosis.
     static let rest: Int64 = 3_000
     /// An incident ends after this long without a symptom.
@@ -39,8 +39,8 @@ public struct HealingMachine: Sendable {
     var recovery: (since: Int64, hasCalls: Bool)?
     var restingUntil: Int64 = 0
     private var calmSince: Int64?
-    private var firstLook: Int64?
-    private var lastLook: Int64?
+    private var firstEvaluation: Int64?
+    private var lastEvaluation: Int64?
     private var hasSeenLedger = false
 
     /// - Parameter name: must be unique among the running healers.
@@ -50,11 +50,11 @@ public struct HealingMachine: Sendable {
 
     public mutating func step(_ symptoms: [Symptom], in view: SystemView) -> Order? {
         let now = view.time
-        if let lastLook, now < lastLook { restartWaits(at: now) }
+        if let last = lastEvaluation, now < last { restartWaits(at: now) }
         // The clock may have been set back before this healer started.
         if !hasSeenLedger { boundLedger(at: now) }
-        (lastLook, hasSeenLedger) = (now, hasSeenLedger || ledger.lastIncident > 0)
-        firstLook = firstLook ?? now
+        (lastEvaluation, hasSeenLedger) = (now, hasSeenLedger || ledger.lastIncident > 0)
+        firstEvaluation = firstEvaluation ?? now
         let blindness = view.blindness ?? Self.silence(in: view)
         guard !symptoms.isEmpty || blindness != nil || ledger.open != nil || !ledger.attempts.isEmpty,
             takeCharge(at: now)
@@ -70,7 +70,7 @@ public struct HealingMachine: Sendable {
             return nil
         }
         let diagnosis = diagnose(symptoms, in: view)
-        let isWarm = now - (firstLook ?? now) >= Self.warmUp
+        let isWarm = now - (firstEvaluation ?? now) >= Self.warmUp
         if now >= restingUntil { name(diagnosis, view) }
         for attempt in ledger.attempts { review(attempt, diagnosis, view, isWarm: isWarm) }
         if let order = undoing(symptoms, view) { return order }
@@ -91,12 +91,12 @@ public struct HealingMachine: Sendable {
     /// - Parameter failure: the reason why the order was not fully executed, or nil if it was.
     public mutating func finished(_ order: Order, failure: String?, at now: Int64) {
         guard let attempt = ledger.attempts.first(where: { $0.id == order.attempt }) else { return }
-        let words = attempt.remedy.words
+        let words = attempt.remediation.words
         switch (attempt.phase, failure) {
         case (.checking, let failure?):
             ledger.note(.failed, "could not \(words): \(failure)", of: attempt, at: now)
             takeBack(attempt, at: now)
-        case (.undoing, nil) where order.steps == attempt.remedy.undoing:
+        case (.undoing, nil) where order.steps == attempt.remediation.undoing:
             ledger.note(.undone, words, of: attempt, at: now)
             ledger.move(attempt, to: nil)
         case (.undoing(let tries, _), let failure?) where tries >= Self.maximumUndoings:
@@ -115,28 +115,28 @@ public struct HealingMachine: Sendable {
     /// the new process registers without the drain mark, and gets calls although the fault may persist.
     private mutating func diagnose(_ symptoms: [Symptom], in view: SystemView) -> Diagnosis {
         let drained = ledger.attempts.flatMap { attempt -> [Place] in
-            if case .kept(let until) = attempt.phase, view.time < until { attempt.remedy.drained } else { [] }
+            if case .kept(let until) = attempt.phase, view.time < until { attempt.remediation.drained } else { [] }
         }
-        let away = view.instances.filter { drained.contains($0.place) && $0.isRouted != true }.map(\.place)
-        for place in away
+        let excluded = view.instances.filter { drained.contains($0.place) && $0.isRouted != true }.map(\.place)
+        for place in excluded
         where symptoms.contains(where: { $0.place == place && $0.course == .fresh && !$0.signal.travels }) {
             ledger.open?.noteOnce(.held, "\(place) is still unhealthy, and stays drained", at: view.time)
         }
         var rest = view
-        rest.clues.removeAll { away.contains($0.place) }
-        rest.transactions.removeAll { away.contains($0.place) }
-        return Diagnosis(symptoms.filter { !away.contains($0.place) }, in: rest)
+        rest.clues.removeAll { excluded.contains($0.place) }
+        rest.transactions.removeAll { excluded.contains($0.place) }
+        return Diagnosis(symptoms.filter { !excluded.contains($0.place) }, in: rest)
     }
 
     private static func silence(in view: SystemView) -> String? {
-        let heard = view.instances.compactMap(\.isSilent)
-        return heard.count(where: \.self) > max(1, heard.count / 2) ? "most instances send no telemetry" : nil
+        let reports = view.instances.compactMap(\.isSilent)
+        return reports.count(where: \.self) > max(1, reports.count / 2) ? "most instances send no telemetry" : nil
     }
 
     /// Caps each wait at its full length after the clock was set back. Another healer may do the same to the ledger.
     private mutating func restartWaits(at now: Int64) {
         (suspected, recovery, calmSince) = ([:], nil, nil)
-        firstLook = firstLook.map { min($0, now) }
+        firstEvaluation = firstEvaluation.map { min($0, now) }
         restingUntil = min(restingUntil, now + Self.rest)
         boundLedger(at: now)
     }
@@ -148,7 +148,7 @@ public struct HealingMachine: Sendable {
             case .checking(let until): ledger.move(attempt, to: .checking(until: min(until, now + attempt.within)))
             case .kept(let until): ledger.move(attempt, to: .kept(until: min(until, now + (attempt.keep ?? 0))))
             case .undoing(let tries, let next):
-                ledger.move(attempt, to: .undoing(tries: tries, next: min(next, now + Self.undoingPause)))
+                ledger.move(attempt, to: .undoing(tries: tries, next: min(next, now + Self.undoBackoff)))
             }
         }
         ledger.uses = ledger.uses.map { use in

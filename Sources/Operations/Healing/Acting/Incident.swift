@@ -26,13 +26,18 @@ public struct Incident: Hashable, Codable, Sendable {
 
     /// A request for a person's approval, at the level `ask`.
     public struct Question: Hashable, Codable, Sendable {
+        private enum CodingKeys: String, CodingKey {
+            case id, isApproved, playbook
+            case remediation = "remedy"
+        }
+
         /// Identifies the request, so that a decision cannot apply to a later one.
         public let id: Int
         /// The proposed action, such as "drain order-2".
-        public var words: String { remedy.words }
+        public var words: String { remediation.words }
         public internal(set) var isApproved = false
         let playbook: String
-        let remedy: Remedy
+        let remediation: Remediation
     }
 
     /// The maximum number of events. Beyond it, the oldest events after the first ten are dropped.

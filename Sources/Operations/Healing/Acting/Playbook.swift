@@ -83,7 +83,7 @@ public struct Playbook: Hashable, Sendable {
         return [Playbook("roll-back", .rollBack), connections, drain, restart, Playbook("fail-over", .failOver), busy]
     }()
 
-    func answers(_ cause: Cause) -> Bool {
+    func matches(_ cause: Cause) -> Bool {
         causes.contains(cause.kind) && signals.contains(where: cause.signals.contains)
             && (services.isEmpty || services.contains(cause.service))
     }

@@ -24,15 +24,15 @@ public struct Diagnosis: Sendable {
     public init(_ symptoms: [Symptom], in view: SystemView) {
         (self.symptoms, self.view) = (symptoms, view)
         guard !symptoms.isEmpty else { return }
-        let ill = Set(symptoms.map(blamed))
-        var origins = ill.sorted().filter { service in
+        let unhealthy = Set(symptoms.map(blamed))
+        var origins = unhealthy.sorted().filter { service in
             symptoms.contains { $0.place.service == service && !$0.signal.travels }
                 || !symptoms.contains { $0.place.service == service && blamed(for: $0) != service }
         }
         // The services call each other in a cycle.
-        if origins.isEmpty { origins = ill.sorted() }
-        let services = Set(view.instances.map(\.place.service) + view.calls.map(\.place.service)).union(ill)
-        isEverythingIll = origins.count >= 3 && ill.count * 2 > services.count
+        if origins.isEmpty { origins = unhealthy.sorted() }
+        let services = Set(view.instances.map(\.place.service) + view.calls.map(\.place.service)).union(unhealthy)
+        isEverythingIll = origins.count >= 3 && unhealthy.count * 2 > services.count
         let all = origins.flatMap(explanations).sorted { ($1.score, $0.subject) < ($0.score, $1.subject) }
         var seen = Set<String>()
         causes = all.filter { seen.insert($0.description).inserted }.prefix(Self.maximumCauses).map { cause in
@@ -51,9 +51,9 @@ public struct Diagnosis: Sendable {
             || symptoms.contains { $0.place.service == peer || $0.peer == peer && $0.place != symptom.place }
         let hasOtherCallers = view.calls.contains { $0.peer == peer && $0.place != symptom.place }
         // A fault in the caller's network would affect its calls to all instances and all peers.
-        let answerers = view.clues.filter { $0.place.service == peer }.map(\.place)
+        let callees = view.clues.filter { $0.place.service == peer }.map(\.place)
         let isNarrow =
-            answerers.count >= 2 && Set(answerers).count == 1
+            callees.count >= 2 && Set(callees).count == 1
             && !symptoms.contains { $0.place == symptom.place && ![nil, peer].contains($0.peer) }
         return isConfirmed || isNarrow || !hasOtherCallers ? peer : symptom.place.service
     }
@@ -146,9 +146,9 @@ public struct Diagnosis: Sendable {
         var cause = whole
         (cause.kind, cause.subject, cause.traceID) = (.instance, most.place.description, spans.first?.traceID)
         cause.score *= isSingledOut ? 1.2 : 0.6
-        let complaints = direct.filter { $0.place.service != whole.service }
-        cause.signals = whole.signals.filter { signal in (its + complaints).contains { $0.signal == signal } }
-        cause.reasons = Self.words(its + complaints)
+        let fromCallers = direct.filter { $0.place.service != whole.service }
+        cause.signals = whole.signals.filter { signal in (its + fromCallers).contains { $0.signal == signal } }
+        cause.reasons = Self.words(its + fromCallers)
         if let span = spans.first {
             cause.reasons.append(
                 "\(spans.count) of the \(clues.count) failed or slow spans of \(whole.service) belong to it, such as \(span.text)"

@@ -38,8 +38,7 @@ enum BinaryOperator: String, CaseIterable {
         }
     }
 
-    /// Returns the validation error for these operands and modifiers, if any.
-    func flaw(left: Query.ValueType, right: Query.ValueType, _ matching: VectorMatching) -> String? {
+    func validationError(left: Query.ValueType, right: Query.ValueType, _ matching: VectorMatching) -> String? {
         if let other = [left, right].first(where: { $0 != .scalar && $0 != .vector }) {
             return "'\(rawValue)' needs scalars or instant vectors, not a \(other.rawValue)"
         }

@@ -18,7 +18,6 @@ struct QueryFunction: Sendable {
     }
 
     let parameters: [Query.ValueType]
-    /// How many arguments it takes.
     let counts: ClosedRange<Int>
     let result: Query.ValueType
     let body: Body

@@ -7,7 +7,6 @@ struct RangeWindow {
     let end: Int64
     /// The time of the evaluation, which `offset` and `@` do not move.
     let now: Int64
-    /// The function's scalar arguments.
     let numbers: [Double]
     let version: PromQLVersion
 
@@ -15,7 +14,6 @@ struct RangeWindow {
     var last: Sample { samples[samples.endIndex - 1] }
     var values: some Sequence<Double> { samples.lazy.map { $0.value } }
 
-    /// Counts the pairs of consecutive samples that pass the test.
     func count(where test: (_ before: Double, _ value: Double) -> Bool) -> Double {
         Double(zip(samples, samples.dropFirst()).count { test($0.value, $1.value) })
     }

@@ -1,4 +1,3 @@
-/// A node of a query's syntax tree.
 struct QueryNode: Sendable {
     indirect enum Kind {
         case number(Double)
@@ -28,7 +27,6 @@ struct QueryNode: Sendable {
     /// The height of this subtree.
     let depth: Int
 
-    /// The value of a string literal.
     var text: String { if case .string(let text) = kind { text } else { "" } }
 }
 
@@ -42,7 +40,6 @@ struct Grouping {
     }
 }
 
-/// The modifiers of a binary operator.
 struct VectorMatching {
     enum Side { case left, right }
 

@@ -35,8 +35,8 @@ struct QueryParser {
             }
             let matching = try modifiers()
             let right = try expression(minimum: sign.precedence + (sign == .power ? 0 : 1))
-            if let flaw = sign.flaw(left: left.type, right: right.type, matching) {
-                throw scanner.error(flaw, at: start)
+            if let message = sign.validationError(left: left.type, right: right.type, matching) {
+                throw scanner.error(message, at: start)
             }
             let type: Query.ValueType = left.type == .scalar && right.type == .scalar ? .scalar : .vector
             left = try node(.binary(sign, left, right, matching), type, over: [left, right])

@@ -15,7 +15,7 @@ struct RecordBlock: Sendable {
     let path: String
     let start: RecordPosition
     private(set) var length = 0
-    /// Without traces and services, which are in `keys`.
+    /// The summary of the block's records, except for the traces and services, which are in `keys`.
     private(set) var summary = RecordSummary()
     private(set) var keys = KeyFilter()
 
@@ -69,11 +69,11 @@ struct RecordFrame {
 
     /// Returns the intact frames in bytes that were read at `base`. After damage, it scans for the next frame.
     static func all(in bytes: [UInt8], from base: Int) -> [RecordFrame] {
-        var (frames, place) = ([RecordFrame](), 0)
-        while place < bytes.count {
-            let frame = RecordFrame(bytes[place...], offset: base + place)
+        var (frames, position) = ([RecordFrame](), 0)
+        while position < bytes.count {
+            let frame = RecordFrame(bytes[position...], offset: base + position)
             if let frame { frames.append(frame) }
-            place += frame?.length ?? DiskFrame.alignment
+            position += frame?.length ?? DiskFrame.alignment
         }
         return frames
     }

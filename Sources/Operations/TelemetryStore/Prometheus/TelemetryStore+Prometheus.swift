@@ -71,12 +71,12 @@ extension TelemetryStore {
         var report = IngestReport()
         report.add(batch.malformed, of: "samples", .malformed)
         for start in stride(from: 0, to: batch.rows.count, by: Self.samplesUnderLock) {
-            metrics.withLock { keeper in
+            metrics.withLock { recorder in
                 for (series, row) in batch.rows[start...].prefix(Self.samplesUnderLock) {
                     do throws(DropReason) {
                         guard row.time >= oldest else { throw .tooOld }
                         guard row.time <= newest else { throw .future }
-                        try keeper.table.append(row, to: series)
+                        try recorder.table.append(row, to: series)
                     } catch {
                         report.add(of: "samples", error)
                     }

@@ -4,15 +4,15 @@ public import Logging
 /// Which log lines to find. A line must meet every condition that is set.
 public struct LogQuery: Hashable, Sendable {
     public var service: String?
-    /// This level and those above it.
+    /// The lowest level to find.
     public var level: Logger.Level
     public var traceID: TraceContext.TraceID?
     /// Words that are each part of the message or an attribute. The case of ASCII letters does not matter. A `key=value`
     /// or `key="a value"` must match exactly, and `key=` matches any value.
     public var text: String
-    /// In nanoseconds since 1970.
+    /// The range of the lines' times, in nanoseconds since 1970.
     public var time: ClosedRange<Int64>
-    /// At most `TelemetryStore.maximumResults`.
+    /// The maximum number of lines, up to `TelemetryStore.maximumResults`.
     public var limit: Int
 
     public init(
@@ -32,7 +32,7 @@ public struct LogQuery: Hashable, Sendable {
 
 /// Log lines, and a cursor for those that arrive later.
 public struct LogPage: Sendable {
-    /// Oldest first.
+    /// The lines, oldest first.
     public var lines: [LogRecord]
     public var cursor: LogCursor
 }

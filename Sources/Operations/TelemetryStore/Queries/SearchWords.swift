@@ -9,7 +9,7 @@ struct SearchWords: Sendable {
     private let words: [[UInt8]]
     private let tags: [SearchTag]
     /// The search terms split at `=`, because the files store a key and its value separately.
-    private let pieces: [[UInt8]]
+    private let fragments: [[UInt8]]
 
     init(_ text: String) {
         func folded(_ word: some StringProtocol) -> [UInt8] {
@@ -30,14 +30,14 @@ struct SearchWords: Sendable {
         self.words = words
         self.tags = tags
         let all: [[UInt8]] = words + tags.flatMap { [folded($0.key), folded($0.value ?? "")] }
-        pieces = all.flatMap { $0.split(separator: UInt8(ascii: "=")) }.map(Array.init)
+        fragments = all.flatMap { $0.split(separator: UInt8(ascii: "=")) }.map(Array.init)
     }
 
     /// A prefilter on the encoded bytes. False means that the record cannot match.
     func mayBe(in record: ArraySlice<UInt8>, or context: ArraySlice<UInt8>) -> Bool {
-        pieces.allSatisfy { piece in
-            record.withUnsafeBufferPointer { Self.has($0, piece) }
-                || context.withUnsafeBufferPointer { Self.has($0, piece) }
+        fragments.allSatisfy { fragment in
+            record.withUnsafeBufferPointer { Self.has($0, fragment) }
+                || context.withUnsafeBufferPointer { Self.has($0, fragment) }
         }
     }
 

@@ -12,7 +12,7 @@ public struct SpanQuery: Hashable, Sendable {
     public var text: String
     /// When the span began, in nanoseconds since 1970.
     public var time: ClosedRange<Int64>
-    /// At most `TelemetryStore.maximumResults`.
+    /// The maximum number of spans, up to `TelemetryStore.maximumResults`.
     public var limit: Int
 
     public init(

@@ -9,7 +9,7 @@ extension TelemetryStore: SeriesSource {
     ///
     /// - Throws: `QueryError.Code.limit` for more samples than a query may hold.
     public func series(matching matchers: [LabelMatcher], from: Int64, to: Int64) throws -> [Series] {
-        var (found, places, left) = ([Series](), [Labels: Int](), QueryLimits().maxSamples)
+        var (found, indices, left) = ([Series](), [Labels: Int](), QueryLimits().maxSamples)
         for (stream, wanted) in select(matchers, from: from, to: to) {
             let rows = stream.rows(from: from, to: to)
             left -= rows.count * wanted.count
@@ -18,9 +18,9 @@ extension TelemetryStore: SeriesSource {
                 let samples = rows.map { row in
                     Sample(time: row.time, value: row.values.map { $0.sum(of: columns) } ?? Sample.staleValue)
                 }
-                if let place = places.updateValue(found.count, forKey: labels) {
-                    places[labels] = place
-                    found[place].samples = Self.merged(found[place].samples, samples)
+                if let index = indices.updateValue(found.count, forKey: labels) {
+                    indices[labels] = index
+                    found[index].samples = Self.merged(found[index].samples, samples)
                 } else {
                     found.append(Series(labels: labels, samples: samples))
                 }

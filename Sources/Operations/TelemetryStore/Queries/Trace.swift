@@ -4,7 +4,7 @@ public import ApusObservability
 public struct Trace: Sendable {
     public struct Row: Sendable {
         public let span: SpanRecord
-        /// 0 for a root.
+        /// The depth in the tree, which is 0 for a root.
         public let depth: Int
         /// Whether it is shown as a root because its parent is missing, or is its own descendant.
         public let isOrphan: Bool
@@ -13,7 +13,7 @@ public struct Trace: Sendable {
     }
 
     public let id: TraceContext.TraceID
-    /// Depth first, siblings by their start. Every span is there once.
+    /// One row for each span, in depth-first order, with siblings sorted by their start.
     public let rows: [Row]
     /// All lines of the trace, oldest first.
     public let logs: [LogRecord]
@@ -21,9 +21,9 @@ public struct Trace: Sendable {
     public let logsWithoutSpan: [LogRecord]
     /// The start of the earliest span, or the time of the earliest line if there is no span.
     public let startUnixNanoseconds: Int64
-    /// From the start to the end of the last span.
+    /// The time from the start of the trace to the end of its last span.
     public let durationNanoseconds: Int64
-    /// It has more spans or lines than `TelemetryStore.maximumResults`.
+    /// Whether the trace has more spans or lines than `TelemetryStore.maximumResults`.
     public let isTruncated: Bool
 
     /// If two spans have the same ID, as after a repeated export, the first is used.

@@ -1,6 +1,6 @@
 import ApusObservability
 
-/// What the store knows of a process that sends metrics. Times are Unix milliseconds.
+/// The store's record of a process that sends metrics. Times are Unix milliseconds.
 struct ProcessState: Sendable {
     static let minTimeout: Int64 = 15_000
     /// The timeout until a process has exported twice. It allows for OpenTelemetry's default interval of a minute.
@@ -9,18 +9,18 @@ struct ProcessState: Sendable {
     private static let serverProtocols: [String: String] = Dictionary(
         uniqueKeysWithValues: CallConvention.servers.compactMap { one in one.protocolName.map { (one.metric, $0) } })
 
-    /// By the store's clock.
-    var firstHeard: Int64
-    var lastHeard: Int64
+    /// The arrival of its first export, by the store's clock.
+    var firstSeen: Int64
+    var lastSeen: Int64
     /// The `job` label of earlier releases, if it differs.
     var formerJob: String = ""
-    /// It is scraped, and the scraper writes `up`.
+    /// Whether the process is scraped, in which case the scraper writes `up`.
     var isScraped: Bool = false
     var isUp: Bool = true
-    /// It has replaced one that fell silent.
+    /// Whether the process has replaced another that fell silent.
     var isSuccessor: Bool = false
     var isForeign: Bool = false
-    /// It has reported a graceful shutdown.
+    /// Whether the process has reported a graceful shutdown.
     var hasStopped: Bool = false
     /// The protocols for which it has metrics of the requests that it serves.
     private(set) var protocols: Set<String> = []
@@ -32,9 +32,9 @@ struct ProcessState: Sendable {
     /// False while it has only sent deltas, which an idle process omits.
     private var exportsWhenIdle: Bool = false
 
-    init(firstHeard: Int64, lastHeard: Int64) {
-        self.firstHeard = firstHeard
-        self.lastHeard = lastHeard
+    init(firstSeen: Int64, lastSeen: Int64) {
+        self.firstSeen = firstSeen
+        self.lastSeen = lastSeen
     }
 
     /// Whether it is a script or a consumer with another SDK. It serves no requests, and may be meant to exit.
@@ -71,7 +71,7 @@ struct ProcessState: Sendable {
         if exportBefore == nil, record.startUnixNanoseconds > 0 {
             interval = min(max(interval, time - record.startUnixNanoseconds / 1_000_000), Self.usualInterval)
         }
-        lastHeard = now
+        lastSeen = now
         isUp = !record.isUp || record.value != .gauge(0) && record.value != .counter(0)
         isScraped = isScraped || record.isUp
         isForeign = record.isForeign

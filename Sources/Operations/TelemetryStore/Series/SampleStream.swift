@@ -19,7 +19,7 @@ struct SampleStream: Sendable {
     private var chunks: [Chunk] = []
     private var coder: RowCoder
     private(set) var isEnded = true
-    /// The latest of each bucket.
+    /// The latest exemplar of each bucket.
     private(set) var exemplars: [MetricRecord.Exemplar] = []
     /// The buckets of an exponential histogram that have ever had a count.
     private(set) var usedColumns: Set<Int> = []
@@ -30,7 +30,7 @@ struct SampleStream: Sendable {
 
     var firstTime: Int64 { chunks.first?.first ?? .max }
     var lastTime: Int64 { chunks.last?.last ?? .min }
-    /// Nil once it has ended.
+    /// The values of the last row; nil once the stream has ended.
     var lastValues: [Double]? { isEnded ? nil : coder.values }
     /// The values of the last row that had any.
     var latestValues: [Double] { coder.values }
@@ -80,8 +80,8 @@ struct SampleStream: Sendable {
         func bucket(_ exemplar: MetricRecord.Exemplar) -> Int? { key.bounds?.firstIndex { exemplar.value <= $0 } }
         for exemplar in new.suffix(Self.maximumExemplars) where exemplar.value.isFinite && !exemplars.contains(exemplar)
         {
-            let place = bucket(exemplar)
-            exemplars = (exemplars.filter { bucket($0) != place } + [exemplar]).suffix(Self.maximumExemplars)
+            let index = bucket(exemplar)
+            exemplars = (exemplars.filter { bucket($0) != index } + [exemplar]).suffix(Self.maximumExemplars)
         }
     }
 

@@ -2,13 +2,13 @@ import ApusObservability
 import ApusPrimitives
 import ApusPromQL
 
-/// What identifies a stream: one series of a counter or a gauge, or all series of one histogram.
+/// The identity of a stream: one series of a counter or a gauge, or all series of one histogram.
 struct StreamKey: Hashable, Sendable {
     static let maximumLabelBytes = 4096
     static let maximumLabels = 64
     static let maximumBounds = 200
 
-    /// With the name of the metric, `job` and `instance`.
+    /// The labels, including the name of the metric, `job` and `instance`.
     let labels: Labels
     /// The bucket bounds of a histogram, without the infinite one.
     var bounds: [Double]?

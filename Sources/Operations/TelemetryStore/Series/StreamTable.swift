@@ -78,7 +78,7 @@ struct StreamTable: Sendable {
         return true
     }
 
-    /// For a row from the files.
+    /// Appends a row that was read from the files.
     ///
     /// - Parameter id: kept by the caller for the stream's next row, which then needs no look-up of the key.
     mutating func restore(_ row: SampleRow, to key: StreamKey, id: inout Int?) {
@@ -106,7 +106,7 @@ struct StreamTable: Sendable {
         makeRoomForSamples(now: now)
     }
 
-    /// In the order in which they began.
+    /// Returns the streams in the order in which they began.
     func streams(named names: [String]?) -> [SampleStream] {
         let candidates = names?.flatMap { byMetric[$0] ?? [] } ?? Array(streams.keys)
         return Set(candidates).sorted().compactMap { streams[$0] }

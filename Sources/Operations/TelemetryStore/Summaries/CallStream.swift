@@ -22,14 +22,14 @@ struct CallStream {
     private(set) var route: String?
     /// Set for calls that the service made.
     var peer: String?
-    /// In seconds.
+    /// The bucket bounds in seconds.
     let bounds: [Double]?
     let isError: Bool
     /// False for the gateway's duration metric, because its calls are counted in a separate one.
     let countsCalls: Bool
 
-    /// For another SDK: of the streams that count the same calls, only those with the lowest rank are used. Idle
-    /// streams may have no samples, so the time until `delay` milliseconds ago counts as measured.
+    /// Set for the streams of other SDKs. Among the streams that count the same calls, only those with the lowest rank
+    /// are used. Idle streams may have no samples, so the time until `delay` milliseconds ago counts as measured.
     private(set) var source: (calls: [String], rank: Int, delay: Int64)?
 
     init?(_ key: StreamKey) {

@@ -4,18 +4,18 @@ public struct CallSummary: Hashable, Sendable, Codable {
     /// Those of `calls` that failed: an HTTP status of 500 or more, or the outcome `error`.
     public var errors: Double
     public var callsPerSecond: Double
-    /// Estimated from buckets, as `histogram_quantile` does; nil without calls.
+    /// The median latency, estimated from buckets as `histogram_quantile` does; nil without calls.
     public var p50Seconds: Double?
     public var p99Seconds: Double?
 
-    /// 0 to 1.
+    /// The share of the calls that failed, from 0 to 1.
     public var errorShare: Double { calls > 0 ? errors / calls : 0 }
 }
 
 /// The calls of one route of a service.
 public struct RouteSummary: Hashable, Sendable, Codable {
     public var service: String
-    /// As its spans are named: `GET /orders/:id`, `Payment.Charge`. For the gateway, the name of the route.
+    /// The route as its spans name it: `GET /orders/:id`, `Payment.Charge`. For the gateway, the name of the route.
     public var route: String
     public var calls: CallSummary
 }
@@ -24,7 +24,7 @@ public struct RouteSummary: Hashable, Sendable, Codable {
 public struct ServiceGraph: Hashable, Sendable, Codable {
     public struct Node: Hashable, Sendable, Codable {
         public var name: String
-        /// What it served; all zero for one that is only known as a caller or a peer.
+        /// The calls that the service served; all zero if it is only known as a caller or a peer.
         public var calls: CallSummary
     }
 
@@ -38,9 +38,9 @@ public struct ServiceGraph: Hashable, Sendable, Codable {
     /// The name of the gateway among the services.
     public static let gateway = "gateway"
 
-    /// By name.
+    /// The services, sorted by name.
     public var nodes: [Node]
-    /// By caller, then by peer.
+    /// The calls between services, sorted by caller and then by peer.
     public var edges: [Edge]
 }
 

@@ -2,7 +2,6 @@ import ApusObservability
 
 /// The call that a span of another SDK stands for, by OpenTelemetry's semantic conventions, old or stable.
 struct SpanCall: Sendable {
-    /// The labels of its series.
     struct Series: Hashable, Sendable {
         let job: String
         let service: String

@@ -25,7 +25,7 @@ struct SpanMetrics: Sendable {
     private static let maxSeries: Int = 20_000
 
     private var callers: [SpanKey: (call: SpanCall, since: Int64)] = [:]
-    /// By the span of the caller.
+    /// The service of each server span, by the span of its caller.
     private var callees: [SpanKey: (service: String, since: Int64)] = [:]
     /// The service that last responded to a job at an address. It names the peer of calls without a server span.
     private var services: [[String]: String] = [:]

@@ -24,7 +24,7 @@ extension TelemetryStore {
         package let isError: Bool
     }
 
-    /// A bound of the default buckets.
+    /// The duration above which a call is slow. It must be a bound of the default buckets.
     package static let slowCallSeconds: Double = 0.25
 
     package func totals(named names: [String]) -> [Total] {

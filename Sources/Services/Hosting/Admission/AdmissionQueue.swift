@@ -29,7 +29,7 @@ struct AdmissionQueue<Request: AnyObject> {
     private(set) var waiting: Int = 0
     private var clients: [Int: Deque<Request>] = [:]
     /// The keys of `clients`, in the order in which they are served.
-    private var turns: Deque<Int> = []
+    private var rotation: Deque<Int> = []
     private var window: Window?
     /// Requests per second; nil until it has been measured.
     private var throughput: Double?
@@ -64,12 +64,12 @@ struct AdmissionQueue<Request: AnyObject> {
         if waiting >= maxWaiting {
             // The first condition saves the search when no other client can have two more requests than this one.
             guard waiting - own - (clients.count - min(own, 1)) > own,
-                let longest = turns.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
+                let longest = rotation.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
                 let count = clients[longest]?.count, count > own + 1
             else { return nil }
             evicted = take(from: longest, at: count - 1)
         }
-        if own == 0 { turns.insert(client, at: servesNewest ? 0 : turns.count) }
+        if own == 0 { rotation.insert(client, at: servesNewest ? 0 : rotation.count) }
         clients[client, default: []].append(request)
         waiting += 1
         window = window ?? Window(start: now)
@@ -108,10 +108,10 @@ struct AdmissionQueue<Request: AnyObject> {
 
     /// Removes and returns the next request, if there is room for it.
     mutating func next(at now: MonotonicTime) -> (request: Request, permit: ConcurrencyLimit.Permit)? {
-        guard limit.inFlight < limit.limit, let client = turns.first, let count = clients[client]?.count,
+        guard limit.inFlight < limit.limit, let client = rotation.first, let count = clients[client]?.count,
             let permit = try? limit.acquire(.normal, at: now)
         else { return nil }
-        if count > 1 { turns.append(turns.removeFirst()) }
+        if count > 1 { rotation.append(rotation.removeFirst()) }
         return take(from: client, at: servesNewest ? count - 1 : 0).map { ($0, permit) }
     }
 
@@ -126,9 +126,9 @@ struct AdmissionQueue<Request: AnyObject> {
 
     private mutating func take(from client: Int, at index: Int) -> Request? {
         let request: Request? = clients[client]?.remove(at: index)
-        if clients[client]?.isEmpty == true, let position = turns.firstIndex(of: client) {
+        if clients[client]?.isEmpty == true, let position = rotation.firstIndex(of: client) {
             clients[client] = nil
-            turns.remove(at: position)
+            rotation.remove(at: position)
         }
         waiting -= 1
         if waiting == 0 {

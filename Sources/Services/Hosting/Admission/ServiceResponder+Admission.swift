@@ -18,7 +18,7 @@ extension ServiceResponder {
 
     /// Routes a request from Hummingbird's loop once it has been admitted.
     @inline(never)
-    func inTurn(_ request: Request, _ context: ServiceContext, on control: ConnectionControl, isHurried: Bool)
+    func whenAdmitted(_ request: Request, _ context: ServiceContext, on control: ConnectionControl, isHurried: Bool)
         async throws -> Response
     {
         var request: Request = request
@@ -45,7 +45,7 @@ extension ServiceResponder {
     ///
     /// The request waits before `respond` allocates its async frames, which are most of a request's memory.
     @inline(never)
-    func inTurn(
+    func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,
         reply: (_ admissionError: (any Error)?) async -> DirectReply
     ) async -> DirectReply {

@@ -73,7 +73,7 @@ final class ConnectionControl: Sendable {
 
     func inputEnded() { state.withLock { $0.hasInputEnded = true } }
 
-    func clientWentAway() {
+    func clientDisconnected() {
         state.withLock { state in
             state.isGone = true
             state.task?.cancel()
@@ -82,4 +82,4 @@ final class ConnectionControl: Sendable {
 }
 
 /// The connection ended before the request was complete, so no response is sent.
-struct ClientWentAway: Error {}
+struct ClientDisconnected: Error {}

@@ -32,7 +32,7 @@ struct DirectBodies: Sendable {
         let loop = HTTP1Channel { request, _, _ in
             body.withLock { $0 = request.body }
             // Ends the loop, which closes the channel.
-            throw ClientWentAway()
+            throw ClientDisconnected()
         }
         await loop.handle(value: parts, logger: logger)
         try? await parts.channel.closeFuture.get()

@@ -23,9 +23,9 @@ final class OpenConnections: Sendable {
     var count: Int { state.withLock { $0.channels.count } }
 
     /// Asks each connection to close after its current requests.
-    func quiesce() { tell(ChannelShouldQuiesceEvent()) }
+    func quiesce() { broadcast(ChannelShouldQuiesceEvent()) }
 
-    func tell(_ event: some Sendable) {
+    func broadcast(_ event: some Sendable) {
         for channel in state.withLock({ Array($0.channels.values) }) {
             channel.pipeline.fireUserInboundEventTriggered(event)
         }

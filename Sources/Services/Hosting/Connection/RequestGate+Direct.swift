@@ -108,14 +108,14 @@ extension RequestGate {
     }
 
     /// Ends the worker if it waits for a request.
-    func dismissWorker() { idleWorker.take()?.resume(returning: nil) }
+    func stopIdleWorker() { idleWorker.take()?.resume(returning: nil) }
 
     /// - Parameter worker: nil if the task has ended.
     private func completed(_ reply: DirectReply, by worker: IdleWorker?, _ context: ChannelHandlerContext) {
         if case .waiting(let alarm) = direct { alarm.cancel() }
         if worker == nil { control.directTask = nil }
         idleWorker = worker
-        if isFinishing { dismissWorker() }
+        if isFinishing { stopIdleWorker() }
         if send(reply, context) { resume(context) }
     }
 
@@ -132,7 +132,7 @@ extension RequestGate {
             return reading == .paused
         case .stream(let response, let request):
             control.handOver(response)
-            passOn(request, context)
+            forward(request, context)
             context.fireChannelRead(wrapInboundOut(.end(nil)))
             context.fireChannelReadComplete()
         case .broken: context.close(mode: .all, promise: nil)

@@ -30,14 +30,14 @@ extension RequestGate {
     }
 
     /// Extends the lingering close while the client is still sending, because it may read the response only afterwards.
-    func clientStillSends(_ context: ChannelHandlerContext) {
+    func extendLinger(_ context: ChannelHandlerContext) {
         guard let lingeringSince else { return }
         let now = NIODeadline.now()
         expire(in: LingeringClose.deadline(afterInputAt: now, respondedAt: lingeringSince) - now, context)
     }
 
     /// Closes immediately. Bypasses TLS if its `close_notify` would make a truncated body appear complete.
-    func cut(_ context: ChannelHandlerContext, promise: EventLoopPromise<Void>? = nil) {
+    func abort(_ context: ChannelHandlerContext, promise: EventLoopPromise<Void>? = nil) {
         let tls = resetsOnClose ? try? context.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self) : nil
         (tls ?? context).close(mode: .all, promise: promise)
     }
@@ -46,7 +46,7 @@ extension RequestGate {
         // The connection's task closes the output when its stream ends, but the client may still be reading.
         if mode == .output, exchange == nil { finish(context) }
         // Otherwise a response was aborted, or the service is being cancelled.
-        guard isFinishing else { return cut(context, promise: promise) }
+        guard isFinishing else { return abort(context, promise: promise) }
         if mode != .output, lingeringSince == nil { expire(in: limits.lingerTimeout, context) }
         promise?.succeed()
     }
@@ -82,7 +82,7 @@ extension RequestGate {
             // The handler has not consumed the buffered body, or has a timeout of its own.
             expire(in: limits.readTimeout, context)
         case .body: fail(.bodyTimeout, context)
-        case .idle, .paused, .discarding: cut(context)
+        case .idle, .paused, .discarding: abort(context)
         }
     }
 }

@@ -11,17 +11,17 @@ extension RequestGate {
     /// Fails the incoming request. The error goes to its handler if it has one, and otherwise to the client.
     func fail(_ fault: RequestFault, _ context: ChannelHandlerContext) {
         let problem = HeadCheck.problem(of: fault, limits: limits)
-        guard reading == .body else { return refuse(problem, context) }
+        guard reading == .body else { return reject(problem, context) }
         reading = .discarding
-        service.refused(problem)
+        service.rejected(problem)
         context.fireErrorCaught(problem)
         // The host responds with the problem, unless the handler had already begun its response.
         expire(in: limits.readTimeout, context)
     }
 
     /// Responds with `problem`, and ends the connection.
-    func refuse(_ problem: Problem, _ context: ChannelHandlerContext) {
-        let problem = service.refused(problem)
+    func reject(_ problem: Problem, _ context: ChannelHandlerContext) {
+        let problem = service.rejected(problem)
         var exchange = Exchange()
         write(problem.response.head, answering: &exchange)
         output.append { $0.writeBytes(problem.encoded()) }

@@ -132,8 +132,8 @@ final class RequestGate: ChannelDuplexHandler {
     }
 
     /// Passes a request to Hummingbird's loop.
-    func passOn(_ head: HTTPRequest, _ context: ChannelHandlerContext) {
-        do { try beginConversation(on: context.channel) } catch { return cut(context) }
+    func forward(_ head: HTTPRequest, _ context: ChannelHandlerContext) {
+        do { try beginConversation(on: context.channel) } catch { return abort(context) }
         // A new writer assumes that the channel is writable, so notify it if the channel is not.
         if !context.channel.isWritable { context.fireChannelWritabilityChanged() }
         context.fireChannelRead(wrapInboundOut(.head(head)))
@@ -150,7 +150,7 @@ final class RequestGate: ChannelDuplexHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         isReadWanted = false
-        guard reading != .discarding else { return clientStillSends(context) }
+        guard reading != .discarding else { return extendLinger(context) }
         reader.append(unwrapInboundIn(data))
         decode(context)
     }
@@ -164,7 +164,7 @@ final class RequestGate: ChannelDuplexHandler {
                 case .data(let bytes): receive(bytes, context)
                 case .end:
                     reading = .paused
-                    awaitAnswer(context)
+                    awaitResponse(context)
                     if case .reading(let head, let body) = direct {
                         serve(head, body: body ?? ByteBuffer(), context)
                     } else {
@@ -184,7 +184,7 @@ final class RequestGate: ChannelDuplexHandler {
         do {
             request = try HeadCheck.request(head, scheme: service.scheme, reusing: &fields)
         } catch {
-            return refuse(error, context)
+            return reject(error, context)
         }
         reading = .body
         exchange = Exchange(
@@ -197,7 +197,7 @@ final class RequestGate: ChannelDuplexHandler {
         if isDirect(head, request, bufferedBytes: reader.bufferedBytes, context) {
             direct = .reading(request, body: nil)
         } else {
-            passOn(request, context)
+            forward(request, context)
         }
     }
 
@@ -210,7 +210,7 @@ final class RequestGate: ChannelDuplexHandler {
     }
 
     /// Stops the timeout while the handler runs. A client that is not reading its response gets the read timeout.
-    private func awaitAnswer(_ context: ChannelHandlerContext) {
+    private func awaitResponse(_ context: ChannelHandlerContext) {
         if context.channel.isWritable { expires = nil } else { expire(in: limits.readTimeout, context) }
     }
 
@@ -238,9 +238,9 @@ final class RequestGate: ChannelDuplexHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        control.clientWentAway()
-        context.fireErrorCaught(ClientWentAway())
-        cut(context)
+        control.clientDisconnected()
+        context.fireErrorCaught(ClientDisconnected())
+        abort(context)
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -264,29 +264,29 @@ final class RequestGate: ChannelDuplexHandler {
         if reading == .paused {
             // A half-closed client may still read, so it gets a grace period; but most such clients are gone.
             let grace = exchange.isFromService ? limits.serviceCloseGrace : limits.halfCloseGrace
-            context.eventLoop.scheduleTask(in: grace) { [control] in control.clientWentAway() }
+            context.eventLoop.scheduleTask(in: grace) { [control] in control.clientDisconnected() }
             // The connection's task knows nothing of a direct request, and would close the connection.
             if reader.bufferedBytes == 0, direct == nil {
                 context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
             }
         } else if reading == .body {
-            control.clientWentAway()
-            context.fireErrorCaught(ClientWentAway())
+            control.clientDisconnected()
+            context.fireErrorCaught(ClientDisconnected())
         }
     }
 
     func channelInactive(context: ChannelHandlerContext) {
         timer?.cancel()
-        control.clientWentAway()
-        if reading == .body { context.fireErrorCaught(ClientWentAway()) }
+        control.clientDisconnected()
+        if reading == .body { context.fireErrorCaught(ClientDisconnected()) }
         reading = .discarding
         isFinishing = true
-        dismissWorker()
+        stopIdleWorker()
         context.fireChannelInactive()
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        if reading == .paused { awaitAnswer(context) }
+        if reading == .paused { awaitResponse(context) }
         context.fireChannelWritabilityChanged()
     }
 }

@@ -121,7 +121,7 @@ final class ServiceChannel: ServerChildChannel {
         to direct: DirectRequest, on channel: any Channel, control: ConnectionControl, peer: MutualPeer?
     ) async -> DirectReply {
         guard !responder.admissions.isEmpty else { return await reply(to: direct, nil, channel, control, peer) }
-        return await responder.inTurn(direct, on: channel, control) {
+        return await responder.whenAdmitted(direct, on: channel, control) {
             await reply(to: direct, $0, channel, control, peer)
         }
     }
@@ -162,9 +162,9 @@ final class ServiceChannel: ServerChildChannel {
     ///
     /// - Returns: the problem, with the trace ID under which it was logged.
     @discardableResult
-    func refused(_ problem: Problem) -> Problem {
+    func rejected(_ problem: Problem) -> Problem {
         let trace = TraceContext.root()
-        responder.metrics.refused(status: problem.status)
+        responder.metrics.rejected(status: problem.status)
         TraceContext.$current.withValue(trace) {
             logger.debug(
                 "request rejected before it reached a handler",

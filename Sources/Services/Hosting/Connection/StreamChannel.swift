@@ -22,16 +22,16 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     private let gate: StreamGate
     private let closePromise: EventLoopPromise<Void>
     private var hasBody: Bool
-    private var isAnswered = false
+    private var hasResponded = false
     /// Held until the flush, so that the last chunk can carry the end of the stream.
     private var unsent: ByteBuffer?
     private var bodyBytes = 0
     /// The bytes that were passed on, but not yet returned to the client's flow-control window.
     private var unreadBytes = 0
     /// The deadline for receiving the request; nil once no more of it is accepted.
-    private var readBy: MonotonicTime?
+    private var readDue: MonotonicTime?
     /// The deadline for the client to read the pending output.
-    private var takenBy: MonotonicTime?
+    private var writeDue: MonotonicTime?
 
     init(_ stream: HTTP2Stream, of gate: StreamGate, isHead: Bool) {
         self.stream = stream
@@ -50,12 +50,12 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
 
     func begin(_ request: HTTPRequest, isComplete: Bool) {
         pipeline.fireChannelRead(HTTPRequestPart.head(request))
-        if isComplete { pipeline.fireChannelRead(HTTPRequestPart.end(nil)) } else { readBy = due(limits.readTimeout) }
+        if isComplete { pipeline.fireChannelRead(HTTPRequestPart.end(nil)) } else { readDue = due(limits.readTimeout) }
         pipeline.fireChannelReadComplete()
     }
 
     func receive(_ bytes: ByteBuffer, isLast: Bool) {
-        guard readBy != nil else { return }
+        guard readDue != nil else { return }
         bodyBytes += bytes.readableBytes
         unreadBytes += bytes.readableBytes
         guard bodyBytes <= limits.bodyBytes else { return fail(.bodyTooLarge) }
@@ -64,7 +64,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
             pipeline.fireChannelRead(HTTPRequestPart.body(ByteBuffer(bytes: bytes.readableBytesView)))
         }
         if isLast {
-            readBy = nil
+            readDue = nil
             pipeline.fireChannelRead(HTTPRequestPart.end(nil))
         }
         pipeline.fireChannelReadComplete()
@@ -79,15 +79,15 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     }
 
     private func fail(_ fault: RequestFault) {
-        readBy = nil
+        readDue = nil
         let problem = HeadCheck.problem(of: fault, limits: limits)
-        gate.service.refused(problem)
+        gate.service.rejected(problem)
         pipeline.fireErrorCaught(problem)
     }
 
     // MARK: The response
 
-    func refuse(_ problem: Problem) {
+    func reject(_ problem: Problem) {
         send(.head(problem.response.head))
         send(.body(ByteBuffer(bytes: problem.encoded())))
         send(.end(nil))
@@ -120,8 +120,8 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
             } else {
                 gate.http2.sendData(unsent.take() ?? ByteBuffer(), on: stream, endStream: true)
             }
-            isAnswered = true
-            takenBy = due(limits.idleTimeout)
+            hasResponded = true
+            writeDue = due(limits.idleTimeout)
         }
     }
 
@@ -130,16 +130,16 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     }
 
     func setWritable(_ isWritable: Bool) {
-        guard !isAnswered, isWritable != self.isWritable else { return }
+        guard !hasResponded, isWritable != self.isWritable else { return }
         self.isWritable = isWritable
-        takenBy = isWritable ? nil : due(limits.readTimeout)
+        writeDue = isWritable ? nil : due(limits.readTimeout)
         pipeline.fireChannelWritabilityChanged()
     }
 
     // MARK: The end
 
     func close0(error: any Error, mode: CloseMode, promise: EventLoopPromise<Void>?) {
-        if isActive, !isAnswered {
+        if isActive, !hasResponded {
             gate.http2.reset(stream, .internalError)
             gate.flushSoon()
         }
@@ -149,8 +149,8 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     /// Called when the codec has closed the stream, whichever side ended it.
     func closed() {
         isActive = false
-        control.clientWentAway()
-        if readBy != nil { pipeline.fireErrorCaught(ClientWentAway()) }
+        control.clientDisconnected()
+        if readDue != nil { pipeline.fireErrorCaught(ClientDisconnected()) }
         pipeline.fireChannelInactive()
         removeHandlers(pipeline: pipeline)
         closePromise.succeed()
@@ -163,11 +163,11 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     }
 
     func tick(now: MonotonicTime) {
-        if let takenBy, takenBy <= now { return gate.http2.reset(stream, .cancel) }
-        if let moment = readBy, moment <= now {
+        if let writeDue, writeDue <= now { return gate.http2.reset(stream, .cancel) }
+        if let moment = readDue, moment <= now {
             // Do not time out the client while the handler has not consumed the buffered body.
-            if unreadBytes > 0 || control.waitsForBody { readBy = due(limits.readTimeout) } else { fail(.bodyTimeout) }
+            if unreadBytes > 0 || control.waitsForBody { readDue = due(limits.readTimeout) } else { fail(.bodyTimeout) }
         }
-        gate.wake(at: min(readBy ?? .distantFuture, takenBy ?? .distantFuture))
+        gate.wake(at: min(readDue ?? .distantFuture, writeDue ?? .distantFuture))
     }
 }

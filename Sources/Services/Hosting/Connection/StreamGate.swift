@@ -61,7 +61,7 @@ final class StreamGate: HTTP2Driver {
         do {
             request = try HeadCheck.request(head, scheme: service.scheme, limits: child.limits)
         } catch {
-            return child.refuse(service.refused(error))
+            return child.reject(service.rejected(error))
         }
         guard let conversation = try? ServiceChannel.Conversation(on: child, control: child.control),
             case .enqueued = queue.yield(.conversation(conversation))

@@ -42,7 +42,7 @@ package enum HangupSignal {
                 for await _ in signals {
                     last.withLock { $0 = .now }
                     let handlers: [ReloadHandler] = ReloadHandler.running
-                    if handlers.isEmpty { logger.answering.notice("SIGHUP: there are no files to reload") }
+                    if handlers.isEmpty { logger.withNotices.notice("SIGHUP: there are no files to reload") }
                     for handler in handlers { await handler.reload(logger: logger) }
                 }
             }

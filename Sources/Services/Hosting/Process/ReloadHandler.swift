@@ -78,10 +78,10 @@ public final class ReloadHandler: Service {
         var failure: String?
         do {
             try await lock.withPermit { try await action() }
-            logger.answering.notice("reloaded \(name)")
+            logger.withNotices.notice("reloaded \(name)")
         } catch {
             failure = "cannot reload \(name), keeping the previous state: \(ErrorText.describe(error))"
-            logger.answering.error("\(failure ?? "")")
+            logger.withNotices.error("\(failure ?? "")")
         }
         let isSuccessful: Bool = failure == nil
         lastResult.withLock { $0 = isSuccessful }
@@ -92,7 +92,7 @@ public final class ReloadHandler: Service {
 
 extension Logger {
     /// A copy that logs notices at any level, since the log is the only way to respond to a signal.
-    var answering: Logger {
+    var withNotices: Logger {
         var logger: Logger = self
         logger.logLevel = min(logLevel, .notice)
         return logger

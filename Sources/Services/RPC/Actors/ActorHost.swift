@@ -47,7 +47,7 @@ public final class ActorHost: Service {
 
     /// The service to pass to the `ServiceHost`, which needs a port for RPC.
     public var rpc: RPCService {
-        RPCService(ActorCall.method.signature.service) { $0.on(ActorCall.method) { try await self.answer($0) } }
+        RPCService(ActorCall.method.signature.service) { $0.on(ActorCall.method) { try await self.handle($0) } }
             .internalOnly
     }
 
@@ -89,13 +89,13 @@ public final class ActorHost: Service {
 
     // MARK: Calls
 
-    private func answer(_ call: ActorCall) async throws -> ActorCall.Reply {
+    private func handle(_ call: ActorCall) async throws -> ActorCall.Reply {
         let (address, kind) = (call.address, try kind(for: call))
         let (signal, isFirst) = try enter(address)
         defer { leave(address, signal) }
         // Checking after `enter` ensures that either this check or `run` notices a key that moves.
         guard owns(address) else {
-            let problem = Self.refusal("\(address) does not live on \(instance).", policy: "actor-placement")
+            let problem = Self.rejection("\(address) does not live on \(instance).", policy: "actor-placement")
             retire(address)
             if isFirst { signal.fail(problem) }
             throw problem
@@ -126,10 +126,10 @@ public final class ActorHost: Service {
         try activations.withLock { all in
             let known = all[address]
             guard known?.isRetired != true else {
-                throw Self.refusal("\(address) is moving.", policy: "actor-placement")
+                throw Self.rejection("\(address) is moving.", policy: "actor-placement")
             }
             guard known != nil || all.count < settings.maxActors else {
-                throw Self.refusal("\(instance) has reached its limit of \(all.count) actors.", policy: "max-actors")
+                throw Self.rejection("\(instance) has reached its limit of \(all.count) actors.", policy: "max-actors")
             }
             var activation = known ?? Activation()
             activation.calls += 1
@@ -156,7 +156,7 @@ public final class ActorHost: Service {
         } catch {
             drop(address) { $0.actor === signal }
             // The waiting calls have not started, so their clients can retry.
-            signal.fail(Self.refusal("\(address) could not be activated.", policy: "actor-activation"))
+            signal.fail(Self.rejection("\(address) could not be activated.", policy: "actor-activation"))
             throw error
         }
     }
@@ -191,7 +191,7 @@ public final class ActorHost: Service {
             status: 501, detail: "Unknown actor method \(call.target.prefix(200)) of \(call.address.type.prefix(200)).")
     }
 
-    private static func refusal(_ detail: String, policy: String) -> Problem {
+    private static func rejection(_ detail: String, policy: String) -> Problem {
         var problem = Problem.unavailable(detail, policy: policy)
         problem.headers[ServiceResponse.unprocessedHeader] = "1"
         return problem

@@ -64,14 +64,14 @@ public final class ServiceActorSystem: DistributedActorSystem {
         let routing = ClientCall.Routing(key: address.routingKey, isForOwner: true)
         let reply = try await client.callByFrames(ActorCall.method, call, of: address.service, routing)
         guard let name = reply.errorType else { return reply.value }
-        if name == WholeProblem.typeName { throw try answer(WholeProblem.self, reply.value).restored }
+        if name == WholeProblem.typeName { throw try decodeReply(WholeProblem.self, reply.value).restored }
         guard let type = errors[name] else {
             throw Problem(status: 500, detail: "\(address) threw a \(name), which the caller does not list.")
         }
-        throw try answer(type, reply.value)
+        throw try decodeReply(type, reply.value)
     }
 
-    private func answer<Value: Decodable>(_ type: Value.Type, _ text: Data) throws -> Value {
+    private func decodeReply<Value: Decodable>(_ type: Value.Type, _ text: Data) throws -> Value {
         do { return try ExactJSON.decode(type, from: text, userInfo: userInfo) } catch {
             throw Problem.undecodable(error)
         }
@@ -99,7 +99,7 @@ public final class ServiceActorSystem: DistributedActorSystem {
         returning: Value.Type
     ) async throws -> Value where Actor.ID == ActorAddress {
         let text = try await call(actor.id, target, Array(invocation.arguments))
-        return try answer(returning, text)
+        return try decodeReply(returning, text)
     }
 
     @concurrent public func remoteCallVoid<Actor: DistributedActor, Failure: Error>(

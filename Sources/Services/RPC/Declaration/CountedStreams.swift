@@ -21,11 +21,11 @@ struct CountedStreams: Sendable {
 
     func send(_ value: some Encodable) async throws {
         counts.withLock { $0.sent += 1 }
-        try checkAnswers()
+        try checkResponseCount()
         try await payload.send(value)
     }
 
-    func checkAnswers() throws {
+    func checkResponseCount() throws {
         guard streaming == .input, counts.withLock({ $0.sent }) != 1 else { return }
         throw Problem(status: 500, detail: "The method must send one response.")
     }

@@ -13,7 +13,7 @@ extension RPCPayload {
     var byteCount: Int { 0 }
 
     /// - Throws: `Problem` 502, because an undecodable response is not the caller's fault.
-    func decodeAnswer<Value: Decodable>(_ type: Value.Type) throws -> Value {
+    func decodeReply<Value: Decodable>(_ type: Value.Type) throws -> Value {
         do {
             return try decode(Value.self)
         } catch {

@@ -51,7 +51,7 @@ public struct RPCService: Sendable {
                 guard let check = CallPath.check else {
                     return try payload.encode(try await handler(try payload.decode(Input.self)))
                 }
-                return try await method.answer(payload, checkedBy: check, handler)
+                return try await method.respond(payload, checkedBy: check, handler)
             })
     }
 
@@ -70,7 +70,7 @@ public struct RPCService: Sendable {
                     try await handler(
                         RPCValues { try await streams.next(Input.self) }, RPCSender { try await streams.send($0) })
                 }
-                try streams.checkAnswers()
+                try streams.checkResponseCount()
             })
     }
 
@@ -89,7 +89,7 @@ public struct RPCService: Sendable {
 extension RPCMethod {
     /// Runs a call that came through a gateway or the mesh. It is not inlined, so that other calls have a small frame.
     @inline(never)
-    fileprivate func answer(
+    fileprivate func respond(
         _ payload: any RPCPayload, checkedBy check: CallPath.Check, _ handler: (Input) async throws -> Output
     ) async throws -> ByteBuffer {
         // Check before decoding where possible, so that errors do not reveal the input type of a hidden method.

@@ -53,9 +53,9 @@ public final class FrameClient: Sendable {
         let (head, bytes) = (self.head(of: method.signature.name), try FrameValue.encode(input))
         do {
             guard let deadline = Deadline.current else {
-                return try await answer(to: head, method, input, encoded: bytes).decodeAnswer(Output.self)
+                return try await response(to: head, method, input, encoded: bytes).decodeReply(Output.self)
             }
-            return try await deadline.run { try await answer(to: head, method, input, encoded: bytes) }.decodeAnswer(
+            return try await deadline.run { try await response(to: head, method, input, encoded: bytes) }.decodeReply(
                 Output.self)
         } catch {
             throw Problem(answering: error)?.received ?? error
@@ -88,10 +88,10 @@ public final class FrameClient: Sendable {
     /// - Throws: `ConnectionError`, `CancellationError`.
     package func waitUntilConnected() async throws { try await handler.connected.value }
 
-    package var takesCalls: Bool { handler.refusal.withLock { $0 == nil } }
+    package var takesCalls: Bool { handler.newCallError.withLock { $0 == nil } }
 
     /// - Throws: as `WireConnection.call`.
-    func answer<Input, Output>(
+    func response<Input, Output>(
         to head: FrameCallHead, _ method: RPCMethod<Input, Output>, _ input: Input, encoded: ByteBuffer
     ) async throws -> FrameValue {
         let begun = try await begin(
@@ -122,7 +122,7 @@ public final class FrameClient: Sendable {
                 }
             }
             defer { group.cancelAll() }
-            return try await receiving(RPCValues { try await stream.nextValue()?.decodeAnswer(Output.self) })
+            return try await receiving(RPCValues { try await stream.nextValue()?.decodeReply(Output.self) })
         }
     }
 

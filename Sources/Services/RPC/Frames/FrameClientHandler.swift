@@ -55,7 +55,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private let settings: FrameSettings
     private(set) var inbox: LoopInbox<Post>!
     /// The error for new calls, once the connection stops accepting them.
-    let refusal = Locked<WireFailure?>(nil)
+    let newCallError = Locked<WireFailure?>(nil)
     /// Succeeds when the server's greeting arrives, and fails if the connection ends first.
     let connected = Signal<Void>()
     private var parser: FrameParser
@@ -103,20 +103,20 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     func end(_ reason: String) {
         greeting?.cancel()
         connected.fail(FrameClient.ConnectionError(reason: reason))
-        refuse(.unreachable(address, reason))
+        reject(.unreachable(address, reason))
         for call in exchange(&running, with: [:]).values { call.fail(WireFailure.lost(address, reason)) }
         context?.close(promise: nil)
     }
 
-    private func refuse(_ failure: WireFailure) {
-        refusal.withLock { $0 = $0 ?? failure }
+    private func reject(_ failure: WireFailure) {
+        newCallError.withLock { $0 = $0 ?? failure }
         for call in exchange(&waiting, with: []) { call.fail(failure) }
     }
 
     // MARK: Calls
 
     private func takePosts() {
-        let rejection = refusal.withLock { $0 }
+        let rejection = newCallError.withLock { $0 }
         for post in inbox.takeAll() {
             switch post {
             case .begin(let call):
@@ -201,7 +201,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private func flush() {
         guard let context else { return }
         beginCalls()
-        if running.isEmpty, refusal.withLock({ $0 != nil }) { return context.close(promise: nil) }
+        if running.isEmpty, newCallError.withLock({ $0 != nil }) { return context.close(promise: nil) }
         guard output.readableBytes > 0 else { return }
         context.writeAndFlush(wrapOutboundOut(exchange(&output, with: ByteBuffer())), promise: nil)
     }
@@ -258,7 +258,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
             call.fail(call.kind == .call ? frame.problem : frame.problem.received)
         case .goAway:
             let failure = WireFailure.notSent("\(address) is closing the connection.", policy: "connection")
-            refuse(failure)
+            reject(failure)
             for number in running.keys where number > frame.call { running.removeValue(forKey: number)?.fail(failure) }
         case .call, .open, .envelope, .end, .cancel: throw .badGateway("A server cannot send \(frame.kind).")
         }

@@ -17,10 +17,10 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     private enum Phase {
-        /// → `leaving` on shutdown or when idle; → `over` on bad input or when the connection closes.
+        /// → `draining` on shutdown or when idle; → `over` on bad input or when the connection closes.
         case serving
         /// Accepts no new calls. → `over` after the last response.
-        case leaving
+        case draining
         case over
     }
 
@@ -28,7 +28,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private static let linger = TimeAmount.milliseconds(500)
 
     /// Output is written in chunks, so that a slow reader's progress resets the stall timer.
-    private static let pieceBytes = 256 * 1024
+    private static let chunkBytes = 256 * 1024
 
     private let server: FrameServer
     private var parser: FrameParser
@@ -57,7 +57,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         features.writeMultipleIntegers(maxEnvelopeBytes, Frame.tokensFeature | Frame.schemasFeature)
         for fingerprint in server.methods.fingerprints { features.writeInteger(fingerprint) }
         Frame(.hello, UInt64(max(1, server.settings.maxCalls)), features).write(to: &output)
-        leaveWhenIdle()
+        drainWhenIdle()
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
@@ -68,7 +68,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if event is ChannelShouldQuiesceEvent { leave() } else { context.fireUserInboundEventTriggered(event) }
+        if event is ChannelShouldQuiesceEvent { drain() } else { context.fireUserInboundEventTriggered(event) }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -76,15 +76,15 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         context.close(promise: nil)
     }
 
-    private func leaveWhenIdle() {
+    private func drainWhenIdle() {
         idleCheck = context?.eventLoop.scheduleTask(in: TimeAmount(server.settings.idleTimeout)) { [self, lastCall] in
-            if self.lastCall == lastCall, running.isEmpty { leave() } else { leaveWhenIdle() }
+            if self.lastCall == lastCall, running.isEmpty { drain() } else { drainWhenIdle() }
         }
     }
 
-    private func leave() {
+    private func drain() {
         guard phase == .serving else { return }
-        phase = .leaving
+        phase = .draining
         Frame(.goAway, lastCall).write(to: &output)
         flush()
     }
@@ -243,13 +243,13 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private func flush() {
         guard let context, phase != .over else { return }
         while output.readableBytes > 0, context.channel.isWritable {
-            context.writeAndFlush(wrapOutboundOut(nextPiece()), promise: nil)
+            context.writeAndFlush(wrapOutboundOut(nextChunk()), promise: nil)
         }
-        if phase == .leaving, running.isEmpty, output.readableBytes == 0 { end() }
+        if phase == .draining, running.isEmpty, output.readableBytes == 0 { end() }
     }
 
-    private func nextPiece() -> ByteBuffer {
-        guard let chunk = output.readBytes(length: Self.pieceBytes) else {
+    private func nextChunk() -> ByteBuffer {
+        guard let chunk = output.readBytes(length: Self.chunkBytes) else {
             return exchange(&output, with: ByteBuffer())
         }
         if output.readerIndex > output.readableBytes { output.discardReadBytes() }

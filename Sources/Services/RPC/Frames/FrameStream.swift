@@ -7,7 +7,7 @@ final class FrameStream: RPCStreamPayload {
     /// The initial credit of each direction, in bytes. A value may overdraw the remaining credit.
     static let window = 256 * 1024
     /// The minimum cost of a value, so that the window also bounds the number of values.
-    static let leastCost = 1024
+    static let minCost = 1024
 
     /// The call has ended, so nothing more can be sent.
     struct Ended: Error {}
@@ -23,7 +23,7 @@ final class FrameStream: RPCStreamPayload {
     private let isByName: Bool
     private let post: @Sendable (Frame) -> Void
     private let credit = Locked(Credit())
-    private let received = ApusChannels.Channel<ByteBuffer>(capacity: window / leastCost)
+    private let received = ApusChannels.Channel<ByteBuffer>(capacity: window / minCost)
     /// Wakes a sender that waits for credit.
     private let granted = ApusChannels.Channel<Void>(capacity: 1)
 
@@ -33,7 +33,7 @@ final class FrameStream: RPCStreamPayload {
         (self.call, self.post) = (call, post)
     }
 
-    private static func cost(of value: ByteBuffer) -> Int { max(value.readableBytes, leastCost) }
+    private static func cost(of value: ByteBuffer) -> Int { max(value.readableBytes, minCost) }
 
     // MARK: For the call's tasks
 

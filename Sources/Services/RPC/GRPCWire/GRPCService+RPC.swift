@@ -21,13 +21,13 @@ extension GRPCService {
                     own.unary(raw: handler.signature.method) { bytes, call in
                         let codings: GRPCCodings = codings.adapted(to: call.head)
                         try codings.check(bytes)
-                        return try await Self.answering(call, bindsHead) {
+                        return try await Self.handling(call, bindsHead) {
                             try await body(GRPCPayload(bytes: bytes, codings: codings))
                         }
                     }
                 case .streaming(let body):
                     own.stream(raw: handler.signature.method) { requests, replies, call in
-                        try await Self.answering(call, bindsHead) {
+                        try await Self.handling(call, bindsHead) {
                             try await body(
                                 GRPCStreamPayload(
                                     requests: requests, replies: replies, codings: codings.adapted(to: call.head)))
@@ -38,7 +38,7 @@ extension GRPCService {
         }
     }
 
-    private static func answering<Value>(
+    private static func handling<Value>(
         _ call: GRPCServerCall, _ bindsHead: Bool, _ body: () async throws -> Value
     ) async throws -> Value {
         let fields =

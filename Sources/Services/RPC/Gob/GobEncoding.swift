@@ -6,7 +6,7 @@ extension GobWriter: Encoder {
         KeyedEncodingContainer(GobWritableFields(writer: self))
     }
 
-    func unkeyedContainer() -> any UnkeyedEncodingContainer { EncodingRefusal(encoder: self) }
+    func unkeyedContainer() -> any UnkeyedEncodingContainer { ThrowingContainer(encoder: self) }
     func singleValueContainer() -> any SingleValueEncodingContainer { GobWritableSingleValue(writer: self) }
 }
 
@@ -43,8 +43,8 @@ private struct GobWritableFields<Key: CodingKey>: KeyedEncodingContainerProtocol
 
     func nestedContainer<Nested: CodingKey>(
         keyedBy keyType: Nested.Type, forKey key: Key
-    ) -> KeyedEncodingContainer<Nested> { EncodingRefusal(encoder: writer).nestedContainer(keyedBy: keyType) }
-    func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer { EncodingRefusal(encoder: writer) }
+    ) -> KeyedEncodingContainer<Nested> { ThrowingContainer(encoder: writer).nestedContainer(keyedBy: keyType) }
+    func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer { ThrowingContainer(encoder: writer) }
     /// A superclass's fields are flattened into those of the subclass.
     func superEncoder() -> any Encoder { writer }
     func superEncoder(forKey key: Key) -> any Encoder { writer }

@@ -79,7 +79,7 @@ private struct GobPlanBuilder {
     var plan = GobPlan()
     var nextID: Int
     /// The enclosing structures, for resolving recursive references.
-    private var around: [(name: String, node: Int)] = []
+    private var enclosing: [(name: String, node: Int)] = []
 
     init(nextID: Int) { self.nextID = nextID }
 
@@ -99,7 +99,7 @@ private struct GobPlanBuilder {
             return node
         case .json:
             throw TypeSchema.Unknown(
-                place: around.last?.name ?? "JSONValue",
+                place: enclosing.last?.name ?? "JSONValue",
                 reason: "it has any JSON value, which gob does not have; GoInterface is any value of Go")
         case .array(let element):
             let node = addDefined(.list(0))
@@ -115,7 +115,7 @@ private struct GobPlanBuilder {
             return node
         case .structure(let structure): return try add(structure)
         case .reference(let name):
-            guard let structure = around.last(where: { $0.name == name }) else {
+            guard let structure = enclosing.last(where: { $0.name == name }) else {
                 throw TypeSchema.Unknown(place: name, reason: "it does not refer to an enclosing type")
             }
             return structure.node
@@ -134,12 +134,12 @@ private struct GobPlanBuilder {
 
     private mutating func add(_ structure: TypeSchema.Structure) throws(TypeSchema.Unknown) -> Int {
         let node = addDefined(.structure)
-        around.append((structure.name, node))
+        enclosing.append((structure.name, node))
         var fields: [GobPlan.Field] = []
         for field in structure.fields {
             fields.append(.init(name: field.name, node: try add(field.schema), isOptional: field.isOptional))
         }
-        around.removeLast()
+        enclosing.removeLast()
         plan.nodes[node].fields = plan.fields.count..<plan.fields.count + fields.count
         plan.fields += fields
         var list: [UInt8] = []

@@ -2,11 +2,11 @@ extension GobReader {
     /// Moves the cursor to a field's value and returns its type ID, or nil if the field is omitted.
     func find(_ name: String, _ level: Int) throws -> Int? {
         guard let structure = frames[level].structure,
-            let field = structure.place(of: name, expected: frames[level].expected)
+            let field = structure.index(of: name, expected: frames[level].expected)
         else { return nil }
         frames[level].expected = field + 1
         while frames[level].last < field { guard try advance(level) else { return nil } }
-        for entry in places[frames[level].firstPlace...].reversed() where entry.field <= field {
+        for entry in positions[frames[level].firstPosition...].reversed() where entry.field <= field {
             guard entry.field == field else { return nil }
             cursor.position = entry.position
             return structure.fields[field].type
@@ -25,7 +25,7 @@ extension GobReader {
     func advance(_ level: Int) throws -> Bool {
         guard !frames[level].isDone, let structure = frames[level].structure else { return false }
         if frames[level].isUnread {
-            cursor.position = places[places.count - 1].position
+            cursor.position = positions[positions.count - 1].position
             try skip(structure.fields[frames[level].last].type)
         } else {
             cursor.position = frames[level].next
@@ -34,7 +34,7 @@ extension GobReader {
         frames[level].isUnread = isThere
         frames[level].isDone = !isThere
         frames[level].next = cursor.position
-        if isThere { places.append((frames[level].last, cursor.position)) }
+        if isThere { positions.append((frames[level].last, cursor.position)) }
         return isThere
     }
 }

@@ -15,7 +15,7 @@ final class GobReader {
     /// One frame for each `init(from:)` in progress.
     @exclusivity(unchecked) var frames: [Frame] = []
     /// The positions of the fields seen so far, for all frames.
-    @exclusivity(unchecked) var places: [(field: Int, position: Int)] = []
+    @exclusivity(unchecked) var positions: [(field: Int, position: Int)] = []
     @exclusivity(unchecked) var depth = 0
     private var memory: Int
 
@@ -24,7 +24,7 @@ final class GobReader {
         let type: Int
         let start: Int
         let structure: GobStructure?
-        let firstPlace: Int
+        let firstPosition: Int
         /// The last field seen, and whether its value is still unread.
         var last = -1
         var isUnread = false
@@ -40,7 +40,7 @@ final class GobReader {
         self.types = types
         memory = bytes.count * Self.memoryFactor + Self.freeMemory
         frames.reserveCapacity(4)
-        places.reserveCapacity(16)
+        positions.reserveCapacity(16)
     }
 
     /// - Parameter bytes: the value, without its type ID.
@@ -98,15 +98,15 @@ final class GobReader {
     private func decodingItself<Value: Decodable>(
         _ type: Value.Type, _ id: Int, _ structure: GobStructure?
     ) throws -> Value {
-        let (level, first) = (frames.count, places.count)
-        try deeper()
+        let (level, first) = (frames.count, positions.count)
+        try descend()
         defer {
             depth -= 1
             frames.removeLast(frames.count - level)
-            places.removeLast(places.count - first)
+            positions.removeLast(positions.count - first)
         }
         frames.append(
-            Frame(type: id, start: cursor.position, structure: structure, firstPlace: first, next: cursor.position))
+            Frame(type: id, start: cursor.position, structure: structure, firstPosition: first, next: cursor.position))
         let value = try type.init(from: self)
         try finish(level)
         return value
@@ -126,7 +126,7 @@ final class GobReader {
         }
     }
 
-    private func deeper() throws {
+    private func descend() throws {
         guard depth < GobScanner.maxDepth else { throw GobMalformed.tooDeep }
         depth += 1
     }
@@ -153,7 +153,7 @@ final class GobReader {
     private func concrete<Value: Decodable>(_ type: Value.Type) throws -> Value {
         let name = try cursor.counted()
         if name.isEmpty { return try zero(type) }
-        try deeper()
+        try descend()
         defer { depth -= 1 }
         var id = try cursor.typeID()
         while id < 0 {

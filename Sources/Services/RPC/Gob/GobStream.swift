@@ -43,7 +43,7 @@ struct GobInput {
             if open != nil {
                 open!.value.bytes.writeImmutableBuffer(message.whole)
                 guard open!.value.bytes.readableBytes <= maxBytes else { throw tooLong(maxBytes + 1) }
-                if let value = try goOn() { return value }
+                if let value = try resume() { return value }
                 continue
             }
             guard message.content.readableBytes > 0 else { continue }
@@ -54,7 +54,7 @@ struct GobInput {
             let value = GobValue(id: id, bytes: bytes.slice(), types: types)
             guard mayDefineTypes(id) else { return value }
             open = (value, .whole(id), 0)
-            if let value = try goOn() { return value }
+            if let value = try resume() { return value }
         }
         return nil
     }
@@ -88,7 +88,7 @@ struct GobInput {
     }
 
     /// Resumes scanning the open value, and returns it once it is complete.
-    private mutating func goOn() throws(GobMalformed) -> GobValue? {
+    private mutating func resume() throws(GobMalformed) -> GobValue? {
         var (value, scanner, position) = open!
         // Moved, not copied: otherwise every definition would copy all earlier ones.
         var types = GobTypes()

@@ -17,7 +17,7 @@ final class GobStructure: Sendable {
     }
 
     let fields: [Field]
-    private let places: [String: Int]
+    private let indices: [String: Int]
 
     init(_ fields: [(name: String, type: Int)]) {
         self.fields = fields.map { Field(name: GobNames.swift($0.name), type: $0.type) }
@@ -27,13 +27,13 @@ final class GobStructure: Sendable {
                 indices[name] = indices[name] ?? index
             }
         }
-        self.places = indices
+        self.indices = indices
     }
 
     /// Returns the index of a field, trying `expected` first.
-    func place(of name: String, expected: Int) -> Int? {
+    func index(of name: String, expected: Int) -> Int? {
         if expected < fields.count, fields[expected].name == name { return expected }
-        return places[name]
+        return indices[name]
     }
 }
 

@@ -9,13 +9,13 @@ final class GobWriter {
     /// The state of the innermost `encode(to:)` in progress.
     @exclusivity(unchecked) private var frame: Frame
     /// The fields written so far, for all unfinished structures.
-    @exclusivity(unchecked) private var places: [(field: Int, start: Int, value: Int)] = []
+    @exclusivity(unchecked) private var spans: [(field: Int, start: Int, value: Int)] = []
     @exclusivity(unchecked) private var depth = 0
 
     private struct Frame {
         let node: Int
         let fields: Range<Int>
-        let firstPlace: Int
+        let firstSpan: Int
         var last = -1
         /// The field that comes next if the type encodes its fields in the order in which it decodes them.
         var expected = 0
@@ -26,9 +26,9 @@ final class GobWriter {
 
     private init(_ plan: GobPlan) {
         self.plan = plan
-        frame = Frame(node: 0, fields: 0..<0, firstPlace: 0)
+        frame = Frame(node: 0, fields: 0..<0, firstSpan: 0)
         bytes.reserveCapacity(128)
-        places.reserveCapacity(16)
+        spans.reserveCapacity(16)
     }
 
     /// - Throws: `TypeSchema.Unknown`, `EncodingError`, or the type's own error.
@@ -71,17 +71,17 @@ final class GobWriter {
         guard depth < GobScanner.maxDepth else { throw error(value, "\(GobMalformed.tooDeep)") }
         depth += 1
         let outer = frame
-        frame = Frame(node: node, fields: plan.nodes[node].fields, firstPlace: places.count)
+        frame = Frame(node: node, fields: plan.nodes[node].fields, firstSpan: spans.count)
         defer {
             depth -= 1
-            places.removeLast(places.count - frame.firstPlace)
+            spans.removeLast(spans.count - frame.firstSpan)
             frame = outer
         }
         let start = bytes.count
         try value.encode(to: self)
         if frame.isWritten { return }
         guard plan.nodes[node].kind == .structure else { throw error(value, "it encodes nothing") }
-        if !frame.isOrdered { putInOrder(from: start) }
+        if !frame.isOrdered { sortFields(from: start) }
         bytes.append(0)
     }
 
@@ -135,17 +135,17 @@ final class GobWriter {
             plan.fields[frame.fields.lowerBound + field].node, plan.fields[frame.fields.lowerBound + field].isOptional
         )
         try write(node)
-        if bytes.count == value + 1, bytes[value] == 0, !isOptional, plan.nodes[node].kind.leavesOutZero {
+        if bytes.count == value + 1, bytes[value] == 0, !isOptional, plan.nodes[node].kind.omitsZero {
             bytes.removeLast(bytes.count - start)
             return
         }
-        places.append((field, start, value))
+        spans.append((field, start, value))
         frame.last = max(field, frame.last)
     }
 
     /// Sorts the written fields into the order that gob requires. If a field was encoded twice, the last one wins.
-    private func putInOrder(from start: Int) {
-        let written = places[frame.firstPlace...]
+    private func sortFields(from start: Int) {
+        let written = spans[frame.firstSpan...]
         let ends = written.dropFirst().map(\.start) + [bytes.count]
         var values: [Int: Range<Int>] = [:]
         for (entry, end) in zip(written, ends) { values[entry.field] = entry.value..<end }
@@ -162,7 +162,7 @@ final class GobWriter {
 
 extension GobPlan.Kind {
     /// Go omits zero values, except for structures and empty maps.
-    fileprivate var leavesOutZero: Bool {
+    fileprivate var omitsZero: Bool {
         switch self {
         case .structure, .map: false
         default: true

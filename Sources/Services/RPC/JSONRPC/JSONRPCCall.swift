@@ -23,24 +23,24 @@ enum JSONRPCCall {
     /// - Throws: `Problem` 502 if it is not a valid response to `request`.
     static func unwrapped(_ response: ServiceResponse) throws -> ServiceResponse {
         guard response.status < 400 else { return response }
-        guard (try? JSONScanner.check(response.body)) != nil else { throw strange("it is not JSON") }
+        guard (try? JSONScanner.check(response.body)) != nil else { throw invalid("it is not JSON") }
         let members = JSONFragment(accepted: response.body[...]).members
         func member(_ name: String) -> JSONFragment? { members.first { $0.name == name }?.value }
         if let error = member("error"), !error.isNull {
             let received: JSONRPCError.Received
-            do { received = try JSONCoding.decode(from: error.bytes) } catch { throw strange("its error is malformed") }
+            do { received = try JSONCoding.decode(from: error.bytes) } catch { throw invalid("its error is malformed") }
             let problem = received.problem
             return ServiceResponse(
                 status: problem.status,
                 headers: [("content-type", Problem.contentType)] + problem.headers.map { ($0.key, $0.value) },
                 body: problem.encoded(), instance: response.instance)
         }
-        guard member("id")?.source == id, let result = member("result") else { throw strange("it has no result") }
+        guard member("id")?.source == id, let result = member("result") else { throw invalid("it has no result") }
         return ServiceResponse(
             status: 200, headers: response.headers, body: Array(result.bytes), instance: response.instance)
     }
 
-    private static func strange(_ why: String) -> Problem {
+    private static func invalid(_ why: String) -> Problem {
         .badGateway("The response of another service is not JSON-RPC: \(why).")
     }
 }

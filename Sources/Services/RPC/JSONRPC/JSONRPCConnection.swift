@@ -20,12 +20,12 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     private var calls: [Int: Task<Void, Never>] = [:]
     private var begun = 0
     /// The number of running calls plus unwritten responses.
-    private var underWay = 0
+    private var inFlight = 0
     /// A read was deferred until there is room for more calls.
-    private var owesRead = false
+    private var isReadDeferred = false
     private var isInputClosed = false
     /// Responses that are ready together share a write.
-    private var answers: LoopInbox<(id: Int, text: ByteBuffer?)>!
+    private var responses: LoopInbox<(id: Int, text: ByteBuffer?)>!
     /// The connection accepts no more calls, and closes after the last response.
     private var isEnding = false
 
@@ -43,11 +43,11 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
 
     package func handlerAdded(context: ChannelHandlerContext) {
         let this = NIOLoopBound((self, context), eventLoop: context.eventLoop)
-        answers = LoopInbox(context.eventLoop) { this.value.0.takeAnswers(this.value.1) }
+        responses = LoopInbox(context.eventLoop) { this.value.0.takeResponses(this.value.1) }
     }
 
     package func handlerRemoved(context: ChannelHandlerContext) {
-        (isEnding, answers) = (true, nil)
+        (isEnding, responses) = (true, nil)
     }
 
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -58,7 +58,7 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     }
 
     package func read(context: ChannelHandlerContext) {
-        if hasRoom(context) { context.read() } else { owesRead = true }
+        if hasRoom(context) { context.read() } else { isReadDeferred = true }
     }
 
     package func channelWritabilityChanged(context: ChannelHandlerContext) {
@@ -93,7 +93,7 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     }
 
     private func hasRoom(_ context: ChannelHandlerContext) -> Bool {
-        underWay < Self.maxCalls && context.channel.isWritable
+        inFlight < Self.maxCalls && context.channel.isWritable
     }
 
     private func proceed(_ context: ChannelHandlerContext) {
@@ -102,7 +102,7 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
                 guard let text = try framing.next() else {
                     if isInputClosed {
                         isEnding = true
-                        if framing.isWithinText { refuse(.parseError) }
+                        if framing.isWithinText { reject(.parseError) }
                     }
                     break
                 }
@@ -111,12 +111,12 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
         } catch {
             isEnding = true
             switch error {
-            case .notJSONRPC: refuse(.parseError)
-            case .tooLong(let limit): refuse(.invalidRequest("A request has at most \(limit) bytes."))
+            case .notJSONRPC: reject(.parseError)
+            case .tooLong(let limit): reject(.invalidRequest("A request has at most \(limit) bytes."))
             }
         }
-        if owesRead && !isEnding && hasRoom(context) {
-            owesRead = false
+        if isReadDeferred && !isEnding && hasRoom(context) {
+            isReadDeferred = false
             context.read()
         }
     }
@@ -124,8 +124,8 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     private func start(_ text: [UInt8], _ context: ChannelHandlerContext) {
         let id = begun
         begun += 1
-        underWay += 1
-        let (responder, timeout, explain, inbox) = (responder, timeout, explain, answers!)
+        inFlight += 1
+        let (responder, timeout, explain, inbox) = (responder, timeout, explain, responses!)
         calls[id] = Task.handling(onEventLoop: onEventLoop) {
             // JSON-RPC does not propagate traces, so each request starts a new one.
             let response = await TraceContext.$current.withValue(.root()) {
@@ -135,8 +135,8 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
         }
     }
 
-    private func takeAnswers(_ context: ChannelHandlerContext) {
-        guard let ready = answers?.takeAll(), !ready.isEmpty else { return }
+    private func takeResponses(_ context: ChannelHandlerContext) {
+        guard let ready = responses?.takeAll(), !ready.isEmpty else { return }
         var output = ByteBuffer()
         for (id, text) in ready {
             calls[id] = nil
@@ -149,18 +149,18 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
         }
     }
 
-    private func refuse(_ error: JSONRPCError) {
-        underWay += 1
-        answers.post((begun, ByteBuffer(bytes: error.answer(to: .null))))
+    private func reject(_ error: JSONRPCError) {
+        inFlight += 1
+        responses.post((begun, ByteBuffer(bytes: error.response(to: .null))))
     }
 
     private func written(_ count: Int, _ context: ChannelHandlerContext) {
-        underWay -= count
+        inFlight -= count
         proceed(context)
         endIfIdle(context)
     }
 
     private func endIfIdle(_ context: ChannelHandlerContext) {
-        if isEnding && underWay == 0 { context.close(promise: nil) }
+        if isEnding && inFlight == 0 { context.close(promise: nil) }
     }
 }

@@ -41,7 +41,7 @@ struct JSONRPCError: Error {
     }
 
     /// Encodes the error response to the request with this ID.
-    func answer(to id: JSONFragment) -> [UInt8] {
+    func response(to id: JSONFragment) -> [UInt8] {
         var text = Array(#"{"jsonrpc":"2.0","error":{"code":\#(code),"message":"#.utf8)
         text += JSONFragment(string: message).bytes
         if let data {

@@ -1,7 +1,7 @@
 /// One call of a request or batch (JSON-RPC 2.0, section 4).
 struct JSONRPCRequest {
     /// The error for an invalid call, and the ID to respond with.
-    struct Refusal: Error {
+    struct InvalidCall: Error {
         let error: JSONRPCError
         let id: JSONFragment
     }
@@ -14,7 +14,7 @@ struct JSONRPCRequest {
     /// The member "authorization", an extension that replaces the HTTP header over TCP.
     private(set) var authorization: [String] = []
 
-    init(_ text: JSONFragment) throws(Refusal) {
+    init(_ text: JSONFragment) throws(InvalidCall) {
         var (version, method, params, id): (JSONFragment?, JSONFragment?, JSONFragment?, JSONFragment?)
         for (name, value) in text.members {
             switch name {
@@ -27,7 +27,7 @@ struct JSONRPCRequest {
             }
         }
         let isID = id.map { $0.isString || $0.isNumber || $0.isNull } ?? false
-        func invalid(_ error: JSONRPCError) -> Refusal { Refusal(error: error, id: isID ? id! : .null) }
+        func invalid(_ error: JSONRPCError) -> InvalidCall { InvalidCall(error: error, id: isID ? id! : .null) }
         guard let method = method?.string else { throw invalid(.invalidRequest) }
         guard version?.string == "2.0" else { throw invalid(.invalidRequest(#""jsonrpc" must be "2.0"."#)) }
         guard id == nil || isID else {

@@ -29,20 +29,20 @@ package struct JSONRPCResponder: Sendable {
             try JSONScanner.check(bytes)
         } catch {
             let failure: JSONRPCError = error.isGrammatical ? .invalidRequest("\(error)") : .parseError
-            return ByteBuffer(bytes: failure.answer(to: .null))
+            return ByteBuffer(bytes: failure.response(to: .null))
         }
         let text = JSONFragment(accepted: bytes[...])
-        guard text.isArray else { return await answer(to: text, timeout, explain) }
+        guard text.isArray else { return await respond(to: text, timeout, explain) }
         let calls = text.elements
-        guard !calls.isEmpty else { return ByteBuffer(bytes: JSONRPCError.invalidRequest.answer(to: .null)) }
+        guard !calls.isEmpty else { return ByteBuffer(bytes: JSONRPCError.invalidRequest.response(to: .null)) }
         guard calls.count <= Self.maxBatch else {
             let error = JSONRPCError.invalidRequest("A batch has at most \(Self.maxBatch) calls, not \(calls.count).")
-            return ByteBuffer(bytes: error.answer(to: .null))
+            return ByteBuffer(bytes: error.response(to: .null))
         }
-        return Self.joined(await answers(to: calls, timeout, explain))
+        return Self.joined(await respondAll(to: calls, timeout, explain))
     }
 
-    private func answers(
+    private func respondAll(
         to calls: [JSONFragment], _ timeout: Duration?, _ explain: @escaping Explanation
     ) async -> [ByteBuffer?] {
         await withTaskGroup(of: (Int, ByteBuffer?).self) { group in
@@ -50,7 +50,7 @@ package struct JSONRPCResponder: Sendable {
             for (index, call) in calls.enumerated() {
                 if index >= Self.maxConcurrent, let (done, response) = await group.next() { responses[done] = response }
                 group.addTask {
-                    let response = await self.answer(to: call, timeout, explain)
+                    let response = await self.respond(to: call, timeout, explain)
                     return (index, response)
                 }
             }
@@ -72,15 +72,15 @@ package struct JSONRPCResponder: Sendable {
         return text
     }
 
-    private func answer(to call: JSONFragment, _ timeout: Duration?, _ explain: Explanation) async -> ByteBuffer? {
+    private func respond(to call: JSONFragment, _ timeout: Duration?, _ explain: Explanation) async -> ByteBuffer? {
         let request: JSONRPCRequest
-        do throws(JSONRPCRequest.Refusal) {
+        do throws(JSONRPCRequest.InvalidCall) {
             request = try JSONRPCRequest(call)
         } catch {
-            return ByteBuffer(bytes: error.error.answer(to: error.id))
+            return ByteBuffer(bytes: error.error.response(to: error.id))
         }
         guard let method = methods[request.method] else {
-            return request.id.map { ByteBuffer(bytes: JSONRPCError.methodNotFound.answer(to: $0)) }
+            return request.id.map { ByteBuffer(bytes: JSONRPCError.methodNotFound.response(to: $0)) }
         }
         do {
             var result = try await CallCredentials.receiving(request.authorization) {
@@ -98,7 +98,7 @@ package struct JSONRPCResponder: Sendable {
         } catch {
             // This runs for a notification too, so that the error is logged.
             let problem = explain(error, method.signature)
-            return request.id.map { ByteBuffer(bytes: JSONRPCError(problem).answer(to: $0)) }
+            return request.id.map { ByteBuffer(bytes: JSONRPCError(problem).response(to: $0)) }
         }
     }
 

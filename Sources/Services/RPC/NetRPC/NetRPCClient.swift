@@ -55,7 +55,7 @@ public final class NetRPCClient: Sendable {
             case .gob: try NetRPCGobPayload.encode(input)
             case .json: try NetRPCJSONPayload.encode(input)
             }
-        let payload = try await answer(to: method.signature.name, bytes)
+        let payload = try await response(to: method.signature.name, bytes)
         do {
             return try payload.decode(Output.self)
         } catch let problem as Problem {
@@ -65,7 +65,7 @@ public final class NetRPCClient: Sendable {
     }
 
     /// Like `call`, for an input that is already encoded with the connection's codec.
-    func answer(to method: String, _ input: ByteBuffer) async throws -> any RPCPayload {
+    func response(to method: String, _ input: ByteBuffer) async throws -> any RPCPayload {
         let call = NetRPCPendingCall(method: method, input: input, deadline: Deadline.current)
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in

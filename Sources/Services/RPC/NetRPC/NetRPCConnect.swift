@@ -7,26 +7,26 @@ enum NetRPCConnect {
     static let maxHeadBytes = 8 * 1024
     private static let connected = "200 Connected to Go RPC"
 
-    enum Answer: Equatable {
+    enum Response: Equatable {
         /// Holds the response, and the bytes that followed the request head.
         case accepted(String, ByteBuffer)
-        case refused(String)
+        case rejected(String)
     }
 
     /// Returns the response to a CONNECT request, or nil while its head is incomplete.
-    static func answer(_ bytes: ByteBuffer) -> Answer? {
+    static func response(_ bytes: ByteBuffer) -> Response? {
         guard let (head, rest) = split(bytes) else {
             return bytes.readableBytes < maxHeadBytes
-                ? nil : refusal("431 Request Header Fields Too Large", "the head of a request is too long")
+                ? nil : rejection("431 Request Header Fields Too Large", "the head of a request is too long")
         }
         let words = head.prefix { !$0.isNewline }.split(separator: " ")
         guard words.count == 3, words[2].hasPrefix("HTTP/1.") else {
-            return refusal("400 Bad Request", "400 not an HTTP/1 request")
+            return rejection("400 Bad Request", "400 not an HTTP/1 request")
         }
         guard words[0] == "CONNECT" else {
-            return refusal("405 Method Not Allowed", "405 must CONNECT", "Allow: CONNECT\r\n")
+            return rejection("405 Method Not Allowed", "405 must CONNECT", "Allow: CONNECT\r\n")
         }
-        guard words[1] == path else { return refusal("404 Not Found", "404 page not found") }
+        guard words[1] == path else { return rejection("404 Not Found", "404 page not found") }
         return .accepted("HTTP/1.0 \(connected)\n\n", rest)
     }
 
@@ -65,8 +65,8 @@ enum NetRPCConnect {
         return nil
     }
 
-    private static func refusal(_ status: String, _ text: String, _ fields: String = "") -> Answer {
-        .refused(
+    private static func rejection(_ status: String, _ text: String, _ fields: String = "") -> Response {
+        .rejected(
             "HTTP/1.0 \(status)\r\n\(fields)Content-Type: text/plain; charset=utf-8\r\n"
                 + "Content-Length: \(text.utf8.count + 1)\r\n\r\n\(text)\n")
     }

@@ -14,7 +14,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    private struct Answer: Sendable {
+    private struct Completion: Sendable {
         let number: Int
         let ticket: NetRPCServerState.Ticket
         let result: Result<ByteBuffer, NetRPCError>
@@ -23,7 +23,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private let methods: NetRPCMethods
     private let logger: Logger
     private var state: NetRPCServerState
-    private var inbox: LoopInbox<Answer>!
+    private var inbox: LoopInbox<Completion>!
     private var context: ChannelHandlerContext?
     private var tasks: [Int: Task<Void, Never>] = [:]
     private var nextNumber = 0
@@ -40,7 +40,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
-        inbox = LoopInbox(context.eventLoop) { [weak self] in self?.takeAnswers() }
+        inbox = LoopInbox(context.eventLoop) { [weak self] in self?.takeCompletions() }
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
@@ -82,7 +82,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
-        takeAnswers()
+        takeCompletions()
         context.fireChannelReadComplete()
     }
 
@@ -92,7 +92,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
                 if let error = call.error { throw error }
                 run(call, try methods.find(call.method))
             } catch {
-                state.answer(call.ticket, .failure(NetRPCError(thrown: error)))
+                state.respond(call.ticket, .failure(NetRPCError(thrown: error)))
             }
         }
     }
@@ -120,16 +120,16 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
                 }
                 result = .failure(NetRPCError(thrown: error))
             }
-            inbox.post(Answer(number: number, ticket: call.ticket, result: result))
+            inbox.post(Completion(number: number, ticket: call.ticket, result: result))
         }
     }
 
-    private func takeAnswers() {
+    private func takeCompletions() {
         let completions = inbox.takeAll()
         guard !isClosing else { return }
         for completion in completions {
             tasks[completion.number] = nil
-            state.answer(completion.ticket, completion.result)
+            state.respond(completion.ticket, completion.result)
         }
         // Start the buffered calls that were waiting for a slot.
         beginCalls()

@@ -27,7 +27,7 @@ struct NetRPCServerState {
     private var isConnected = false
     private var codec: NetRPCCodec?
     private var output = ByteBuffer()
-    private(set) var callsUnderWay = 0
+    private(set) var callsInFlight = 0
     /// No more calls are read, after invalid input, a rejected CONNECT or a shutdown.
     private var isClosed = false
     /// The reason why the input was invalid.
@@ -35,9 +35,9 @@ struct NetRPCServerState {
 
     init(settings: NetRPCSettings) { self.settings = settings }
 
-    var takesCalls: Bool { callsUnderWay < settings.maxCalls }
+    var takesCalls: Bool { callsInFlight < settings.maxCalls }
     /// Whether the connection can close once its output is written.
-    var isOver: Bool { isClosed && callsUnderWay == 0 }
+    var isOver: Bool { isClosed && callsInFlight == 0 }
     var heldBytes: Int { output.readableBytes }
 
     mutating func receive(_ bytes: ByteBuffer) {
@@ -57,7 +57,7 @@ struct NetRPCServerState {
         guard takesCalls, !isClosed else { return nil }
         do {
             guard let call = try read() else { return nil }
-            callsUnderWay += 1
+            callsInFlight += 1
             return call
         } catch {
             failure = "\(error)"
@@ -75,8 +75,8 @@ struct NetRPCServerState {
             }, json: NetRPCJSON.call)
     }
 
-    mutating func answer(_ ticket: Ticket, _ result: Result<ByteBuffer, NetRPCError>) {
-        callsUnderWay -= 1
+    mutating func respond(_ ticket: Ticket, _ result: Result<ByteBuffer, NetRPCError>) {
+        callsInFlight -= 1
         var result = result
         if heldBytes > settings.maxHeldBytes {
             result = .failure(NetRPCError("rpc: \(heldBytes) bytes of responses wait for this client to read them"))
@@ -124,13 +124,13 @@ struct NetRPCServerState {
     }
 
     private mutating func connect() {
-        switch NetRPCConnect.answer(opening) {
+        switch NetRPCConnect.response(opening) {
         case nil: break
         case .accepted(let response, let rest)?:
             output.writeString(response)
             (opening, isConnected) = (rest, true)
             open()
-        case .refused(let response)?:
+        case .rejected(let response)?:
             output.writeString(response)
             isClosed = true
         }

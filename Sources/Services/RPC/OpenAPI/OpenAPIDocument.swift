@@ -28,7 +28,7 @@ package enum OpenAPIDocument {
             let symbols: [Character] = Array(route.path.replacing("**", with: "*"))
             route.path = symbols.map { $0 == "*" ? "{\(wildcards.take("wildcard"))}" : String($0) }.joined()
             // OpenAPI treats paths that differ only in their parameter names as the same path.
-            let shape: String = pieces(of: route.path, areNames: false).joined(separator: "*")
+            let shape: String = parts(of: route.path, areNames: false).joined(separator: "*")
             let path: String = shapes[shape] ?? route.path
             shapes[shape] = path
             var described: [String: JSONValue] = operation(route, at: path, &schemas)
@@ -53,7 +53,7 @@ package enum OpenAPIDocument {
     }
 
     /// Returns the names of a path's parameters, or the text around them.
-    private static func pieces(of path: String, areNames: Bool = true) -> [String] {
+    private static func parts(of path: String, areNames: Bool = true) -> [String] {
         let all: [Substring] = path.split(omittingEmptySubsequences: false) { $0 == "{" || $0 == "}" }
         return stride(from: areNames ? 1 : 0, to: all.count, by: 2).map { String(all[$0]) }
     }
@@ -61,7 +61,7 @@ package enum OpenAPIDocument {
     private static func operation(
         _ route: OpenAPIRoute, at path: String, _ schemas: inout OpenAPISchemas
     ) -> [String: JSONValue] {
-        var (parameters, json): ([JSONValue], JSONValue?) = input(route, pieces(of: path), &schemas)
+        var (parameters, json): ([JSONValue], JSONValue?) = input(route, parts(of: path), &schemas)
         parameters += route.headers.map { parameter($0, "header", .string, isRequired: false, &schemas) }
         if let request = route.request {
             let isRequired: Bool = if case .json(_, true) = request.kind { false } else { true }
@@ -101,7 +101,7 @@ package enum OpenAPIDocument {
     private static func input(
         _ route: OpenAPIRoute, _ shown: [String], _ schemas: inout OpenAPISchemas
     ) -> (parameters: [JSONValue], body: JSONValue?) {
-        let (schema, members): (TypeSchema?, [String]) = (route.input, pieces(of: route.path))
+        let (schema, members): (TypeSchema?, [String]) = (route.input, parts(of: route.path))
         guard case .structure(let structure)? = schema else {
             let parameters = shown.map { name in
                 let member: TypeSchema? = if case .dictionary(_, let value)? = schema { value } else { schema }

@@ -86,7 +86,7 @@ struct ProtoFileBuilder {
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
         // Comparing one level is enough, and gives a recursive type the same key wherever it is entered.
-        let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.look).joined(separator: ",")
+        let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.layout).joined(separator: ",")
         if let name = known[key] { return name }
         let name = name(for: shape.pointee.name)
         known[key] = name
@@ -194,8 +194,8 @@ struct ProtoFileBuilder {
 }
 
 extension ProtobufField {
-    fileprivate var look: String {
-        let inner = form == .map ? message!.pointee.fields.map(\.look).joined(separator: "/") : schema.word
+    fileprivate var layout: String {
+        let inner = form == .map ? message!.pointee.fields.map(\.layout).joined(separator: "/") : schema.word
         return "\(number) \(name) \(form) \(inner) \(isOptional)"
     }
 }

@@ -38,15 +38,15 @@ private struct ProtobufFieldsReader<Key: CodingKey>: KeyedDecodingContainerProto
     private func slot(_ index: Int) -> ProtobufSlot { decoder.reader.slot(decoder.own + 1 + index) }
 
     func contains(_ key: Key) -> Bool {
-        let index = keyed.place(of: key)
+        let index = keyed.index(of: key)
         return index >= 0 && slot(index).count > 0
     }
 
     func decodeNil(forKey key: Key) throws -> Bool { !contains(key) }
 
     @inline(__always)
-    private func place(_ key: Key) throws -> Int {
-        let index = keyed.place(of: key)
+    private func fieldIndex(_ key: Key) throws -> Int {
+        let index = keyed.index(of: key)
         if index >= 0 { return index }
         throw DecodingError.keyNotFound(key, .init(codingPath: [], debugDescription: "it is not in the schema"))
     }
@@ -57,19 +57,19 @@ private struct ProtobufFieldsReader<Key: CodingKey>: KeyedDecodingContainerProto
 
     @inline(__always)
     private func scalar<Value: ProtobufScalar>(_ key: Key) throws -> Value {
-        let index = try place(key)
+        let index = try fieldIndex(key)
         do { return try Value.read(slot(index), keyed.fields + index) } catch { throw located(error, index) }
     }
 
     @inline(__always)
     private func optional<Value: ProtobufScalar>(_ key: Key) throws -> Value? {
-        let index = keyed.place(of: key)
+        let index = keyed.index(of: key)
         guard index >= 0, slot(index).count > 0 else { return nil }
         do { return try Value.read(slot(index), keyed.fields + index) } catch { throw located(error, index) }
     }
 
     func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
-        let index = try place(key)
+        let index = try fieldIndex(key)
         do {
             return try decoder.reader.value(type, keyed.fields + index, slot(index))
         } catch {
@@ -114,14 +114,14 @@ private struct ProtobufFieldsReader<Key: CodingKey>: KeyedDecodingContainerProto
     func nestedContainer<Nested: CodingKey>(
         keyedBy type: Nested.Type, forKey key: Key
     ) throws -> KeyedDecodingContainer<Nested> {
-        throw byHand(key)
+        throw unsupported(key)
     }
-    func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer { throw byHand(key) }
+    func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer { throw unsupported(key) }
     /// A superclass's fields are flattened into the same message.
     func superDecoder() throws -> any Decoder { decoder }
     func superDecoder(forKey key: Key) throws -> any Decoder { decoder }
 
-    private func byHand(_ key: Key) -> DecodingError {
+    private func unsupported(_ key: Key) -> DecodingError {
         .dataCorrupted(.init(codingPath: [key], debugDescription: "its type decodes it by hand."))
     }
 }

@@ -24,7 +24,7 @@ struct ProtobufEncoder: Encoder {
         KeyedEncodingContainer(ProtobufFieldsWriter(encoder: self))
     }
 
-    func unkeyedContainer() -> any UnkeyedEncodingContainer { EncodingRefusal(encoder: self) }
+    func unkeyedContainer() -> any UnkeyedEncodingContainer { ThrowingContainer(encoder: self) }
     func singleValueContainer() -> any SingleValueEncodingContainer {
         ProtobufSingleWriter(writer: writer, field: field)
     }
@@ -69,7 +69,7 @@ private struct ProtobufFieldsWriter<Key: CodingKey>: KeyedEncodingContainerProto
     @inline(__always)
     private func field(_ key: Key) throws -> ProtobufField.Pointer {
         if let keyed {
-            let index = keyed.place(of: key)
+            let index = keyed.index(of: key)
             if index >= 0 { return keyed.fields + index }
         }
         throw unknown(key)
@@ -103,14 +103,14 @@ private struct ProtobufFieldsWriter<Key: CodingKey>: KeyedEncodingContainerProto
     func nestedContainer<Nested: CodingKey>(
         keyedBy type: Nested.Type, forKey key: Key
     ) -> KeyedEncodingContainer<Nested> {
-        refusal.nestedContainer(keyedBy: type)
+        throwing.nestedContainer(keyedBy: type)
     }
-    func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer { refusal }
+    func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer { throwing }
     /// A superclass's fields are flattened into the same message.
     func superEncoder() -> any Encoder { encoder }
     func superEncoder(forKey key: Key) -> any Encoder { superEncoder() }
 
-    private var refusal: EncodingRefusal { EncodingRefusal(encoder: encoder) }
+    private var throwing: ThrowingContainer { ThrowingContainer(encoder: encoder) }
 }
 
 private struct ProtobufSingleWriter: SingleValueEncodingContainer {

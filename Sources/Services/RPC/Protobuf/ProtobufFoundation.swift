@@ -59,7 +59,7 @@ extension Date: ProtobufScalar {
         let (seconds, nanoseconds): (Int64, Int64)
         do {
             (seconds, nanoseconds) = try parts(slot.bytes, field.pointee.number)
-        } catch let error as ProtobufBroken {
+        } catch let error as ProtobufMalformed {
             throw DecodingError.invalid(error.reason)
         }
         guard Self.seconds.contains(seconds), (0..<1_000_000_000).contains(nanoseconds) else {

@@ -4,14 +4,14 @@ import Synchronization
 final class ProtobufKeys: Sendable {
     private struct Table {
         let type: ObjectIdentifier
-        let places: UnsafeMutablePointer<Int16>
+        let fieldIndices: UnsafeMutablePointer<Int16>
     }
 
     /// The address of the table for the first key type used, or 0. The table is immutable and is never freed.
     private let table = Atomic<UInt>(0)
 
     /// Nil when the keys have to be found by name.
-    func places<Key: CodingKey>(
+    func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {
         var address = table.load(ordering: .acquiring)
@@ -20,7 +20,7 @@ final class ProtobufKeys: Sendable {
             address = keep(type, fields)
         }
         let table = UnsafePointer<Table>(bitPattern: address)!
-        return table.pointee.type == ObjectIdentifier(type) ? table.pointee.places : nil
+        return table.pointee.type == ObjectIdentifier(type) ? table.pointee.fieldIndices : nil
     }
 
     /// Builds and publishes the table. Returns its address, or that of a table that another thread published first.
@@ -32,7 +32,7 @@ final class ProtobufKeys: Sendable {
             if let key = Key(stringValue: field.name) { indices[Self.byte(of: key)] = Int16(index) }
         }
         let own = UnsafeMutablePointer<Table>.allocate(capacity: 1)
-        own.initialize(to: Table(type: ObjectIdentifier(type), places: indices))
+        own.initialize(to: Table(type: ObjectIdentifier(type), fieldIndices: indices))
         let (isFirst, other) = table.compareExchange(
             expected: 0, desired: UInt(bitPattern: own), ordering: .acquiringAndReleasing)
         guard !isFirst else { return UInt(bitPattern: own) }
@@ -51,23 +51,23 @@ final class ProtobufKeys: Sendable {
 struct ProtobufKeyed {
     let fields: ProtobufField.Pointer
     private let shape: ProtobufShape.Pointer
-    private let places: UnsafeMutablePointer<Int16>?
+    private let fieldIndices: UnsafeMutablePointer<Int16>?
 
     init<Key: CodingKey>(_ shape: ProtobufShape.Pointer, _ type: Key.Type) {
         self.shape = shape
         fields = shape.pointee.fields.baseAddress!
-        places = shape.pointee.keys.places(of: type, shape.pointee.fields)
+        fieldIndices = shape.pointee.keys.fieldIndices(of: type, shape.pointee.fields)
     }
 
     /// Returns the field's index, or -1 for a key that is not in the schema.
     @inline(__always)
-    func place<Key: CodingKey>(of key: Key) -> Int {
-        if let places { return Int(places[ProtobufKeys.byte(of: key)]) }
-        return place(named: key.stringValue)
+    func index<Key: CodingKey>(of key: Key) -> Int {
+        if let fieldIndices { return Int(fieldIndices[ProtobufKeys.byte(of: key)]) }
+        return index(named: key.stringValue)
     }
 
     @inline(never)
-    private func place(named name: String) -> Int {
+    private func index(named name: String) -> Int {
         shape.pointee.fields.firstIndex { $0.name == name } ?? -1
     }
 

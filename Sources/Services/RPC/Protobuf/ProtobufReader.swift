@@ -93,7 +93,7 @@ final class ProtobufReader {
         var scanner = ProtobufScanner(bytes)
         do {
             while let next = try scanner.next() {
-                guard let index = shape.pointee.place(of: next.number) else { continue }
+                guard let index = shape.pointee.index(of: next.number) else { continue }
                 let field = fields.baseAddress! + index
                 if field.pointee.form.isMessage || field.pointee.form == .repeated {
                     let isPacked = field.pointee.packed != nil && next.wire == field.pointee.packed!.pointee.wire
@@ -118,7 +118,7 @@ final class ProtobufReader {
                     slots[index] = next.slot
                 }
             }
-        } catch let error as ProtobufBroken {
+        } catch let error as ProtobufMalformed {
             throw error.error(shape)
         }
     }
@@ -185,7 +185,7 @@ final class ProtobufReader {
         var scanner = ProtobufScanner(part)
         do {
             while try scanner.next() != nil {}
-        } catch let error as ProtobufBroken {
+        } catch let error as ProtobufMalformed {
             throw error.error(shape)
         }
     }
@@ -243,7 +243,7 @@ final class ProtobufReader {
                     index += 1
                 }
             }
-        } catch let error as ProtobufBroken {
+        } catch let error as ProtobufMalformed {
             throw DecodingError.dataCorrupted(
                 .init(codingPath: [PathKey(index)], debugDescription: error.reason))
         } catch let error as DecodingError {

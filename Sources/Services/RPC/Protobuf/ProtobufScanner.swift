@@ -48,13 +48,13 @@ struct ProtobufScanner {
         end = at + bytes.count
     }
 
-    /// Returns the next field, or nil at the end. Throws `ProtobufBroken` for malformed input.
+    /// Returns the next field, or nil at the end. Throws `ProtobufMalformed` for malformed input.
     @inline(__always)
     mutating func next() throws -> Field? {
         guard at < end else { return nil }
         let start = at
         guard let tag = varint(), tag >> 3 > 0, tag <= UInt64(UInt32.max) else {
-            throw Self.broken(nil, "a field has no valid number.")
+            throw Self.malformed(nil, "a field has no valid number.")
         }
         let number = Int(tag >> 3)
         let wire = UInt8(tag & 7)
@@ -65,25 +65,25 @@ struct ProtobufScanner {
     private mutating func value(_ wire: UInt8, _ number: Int) throws -> ProtobufSlot {
         switch wire {
         case 0:
-            guard let value = varint() else { throw Self.broken(number, "the number does not end.") }
+            guard let value = varint() else { throw Self.malformed(number, "the number does not end.") }
             return ProtobufSlot(bits: value)
         case 1:
-            guard end - at >= 8 else { throw Self.broken(number, "the message ends within it.") }
+            guard end - at >= 8 else { throw Self.malformed(number, "the message ends within it.") }
             return ProtobufSlot(bits: fixed64())
         case 2:
             guard let length = varint(), length <= UInt64(end - at) else {
-                throw Self.broken(number, "its length is longer than the message.")
+                throw Self.malformed(number, "its length is longer than the message.")
             }
             let start = at
             at += Int(length)
             return ProtobufSlot(from: start, to: at)
         case 5:
-            guard end - at >= 4 else { throw Self.broken(number, "the message ends within it.") }
+            guard end - at >= 4 else { throw Self.malformed(number, "the message ends within it.") }
             return ProtobufSlot(bits: UInt64(fixed32()))
         case 3:
             try skipGroup(number)
             return ProtobufSlot()
-        default: throw Self.broken(number, "it has the unknown wire type \(wire).")
+        default: throw Self.malformed(number, "it has the unknown wire type \(wire).")
         }
     }
 
@@ -92,14 +92,14 @@ struct ProtobufScanner {
         var open = [number]
         while let outer = open.last {
             guard let tag = varint(), tag >> 3 > 0, tag <= UInt64(UInt32.max) else {
-                throw Self.broken(number, "the group does not end.")
+                throw Self.malformed(number, "the group does not end.")
             }
             switch tag & 7 {
             case 3:
-                guard open.count < Self.maximumGroups else { throw Self.broken(number, "it is too deep.") }
+                guard open.count < Self.maximumGroups else { throw Self.malformed(number, "it is too deep.") }
                 open.append(Int(tag >> 3))
             case 4:
-                guard outer == Int(tag >> 3) else { throw Self.broken(number, "another group ends in it.") }
+                guard outer == Int(tag >> 3) else { throw Self.malformed(number, "another group ends in it.") }
                 open.removeLast()
             default: _ = try value(UInt8(tag & 7), Int(tag >> 3))
             }
@@ -140,19 +140,19 @@ struct ProtobufScanner {
     /// The next value of a packed list.
     mutating func packed(_ wire: UInt8, _ number: Int) throws -> ProtobufSlot { try value(wire, number) }
 
-    private static func broken(_ number: Int?, _ reason: String) -> any Error {
-        ProtobufBroken(number: number, reason: reason)
+    private static func malformed(_ number: Int?, _ reason: String) -> any Error {
+        ProtobufMalformed(number: number, reason: reason)
     }
 }
 
 /// A malformed message. The reader, which knows the field names, converts this to a `DecodingError`.
-struct ProtobufBroken: Error {
+struct ProtobufMalformed: Error {
     let number: Int?
     let reason: String
 
     func error(_ shape: ProtobufShape.Pointer) -> DecodingError {
         let name = number.map { number in
-            shape.pointee.place(of: number).map { shape.pointee.fields[$0].name } ?? "#\(number)"
+            shape.pointee.index(of: number).map { shape.pointee.fields[$0].name } ?? "#\(number)"
         }
         return .dataCorrupted(.init(codingPath: name.map { [PathKey($0)] } ?? [], debugDescription: reason))
     }

@@ -25,7 +25,7 @@ struct ProtobufShape {
     }
 
     @inline(__always)
-    func place(of number: Int) -> Int? {
+    func index(of number: Int) -> Int? {
         if number < dense.count {
             let index = Int(dense[number])
             return index < 0 ? nil : index

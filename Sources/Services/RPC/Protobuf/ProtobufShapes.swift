@@ -37,13 +37,13 @@ struct ProtobufShapes {
     }
 
     /// The enclosing structures, for resolving recursive references.
-    private var around: [(name: String, shape: UnsafeMutablePointer<ProtobufShape>)] = []
+    private var enclosing: [(name: String, shape: UnsafeMutablePointer<ProtobufShape>)] = []
 
     private mutating func message(_ structure: TypeSchema.Structure) throws(TypeSchema.Unknown) -> ProtobufShape.Pointer
     {
         let shape = UnsafeMutablePointer<ProtobufShape>.allocate(capacity: 1)
-        around.append((structure.name, shape))
-        defer { around.removeLast() }
+        enclosing.append((structure.name, shape))
+        defer { enclosing.removeLast() }
         var fields: [ProtobufField] = []
         for field in structure.fields {
             let isReserved = (19_000...19_999).contains(field.number)
@@ -87,7 +87,7 @@ struct ProtobufShapes {
         case .date: form = .date
         case .json:
             throw .init(
-                place: (around.last.map { "\($0.name)." } ?? "") + name,
+                place: (enclosing.last.map { "\($0.name)." } ?? "") + name,
                 reason: "it is any JSON value, which protobuf does not have; give it a type of its own")
         case .enumeration(let enumeration): form = enumeration.rawValue == .string ? .text : .varint
         case .structure(let structure):
@@ -95,7 +95,7 @@ struct ProtobufShapes {
             message = try self.message(structure)
         case .reference(let name):
             form = .message
-            guard let found = around.last(where: { $0.name == name }) else {
+            guard let found = enclosing.last(where: { $0.name == name }) else {
                 throw .init(place: name, reason: "it contains itself in a way that is not understood")
             }
             message = ProtobufShape.Pointer(found.shape)

@@ -1,5 +1,5 @@
 /// A container that throws on every write, for types that encode a list or nested container by hand and have no schema.
-struct EncodingRefusal: UnkeyedEncodingContainer {
+struct ThrowingContainer: UnkeyedEncodingContainer {
     let encoder: any Encoder
     var codingPath: [any CodingKey] { [] }
     var count: Int { 0 }
@@ -12,22 +12,22 @@ struct EncodingRefusal: UnkeyedEncodingContainer {
     func encodeNil() throws { throw Self.error("nil") }
     func encode<Value: Encodable>(_ value: Value) throws { throw Self.error(value) }
     func nestedContainer<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-        KeyedEncodingContainer(Fields(refusal: self))
+        KeyedEncodingContainer(Fields(base: self))
     }
     func nestedUnkeyedContainer() -> any UnkeyedEncodingContainer { self }
     func superEncoder() -> any Encoder { encoder }
 
     private struct Fields<Key: CodingKey>: KeyedEncodingContainerProtocol {
-        let refusal: EncodingRefusal
+        let base: ThrowingContainer
         var codingPath: [any CodingKey] { [] }
 
-        func encodeNil(forKey key: Key) throws { try refusal.encodeNil() }
-        func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws { try refusal.encode(value) }
+        func encodeNil(forKey key: Key) throws { try base.encodeNil() }
+        func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws { try base.encode(value) }
         func nestedContainer<Nested: CodingKey>(
             keyedBy type: Nested.Type, forKey key: Key
-        ) -> KeyedEncodingContainer<Nested> { refusal.nestedContainer(keyedBy: type) }
-        func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer { refusal }
-        func superEncoder() -> any Encoder { refusal.encoder }
-        func superEncoder(forKey key: Key) -> any Encoder { refusal.encoder }
+        ) -> KeyedEncodingContainer<Nested> { base.nestedContainer(keyedBy: type) }
+        func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer { base }
+        func superEncoder() -> any Encoder { base.encoder }
+        func superEncoder(forKey key: Key) -> any Encoder { base.encoder }
     }
 }

@@ -10,11 +10,11 @@ final class FrameWireConnection: WireConnection {
     private let time: TimeSource
     private let current = Locked<FrameClient?>(nil)
 
-    init(host: String, port: Int, mesh: MutualTLS.Dialing?, maxAnswerBytes: Int, time: TimeSource) {
+    init(host: String, port: Int, mesh: MutualTLS.Dialing?, maxReplyBytes: Int, time: TimeSource) {
         self.time = time
         connect = {
             var settings = FrameSettings()
-            settings.maxMessageBytes = maxAnswerBytes
+            settings.maxMessageBytes = maxReplyBytes
             settings.connectTimeout = .seconds(1)
             settings.mesh = mesh
             return FrameClient(host: host, port: port, settings: settings)
@@ -25,7 +25,7 @@ final class FrameWireConnection: WireConnection {
         -> any RPCPayload
     {
         try await withClient {
-            try await $0.answer(to: FrameCallHead(method.signature.name, on: time), method, input, encoded: encoded)
+            try await $0.response(to: FrameCallHead(method.signature.name, on: time), method, input, encoded: encoded)
         }
     }
 

@@ -16,9 +16,9 @@ struct GRPCWireConnection: WireConnection {
     private let client: GRPCClient
     private let address: String
 
-    init(host: String, port: Int, mesh: MutualTLS.Dialing?, maxAnswerBytes: Int) throws {
+    init(host: String, port: Int, mesh: MutualTLS.Dialing?, maxReplyBytes: Int) throws {
         var settings = GRPCClientSettings()
-        settings.maxReceiveBytes = maxAnswerBytes
+        settings.maxReceiveBytes = maxReplyBytes
         settings.mesh = mesh
         settings.maxIdle = WireConnections.maxIdle
         // Keep the backoff short, because the endpoint table decides when an instance is tried again.

@@ -9,10 +9,10 @@ final class NetRPCWireConnection: WireConnection {
     private let settings: NetRPCSettings
     private let opening = Locked<Task<NetRPCClient, any Error>?>(nil)
 
-    init(host: String, port: Int, mesh: MutualTLS.Dialing?, maxAnswerBytes: Int) {
+    init(host: String, port: Int, mesh: MutualTLS.Dialing?, maxReplyBytes: Int) {
         (self.host, self.port) = (host, port)
         var settings = NetRPCSettings()
-        settings.maxMessageBytes = maxAnswerBytes
+        settings.maxMessageBytes = maxReplyBytes
         settings.connectTimeout = .seconds(1)
         settings.mesh = mesh
         self.settings = settings
@@ -33,7 +33,7 @@ final class NetRPCWireConnection: WireConnection {
                 throw WireFailure.unreachable(address, "\(error)")
             }
             do {
-                return try await client.answer(to: method.signature.name, encoded)
+                return try await client.response(to: method.signature.name, encoded)
             } catch let problem as Problem where problem.isBeforeWork {
                 let isFull = problem.extensions["policy"] == "concurrency-limit"
                 if isFull { throw WireFailure.notSent(problem.detail ?? problem.title, policy: "concurrency-limit") }

@@ -39,15 +39,15 @@ final class WireConnections: Sendable {
         var lastUsed: MonotonicTime
     }
 
-    private let maxAnswerBytes: Int
+    private let maxReplyBytes: Int
     private let time: TimeSource
     private let mutualTLS: MutualTLS?
     private let entries = Locked<[Key: Entry]>([:])
 
-    init(maxAnswerBytes: Int, time: TimeSource, mutualTLS: MutualTLS? = nil) {
+    init(maxReplyBytes: Int, time: TimeSource, mutualTLS: MutualTLS? = nil) {
         self.mutualTLS = mutualTLS
         self.time = time
-        self.maxAnswerBytes = maxAnswerBytes
+        self.maxReplyBytes = maxReplyBytes
     }
 
     deinit {
@@ -104,10 +104,10 @@ final class WireConnections: Sendable {
             return SimulatedConnection(to: key.port, over: network)
         }
         return switch key.wire {
-        case .grpc: try GRPCWireConnection(host: key.host, port: key.port, mesh: mesh, maxAnswerBytes: maxAnswerBytes)
+        case .grpc: try GRPCWireConnection(host: key.host, port: key.port, mesh: mesh, maxReplyBytes: maxReplyBytes)
         case .frames:
-            FrameWireConnection(host: key.host, port: key.port, mesh: mesh, maxAnswerBytes: maxAnswerBytes, time: time)
-        default: NetRPCWireConnection(host: key.host, port: key.port, mesh: mesh, maxAnswerBytes: maxAnswerBytes)
+            FrameWireConnection(host: key.host, port: key.port, mesh: mesh, maxReplyBytes: maxReplyBytes, time: time)
+        default: NetRPCWireConnection(host: key.host, port: key.port, mesh: mesh, maxReplyBytes: maxReplyBytes)
         }
     }
 

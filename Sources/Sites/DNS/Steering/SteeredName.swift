@@ -18,7 +18,7 @@ struct SteeredName: Sendable {
     }
 
     /// Which sites a server returns when its own site is alive but has no majority.
-    enum CutOffAnswer: Sendable { case others, all, local }
+    enum PartitionPolicy: Sendable { case others, all, local }
 
     let name: DNSName
     /// Not empty, and each has an address.
@@ -28,7 +28,7 @@ struct SteeredName: Sendable {
     var timeToLive: UInt32 = 3
     /// As a site's load rises from this to 1, a growing share of its clients overflows to the next site below it.
     var maximumLoad = 0.9
-    var whenCutOff = CutOffAnswer.others
+    var whenCutOff = PartitionPolicy.others
 }
 
 /// The attributes of a site that steering uses.

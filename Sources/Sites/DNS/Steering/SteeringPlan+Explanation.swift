@@ -30,7 +30,7 @@ extension SteeringPlan {
 
     private func rule(_ pool: Pool, client: ClientAddress?, region: NetworkTable.Region?) -> String {
         if pool.candidates.isEmpty { return "an empty answer, because no usable site has such an address" }
-        if SiteStanding.isCutOff(local, in: view) {
+        if SiteRank.isPartitioned(local, in: view) {
             let names = pool.candidates.map(\.name).joined(separator: ", ")
             return
                 "this server's site has no majority and cannot determine the health of the others, so it returns \(names)"

@@ -19,7 +19,7 @@ struct SteeringPlan: Sendable {
     }
 
     /// A fully loaded site keeps a small share, so that the weights still apply when all sites are full.
-    private static let leastCapacity = 0.01
+    private static let minCapacity = 0.01
 
     let name: SteeredName
     let local: String?
@@ -29,7 +29,7 @@ struct SteeringPlan: Sendable {
     init(_ name: SteeredName, local: String?, view: SiteView) {
         (self.name, self.local, self.view) = (name, local, view)
         var sites = name.sites.map {
-            (site: $0, rank: SiteStanding(of: $0.name, local: local, view: view, whenCutOff: name.whenCutOff))
+            (site: $0, rank: SiteRank(of: $0.name, local: local, view: view, whenCutOff: name.whenCutOff))
         }
         if name.method == .distance || name.method == .latency {
             sites.sort { latency(of: $0.site.name) < latency(of: $1.site.name) }
@@ -82,7 +82,7 @@ struct SteeringPlan: Sendable {
     }
 
     private func portion(of candidate: Candidate) -> Double {
-        Double(max(candidate.weight, 1)) * (name.method == .load ? max(1 - candidate.load, Self.leastCapacity) : 1)
+        Double(max(candidate.weight, 1)) * (name.method == .load ? max(1 - candidate.load, Self.minCapacity) : 1)
     }
 
     /// The overflow grows gradually with the load, because moving all clients together would cause oscillation.
@@ -104,7 +104,7 @@ struct SteeringPlan: Sendable {
     /// Returns a site's latency for ranking. The server's own site is always nearest, even on a busy machine.
     private func latency(of site: String) -> Int64 { site == local ? -1 : view[site]?.latency?.nanoseconds ?? .max }
 
-    private func makePool(addressBytes: Int, from sites: [(site: SteeredSite, rank: SiteStanding)]) -> Pool {
+    private func makePool(addressBytes: Int, from sites: [(site: SteeredSite, rank: SiteRank)]) -> Pool {
         let able = sites.filter { $0.site.addresses.contains { $0.count == addressBytes } }
         // Leave the pool empty if only the other address family has healthy sites, so that clients use that one.
         guard let best = able.map(\.rank).min(), best != .down || sites.allSatisfy({ $0.rank == .down }),

@@ -53,7 +53,7 @@ struct AuthoritativeZone: Sendable {
         }
         guard nodes[apex]?[.nameServer] != nil else { throw start.error("\(apex) has no NS record") }
         for (name, node) in nodes { nodes[name] = completed(node, at: name) }
-        self.warnings += lines.compactMap { line in doubt(about: line).map { line.error($0).description } }
+        self.warnings += lines.compactMap { line in warning(about: line).map { line.error($0).description } }
         if case let omitted = self.warnings.count - Self.maxWarnings, omitted > 0 {
             self.warnings = self.warnings.prefix(Self.maxWarnings) + ["\(file): \(omitted) more warnings are not shown"]
         }
@@ -160,7 +160,7 @@ struct AuthoritativeZone: Sendable {
         [.ipv4, .ipv6].flatMap { nodes[host]?[$0]?.records ?? [] }.map { $0.named(host) }
     }
 
-    private func doubt(about line: ZoneFile.Line) -> String? {
+    private func warning(about line: ZoneFile.Line) -> String? {
         let (kind, target) = (line.record.kind, line.record.target)
         for name in [line.owner, target ?? .root] where apex != .root && name.isWithin(apex) {
             let isDoubled = name.wire.dropLast(apex.wire.count).suffix(apex.wire.count - 1) == apex.wire.dropLast()

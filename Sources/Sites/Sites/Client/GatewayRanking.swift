@@ -1,24 +1,24 @@
 /// Ranks the gateways of a `SiteClient`: healthy, then minority or draining, then failed; each group by latency.
 struct GatewayRanking: Sendable {
     enum Outcome: Sendable {
-        case answered
+        case responded
         /// The gateway responded, but its site is partitioned or draining.
-        case reluctant
+        case degraded
         case failed
     }
 
     private struct Entry: Sendable {
         var samples: [Duration] = []
         /// The number of successful probes that a failed gateway still needs to count as healthy again.
-        var debt = 0
-        var isReluctant = false
+        var penalty = 0
+        var isDegraded = false
 
         var latency: Duration? { samples.isEmpty ? nil : samples.sorted()[(samples.count - 1) / 2] }
-        var tier: Int { debt > 0 ? 2 : isReluctant ? 1 : 0 }
+        var tier: Int { penalty > 0 ? 2 : isDegraded ? 1 : 0 }
     }
 
     private static let maxSamples = 5
-    private static let debtOfFailure = 2
+    private static let failurePenalty = 2
 
     /// The indices of the client's gateways, best first.
     private(set) var order: [Int]
@@ -34,10 +34,10 @@ struct GatewayRanking: Sendable {
     /// `probeTime` is nil for a regular request, whose duration says little about the network.
     mutating func note(_ outcome: Outcome, of gateway: Int, probeTime: Duration? = nil) {
         if outcome == .failed {
-            entries[gateway].debt = Self.debtOfFailure
+            entries[gateway].penalty = Self.failurePenalty
         } else {
-            entries[gateway].isReluctant = outcome == .reluctant
-            entries[gateway].debt = probeTime == nil ? 0 : max(0, entries[gateway].debt - 1)
+            entries[gateway].isDegraded = outcome == .degraded
+            entries[gateway].penalty = probeTime == nil ? 0 : max(0, entries[gateway].penalty - 1)
             if let probeTime {
                 entries[gateway].samples = entries[gateway].samples.suffix(Self.maxSamples - 1) + [probeTime]
             }

@@ -106,7 +106,7 @@ public final class SiteClient: Sendable {
                 switch result {
                 case .success(var response):
                     response.passedOver = reasons + silent.map { "\(gateways[$0].url): no response in time" }
-                    guard response.isRefusal, request.isRepeatable || response.wasNotBegun else {
+                    guard response.isRejection, request.isRepeatable || response.wasNotBegun else {
                         state.withLock { state in for other in silent { state.ranking.note(.failed, of: other) } }
                         return response
                     }
@@ -154,12 +154,12 @@ public final class SiteClient: Sendable {
     }
 
     private static func outcome(of result: Result<SiteResponse, GatewayFailure>) -> GatewayRanking.Outcome {
-        guard let response = try? result.get(), !response.isRefusal else { return .failed }
-        return response.remarks.contains { ["minority", "draining"].contains($0) } ? .reluctant : .answered
+        guard let response = try? result.get(), !response.isRejection else { return .failed }
+        return response.remarks.contains { ["minority", "draining"].contains($0) } ? .degraded : .responded
     }
 }
 
 extension SiteResponse {
-    fileprivate var isRefusal: Bool { status == 502 || status == 503 }
+    fileprivate var isRejection: Bool { status == 502 || status == 503 }
     fileprivate var wasNotBegun: Bool { headers.contains { $0.name.lowercased() == ServiceResponse.unprocessedHeader } }
 }

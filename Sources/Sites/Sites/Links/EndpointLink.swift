@@ -4,7 +4,7 @@ import ApusResilience
 import ApusSiteHealth
 
 /// The connection for calls to one endpoint, which is reopened when it is lost. Probes use separate connections.
-final class DoorLink: Sendable {
+final class EndpointLink: Sendable {
     /// A connection is replaced if a call fails after this long and no response arrived on it meanwhile.
     private static let suspectAfter = Duration.seconds(2)
 
@@ -14,7 +14,7 @@ final class DoorLink: Sendable {
 
     init(_ dialer: LinkDialer) { self.dialer = dialer }
 
-    var door: DoorID { dialer.door }
+    var endpoint: DoorID { dialer.endpoint }
     var address: SiteAddress { dialer.address }
 
     func connect() -> LinkConnection { LinkConnection(dialer) }
@@ -22,9 +22,9 @@ final class DoorLink: Sendable {
     /// - Throws: as `LinkConnection.call`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         let connection = current()
-        let (start, responses) = (TimeSource.continuous.now(), connection.answers)
+        let (start, responses) = (TimeSource.continuous.now(), connection.responses)
         defer {
-            if connection.answers == responses, TimeSource.continuous.now() - start >= Self.suspectAfter {
+            if connection.responses == responses, TimeSource.continuous.now() - start >= Self.suspectAfter {
                 connection.retire()
             }
         }

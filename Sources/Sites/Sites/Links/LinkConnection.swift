@@ -10,7 +10,7 @@ final class LinkConnection: Sendable {
         /// Nil until the handshake has succeeded.
         var client: FrameClient?
         var calls = 0
-        var answers = 0
+        var responses = 0
         var isRetired = false
         var isClosed = false
     }
@@ -29,7 +29,7 @@ final class LinkConnection: Sendable {
     }
 
     var isBusy: Bool { state.withLock { $0.calls > 0 } }
-    var answers: Int { state.withLock { $0.answers } }
+    var responses: Int { state.withLock { $0.responses } }
 
     /// Starts the handshake once. The task is detached, because on a slow link it outlasts the first call's deadline.
     func open() {
@@ -60,7 +60,7 @@ final class LinkConnection: Sendable {
             throw LinkFailure.notSent("has closed the connection", at: dialer.address)
         }
         let response = try await transport.send(message.bytes)
-        state.withLock { $0.answers += 1 }
+        state.withLock { $0.responses += 1 }
         return try LinkMessage.decode(LinkMessage.output(of: response), blaming: 502)
     }
 

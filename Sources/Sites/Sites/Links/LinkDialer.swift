@@ -5,7 +5,7 @@ import ApusSiteHealth
 ///
 /// An endpoint accepts one key. The caller tries each of its keys, so key rotation needs no protocol support.
 struct LinkDialer: Sendable {
-    let door: DoorID
+    let endpoint: DoorID
     let address: SiteAddress
     /// The keys to try; never empty.
     let keys: [SiteKey]
@@ -29,10 +29,10 @@ struct LinkDialer: Sendable {
     }
 
     private func connect(with key: SiteKey) async throws -> any LinkTransport {
-        guard let transport = try await TLSTransport.connect(to: door.site, at: address, key: key) else {
-            return try await legacy.connect(to: door, at: address, key: key)
+        guard let transport = try await TLSTransport.connect(to: endpoint.site, at: address, key: key) else {
+            return try await legacy.connect(to: endpoint, at: address, key: key)
         }
-        legacy.noteTLS(of: door)
+        legacy.noteTLS(of: endpoint)
         return transport
     }
 }

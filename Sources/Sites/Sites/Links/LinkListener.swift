@@ -21,12 +21,12 @@ struct LinkListener: Sendable {
     private static let maxUnauthenticated = 512
     private static let backlog: Int32 = 4096
 
-    let door: DoorID
+    let endpoint: DoorID
     let key: SiteKey
     let legacy: LegacyHandshake
     let logger: Logger
     /// Handles a call, given the method's name and its encoded input.
-    let answer: @Sendable (String, [UInt8]) async throws -> [UInt8]
+    let handle: @Sendable (String, [UInt8]) async throws -> [UInt8]
 
     /// Serves until the task is cancelled, then closes all connections.
     ///
@@ -36,11 +36,11 @@ struct LinkListener: Sendable {
             LinkAdmission(maxAuthenticated: Self.maxAuthenticated, maxUnauthenticated: Self.maxUnauthenticated))
         let server: any Channel
         do {
-            let tls = try PreSharedKeyTLS.server(hint: door.site) { [key] _ in key.tlsKey }
+            let tls = try PreSharedKeyTLS.server(hint: endpoint.site) { [key] _ in key.tlsKey }
             server = try await Listener.bootstrap(backlog: Self.backlog) { try admit($0, tls, among: open) }
                 .bind(host: address.host, port: address.port).get()
         } catch {
-            throw SiteError(.cannotListen, "the site \(door.site) cannot listen on \(address): \(error)")
+            throw SiteError(.cannotListen, "the site \(endpoint.site) cannot listen on \(address): \(error)")
         }
         await Listener.acceptUntilCancelled(server)
         let channels = open.withLock { exchange(&$0, with: nil) }?.connections ?? []
@@ -65,7 +65,7 @@ struct LinkListener: Sendable {
         let chooser = LinkProtocolChooser { isTLS in
             if isTLS { return try serveTLS(channel, tls, authenticate: authenticate) }
             try LegacySession(
-                identity: .init(site: door.site, index: door.index, speaksTLS: true), key: key, legacy: legacy,
+                identity: .init(site: endpoint.site, index: endpoint.index, speaksTLS: true), key: key, legacy: legacy,
                 authenticate: authenticate, respond: { try await respond(to: $0) }
             ).serve(channel, from: source, logger: logger)
         }
@@ -85,16 +85,16 @@ struct LinkListener: Sendable {
         var reader = ByteReader(message)
         let method = try reader.readString()
         do {
-            return LinkMessage.answer(try await answer(method, Array(message.suffix(reader.remaining))))
+            return LinkMessage.response(try await handle(method, Array(message.suffix(reader.remaining))))
         } catch {
-            return try LinkMessage.answer(problem(of: error, thrownBy: method))
+            return try LinkMessage.response(problem(of: error, thrownBy: method))
         }
     }
 
     private func problem(of error: any Error, thrownBy method: String) -> Problem {
         if let problem = error as? Problem { return problem }
         if (error as? ResilienceError)?.code == .deadlineExceeded {
-            return .timeout("The deadline passed at the site \(door.site).")
+            return .timeout("The deadline passed at the site \(endpoint.site).")
         }
         if !Task.isCancelled {
             logger.error("a handler failed", metadata: ["method": "\(method)", "error": "\(error)"])

@@ -12,9 +12,9 @@ enum LinkMessage {
     /// Takes a method's name and input, and returns the output or a `Problem`, as encoded by `response`.
     static let call = RPCMethod<[UInt8], [UInt8]>("apus.link.Call")
 
-    static func answer(_ output: [UInt8]) -> [UInt8] { [0] + output }
+    static func response(_ output: [UInt8]) -> [UInt8] { [0] + output }
 
-    static func answer(_ problem: Problem) throws -> [UInt8] {
+    static func response(_ problem: Problem) throws -> [UInt8] {
         try [1] + encode(Failure(problem: problem, headers: problem.headers))
     }
 

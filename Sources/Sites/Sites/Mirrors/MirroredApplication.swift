@@ -6,7 +6,7 @@ import Crypto
 /// One application's settings in the store, their `SettingRecord`s, and the transactions that update both.
 ///
 /// Every transaction is conditional on what was read, so any number of endpoints may share one store.
-struct MirroredFolder: Sendable {
+struct MirroredApplication: Sendable {
     private struct Step {
         let entry: Bytes
         var record: SettingRecord
@@ -20,8 +20,8 @@ struct MirroredFolder: Sendable {
 
     /// The application's key prefix, with its trailing slash.
     let name: Bytes
-    private var values: StoreFolder
-    private var stored: StoreFolder
+    private var values: StorePrefixCache
+    private var stored: StorePrefixCache
     private var records: [Bytes: SettingRecord] = [:]
     private var digests: [Bytes: Bytes] = [:]
     /// The config center's timestamp of each override, by the machine's clock.
@@ -33,8 +33,8 @@ struct MirroredFolder: Sendable {
             parts.count == 2
             ? ConfigScope(namespace: parts[0], application: parts[1]) : ConfigScope(application: namespace)
         name = Bytes(ConfigLayout.folder(of: scope) + "/")
-        values = StoreFolder(Bytes(ConfigLayout.root) + name)
-        stored = StoreFolder("apus/sites/settings/" + name)
+        values = StorePrefixCache(Bytes(ConfigLayout.root) + name)
+        stored = StorePrefixCache("apus/sites/settings/" + name)
     }
 
     /// The settings whose records are up to date, keyed by `name` plus the entry.
@@ -69,7 +69,7 @@ struct MirroredFolder: Sendable {
         let changed = Set(digests.keys).union(records.keys).filter { entry in
             digests[entry] != records[entry]?.digest || written[entry.text] ?? 0 > records[entry]?.written ?? 0
         }
-        var steps = changed.sorted().prefix(StoreFolder.batchKeys).map { entry in
+        var steps = changed.sorted().prefix(StorePrefixCache.batchKeys).map { entry in
             let version = SettingVersion(
                 stamp: stamp(ofChangeTo: entry, at: now, wasWatched: wasWatched), site: site,
                 salt: .random(in: 0 ... .max))
@@ -101,7 +101,7 @@ struct MirroredFolder: Sendable {
             guard records[entry].map({ setting.version > $0.version }) ?? true else { return nil }
             return Step(entry: entry, record: SettingRecord(version: setting.version, written: 0), incoming: setting)
         }.sorted { $0.record.version < $1.record.version }
-        return Array(steps.prefix(StoreFolder.batch(of: steps.lazy.map { $0.incoming?.value?.count ?? 0 })))
+        return Array(steps.prefix(StorePrefixCache.batch(of: steps.lazy.map { $0.incoming?.value?.count ?? 0 })))
     }
 
     private func transaction(_ steps: [Step], at now: SharedClock.Reading) throws -> TxnRequest {

@@ -12,7 +12,7 @@ struct RegistryMirror: Sendable {
 
     init(network: SiteNetwork, store: any CoordinationStore) {
         (self.network, self.store) = (network, store)
-        exchange = FeedExchange(DoorMethods.registry, network: network)
+        exchange = FeedExchange(EndpointMethods.registry, network: network)
     }
 
     /// The replication progress. It lists no unreplicated keys, because instances are useless once their site is lost.
@@ -21,7 +21,7 @@ struct RegistryMirror: Sendable {
     func run() async {
         await withDiscardingTaskGroup { group in
             for site in network.otherSites { group.addTask { await follow(site) } }
-            var own = StoreFolder(ServiceInstance.keyPrefix)
+            var own = StorePrefixCache(ServiceInstance.keyPrefix)
             await network.repeatingWhileActive("reading the registry") {
                 let hasChanges = try await exchange.reading { try await own.refresh(from: store) }
                 if hasChanges { exchange.publish(own.entries.mapValues(\.value)) }
@@ -30,7 +30,7 @@ struct RegistryMirror: Sendable {
     }
 
     private func follow(_ site: String) async {
-        var cache = StoreFolder(SiteMirror.instancePrefix(of: site))
+        var cache = StorePrefixCache(SiteMirror.instancePrefix(of: site))
         var settled: ChangeFeed.Cursor?
         await network.repeatingWhileActive("replicating the registry of \(site)") {
             // Read before the fetch, so that newer data from another local endpoint is not overwritten.
@@ -45,15 +45,15 @@ struct RegistryMirror: Sendable {
     }
 
     /// Returns false if another endpoint wrote concurrently.
-    private func write(_ table: [Bytes: Bytes], over cache: StoreFolder) async throws -> Bool {
+    private func write(_ table: [Bytes: Bytes], over cache: StorePrefixCache) async throws -> Bool {
         var rest = Set(table.keys).union(cache.entries.keys).filter { table[$0] != cache.entries[$0]?.value }
             .sorted()[...]
         while !rest.isEmpty {
-            let keys = rest.prefix(StoreFolder.batch(of: rest.lazy.map { table[$0]?.count ?? 0 }))
+            let keys = rest.prefix(StorePrefixCache.batch(of: rest.lazy.map { table[$0]?.count ?? 0 }))
             rest = rest.dropFirst(keys.count)
             let request = TxnRequest(
                 compares: keys.map(cache.unchanged), success: keys.map { cache.write($0, table[$0]) })
-            guard try await Deadline.within(StoreFolder.timeout, { try await store.txn(request) }).succeeded else {
+            guard try await Deadline.within(StorePrefixCache.timeout, { try await store.txn(request) }).succeeded else {
                 return false
             }
         }

@@ -16,7 +16,7 @@ struct SettingsMirror: Sendable {
     }
 
     private struct Work {
-        var folders: [MirroredFolder]
+        var applications: [MirroredApplication]
         var clock: SharedClock
         /// The cursors of the copies that the last round applied; nil if it did not complete.
         var settled: [String: ChangeFeed.Cursor]?
@@ -34,7 +34,7 @@ struct SettingsMirror: Sendable {
 
     init(_ namespaces: [String], site: String, network: SiteNetwork, store: any CoordinationStore) {
         (self.namespaces, self.site, self.network, self.store) = (namespaces, site, network, store)
-        exchange = FeedExchange(DoorMethods.settings, network: network)
+        exchange = FeedExchange(EndpointMethods.settings, network: network)
     }
 
     var progress: ReplicationProgress {
@@ -44,7 +44,7 @@ struct SettingsMirror: Sendable {
             uncopied: Array(keys.prefix(ReplicationProgress.maxNamedKeys)))
     }
 
-    var prefixes: [Bytes] { namespaces.map { Bytes(ConfigLayout.root) + MirroredFolder(namespace: $0).name } }
+    var prefixes: [Bytes] { namespaces.map { Bytes(ConfigLayout.root) + MirroredApplication(namespace: $0).name } }
 
     func noteBrokenWatch() { state.withLock { $0.hasGap = true } }
 
@@ -58,7 +58,7 @@ struct SettingsMirror: Sendable {
                     }
                 }
             }
-            var work = Work(folders: namespaces.map(MirroredFolder.init), clock: SharedClock(site: site))
+            var work = Work(applications: namespaces.map(MirroredApplication.init), clock: SharedClock(site: site))
             await network.repeatingWhileActive("merging settings", every: network.settings.interval / 2) {
                 try await round(&work)
             }
@@ -71,7 +71,7 @@ struct SettingsMirror: Sendable {
         work.settled = nil
         var hasChanges = before != fetched.mapValues(\.cursor)
         try await exchange.reading {
-            for index in work.folders.indices where try await work.folders[index].refresh(from: store) {
+            for index in work.applications.indices where try await work.applications[index].refresh(from: store) {
                 hasChanges = true
             }
         }
@@ -83,14 +83,14 @@ struct SettingsMirror: Sendable {
                 }
             }
             var failure: (any Error)?
-            for index in work.folders.indices {
+            for index in work.applications.indices {
                 do {
-                    try await settle(&work.folders[index], others: others, lead: lead, wasWatched: before != nil)
+                    try await settle(&work.applications[index], others: others, lead: lead, wasWatched: before != nil)
                 } catch {
                     failure = error
                 }
             }
-            publish(work.folders, others: others)
+            publish(work.applications, others: others)
             if let failure { throw failure }
         }
         work.settled = fetched.mapValues(\.cursor)
@@ -98,7 +98,7 @@ struct SettingsMirror: Sendable {
     }
 
     private func settle(
-        _ application: inout MirroredFolder, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
+        _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
             // Read the clock after the store, or a newer change would be backdated to this reading.
@@ -106,14 +106,14 @@ struct SettingsMirror: Sendable {
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return
             }
-            _ = try await Deadline.within(StoreFolder.timeout) { try await store.txn(request) }
+            _ = try await Deadline.within(StorePrefixCache.timeout) { try await store.txn(request) }
             _ = try await application.refresh(from: store)
         }
         throw CoordinationError(
             .overloaded, "the settings in \(application.name) have too many changes for one iteration")
     }
 
-    private func publish(_ applications: [MirroredFolder], others: [Bytes: SharedSetting]) {
+    private func publish(_ applications: [MirroredApplication], others: [Bytes: SharedSetting]) {
         let all = applications.reduce(into: [Bytes: SharedSetting]()) { $0.merge($1.settings) { first, _ in first } }
         exchange.publish(all.mapValues(\.encoded))
         let uncopied = all.filter { key, setting in

@@ -29,7 +29,7 @@ struct SharedClock: Sendable {
     /// Returns how far the shared clock is ahead of the machine's, in microseconds.
     mutating func lead(_ network: SiteNetwork, _ store: any CoordinationStore) async throws -> Int64 {
         if stored == nil {
-            let found = try await Deadline.within(StoreFolder.timeout) { [key] in try await store.get(key) }
+            let found = try await Deadline.within(StorePrefixCache.timeout) { [key] in try await store.get(key) }
             stored = found.flatMap { ConfigLayout.decode($0.value) } ?? [:]
         }
         var offsets: [String: Int64] = [:]
@@ -39,7 +39,7 @@ struct SharedClock: Sendable {
         }
         if offsets.contains(where: { ($0.value &- (stored?[$0.key] ?? 0)).magnitude > Self.tolerance }) {
             let value = try ConfigLayout.encode(offsets)
-            _ = try await Deadline.within(StoreFolder.timeout) { [key] in try await store.put(key, value) }
+            _ = try await Deadline.within(StorePrefixCache.timeout) { [key] in try await store.put(key, value) }
             stored = offsets
         }
         return network.settings.clockError.nanoseconds / 1000 &+ max(0, offsets.values.max() ?? 0)

@@ -4,7 +4,7 @@ import ApusPrimitives
 import ApusResilience
 
 /// A cache of the keys with a prefix, refreshed by polling. Unlike a watch, it notices when the store is restored.
-struct StoreFolder: Sendable {
+struct StorePrefixCache: Sendable {
     static let timeout = Duration.seconds(5)
     /// The maximum number of keys in one transaction. With their records, they stay below etcd's 128 operations.
     static let batchKeys = 48

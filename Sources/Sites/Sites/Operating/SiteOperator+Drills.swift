@@ -11,10 +11,10 @@ extension SiteOperator {
     /// - Parameters:
     ///   - drill: Nil returns the site to service.
     ///   - force: Proceeds even if no site would be up afterwards.
-    ///   - patience: The timeout; see `DrillReport.waitingFor`.
+    ///   - timeout: How long to wait for the drill to take effect; see `DrillReport.waitingFor`.
     /// - Throws: `SiteError`: `.invalidRequest`, `.unreachable`, `.refused`; `CancellationError`.
     public func run(
-        _ drill: SiteDrill?, at site: String, force: Bool = false, patience: Duration = .seconds(60)
+        _ drill: SiteDrill?, at site: String, force: Bool = false, patience timeout: Duration = .seconds(60)
     ) async throws -> DrillReport {
         _ = try map.site(named: site)
         return try await withLinks { links in
@@ -24,18 +24,18 @@ extension SiteOperator {
                     .unreachable, "\(site) cannot be reached: \((before[site]?.failures ?? []).joined(separator: "; "))"
                 )
             }
-            if let drill, !force, let reason = before.refusal(of: drill, at: site) { throw SiteError(.refused, reason) }
+            if let drill, !force, let reason = before.hazard(of: drill, at: site) { throw SiteError(.refused, reason) }
             let time = TimeSource.continuous
             let start = time.now()
             _ = try await call(
-                DoorMethods.drill, .init(drill: drill), anyOf: responding.filter { $0.door.site == site })
+                EndpointMethods.drill, .init(drill: drill), anyOf: responding.filter { $0.endpoint.site == site })
             let ordered = time.now()
             var report = DrillReport(site: site, drill: drill, previousDrillMilliseconds: status.drillMilliseconds)
             (report.delayed, report.uncopied) = (status.report.uncopied, status.report.uncopied)
             while true {
                 let sinceOrder = time.now() - ordered
                 report.take(await survey(responding).survey, sinceOrder: sinceOrder, elapsed: time.now() - start)
-                if report.waitingFor.isEmpty || time.now() - start >= patience { return report }
+                if report.waitingFor.isEmpty || time.now() - start >= timeout { return report }
                 try await time.sleep(for: Self.pollInterval)
             }
         }
@@ -66,7 +66,7 @@ extension DrillReport {
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
             // The returning site cannot replicate its keys if no other site is alive.
-            guard survey.living.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
+            guard survey.alive.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
             copying = survey.lagging(around: site, by: sinceOrder)
         }
         copiedMilliseconds = copying.isEmpty ? copiedMilliseconds ?? elapsed.milliseconds : nil
@@ -75,12 +75,12 @@ extension DrillReport {
 }
 
 extension SiteSurvey {
-    fileprivate var living: [(name: String, status: DoorStatus)] {
+    fileprivate var alive: [(name: String, status: DoorStatus)] {
         sites.compactMap { site in site.status.flatMap { $0.drill == .fail ? nil : (site.name, $0) } }
     }
 
     /// Returns the reason why the drill would leave no site up, or nil if it is safe.
-    fileprivate func refusal(of drill: SiteDrill, at site: String) -> String? {
+    fileprivate func hazard(of drill: SiteDrill, at site: String) -> String? {
         let others = sites.filter { $0.name != site }
         guard others.contains(where: { $0.condition == .up && $0.status?.drill == nil }) else {
             return "no other site is up"
@@ -92,14 +92,14 @@ extension SiteSurvey {
 
     /// Lists the sites that do not see the expected condition yet. Without a majority, a failed site is only `unknown`.
     fileprivate func disagreeing(with drill: SiteDrill?, at site: String) -> [String] {
-        let hasQuorum = living.count > sites.count / 2
+        let hasQuorum = alive.count > sites.count / 2
         let expected: SiteCondition =
             switch drill {
             case .drain: .draining
             case .fail: hasQuorum ? .down : .unknown
             case nil: hasQuorum ? .up : .minority
             }
-        let witnesses = living.filter { !hasQuorum || $0.status.view.hasMajority || $0.name == site }
+        let witnesses = alive.filter { !hasQuorum || $0.status.view.hasMajority || $0.name == site }
         let seen = witnesses.map { (name: $0.name, condition: $0.status.view[site]?.condition ?? .unknown) }
         if hasQuorum, witnesses.isEmpty { return ["no site has a majority"] }
         return seen.filter { $0.condition != expected && (hasQuorum || drill != .fail || $0.condition != .down) }
@@ -108,8 +108,8 @@ extension SiteSurvey {
 
     /// Lists the stores in which `site` and another live site have not fully synchronized within the last `time`.
     fileprivate func lagging(around site: String, by time: Duration) -> [String] {
-        let names = living.map(\.name)
-        return living.flatMap { name, status in
+        let names = alive.map(\.name)
+        return alive.flatMap { name, status in
             status.report.copies.flatMap { copy in
                 copy.peers.filter {
                     names.contains($0.name) && [name, $0.name].contains(site) && $0.age ?? time >= time

@@ -25,12 +25,12 @@ public struct SiteOperator: Sendable {
         if let site { _ = try map.site(named: site) }
         return try await withLinks { links in
             try await call(
-                DoorMethods.services, DoorMethods.Nothing(),
-                anyOf: links.filter { site ?? $0.door.site == $0.door.site })
+                EndpointMethods.services, EndpointMethods.Nothing(),
+                anyOf: links.filter { site ?? $0.endpoint.site == $0.endpoint.site })
         }
     }
 
-    func withLinks<Result, Failure>(_ body: ([DoorLink]) async throws(Failure) -> Result) async throws(Failure)
+    func withLinks<Result, Failure>(_ body: ([EndpointLink]) async throws(Failure) -> Result) async throws(Failure)
         -> Result
     {
         let links = map.links(LegacyHandshake(map, logger: nil))
@@ -40,27 +40,27 @@ public struct SiteOperator: Sendable {
         return try result.get()
     }
 
-    func survey(_ links: [DoorLink]) async -> (survey: SiteSurvey, responding: [DoorLink]) {
+    func survey(_ links: [EndpointLink]) async -> (survey: SiteSurvey, responding: [EndpointLink]) {
         let results = await withTaskGroup(of: (DoorID, Result<DoorStatus, any Error>).self) { group in
             for link in links {
                 group.addTask {
                     do {
-                        let status = try await call(DoorMethods.status, DoorMethods.Nothing(), anyOf: [link])
-                        return (link.door, .success(status))
+                        let status = try await call(EndpointMethods.status, EndpointMethods.Nothing(), anyOf: [link])
+                        return (link.endpoint, .success(status))
                     } catch {
-                        return (link.door, .failure(error))
+                        return (link.endpoint, .failure(error))
                     }
                 }
             }
             return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
         }
-        var (statuses, failures, responding) = ([String: DoorStatus](), [String: [String]](), [DoorLink]())
+        var (statuses, failures, responding) = ([String: DoorStatus](), [String: [String]](), [EndpointLink]())
         for link in links {
-            switch results[link.door] {
+            switch results[link.endpoint] {
             case .success(let status):
-                statuses[link.door.site] = statuses[link.door.site] ?? status
+                statuses[link.endpoint.site] = statuses[link.endpoint.site] ?? status
                 responding.append(link)
-            case .failure(let error): failures[link.door.site, default: []].append("\(error)")
+            case .failure(let error): failures[link.endpoint.site, default: []].append("\(error)")
             case nil: break
             }
         }
@@ -68,7 +68,8 @@ public struct SiteOperator: Sendable {
     }
 
     /// - Throws: `SiteError` `.unreachable`.
-    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, anyOf links: [DoorLink]) async throws
+    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, anyOf links: [EndpointLink])
+        async throws
         -> Output
     {
         var reasons: [String] = []

@@ -16,13 +16,13 @@ final class ACMEChallenges: Sendable {
     }
 
     /// Returns the response to a pending challenge. An unknown token yields nil, since a service may use ACME itself.
-    func response(to head: RequestHead) -> OwnResponse? {
+    func response(to head: RequestHead) -> LocalReply? {
         let token: String? = head.withView { view in
             guard view.path.starts(with: Self.prefix.utf8) else { return nil }
             return String(decoding: view.path.dropFirst(Self.prefix.utf8.count), as: UTF8.self)
         }
         guard let token, let text = pending.withLock({ $0[token] }) else { return nil }
-        return OwnResponse(
+        return LocalReply(
             status: 200, reason: "OK", headers: [("content-type", "application/octet-stream")], body: Array(text.utf8))
     }
 }

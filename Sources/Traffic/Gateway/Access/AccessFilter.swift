@@ -31,7 +31,7 @@ struct AccessFilter: RequestFilter, Sendable {
             try count(early, request, client, nil)
             guard let credentials else { return admit(request, client, .success(nil)) }
             switch try credentials.identify(request) {
-            case .visitor(let principal): return admit(request, client, .success(principal))
+            case .principal(let principal): return admit(request, client, .success(principal))
             case .newToken(let token):
                 return request.decide {
                     await credentials.verify(token)
@@ -40,22 +40,22 @@ struct AccessFilter: RequestFilter, Sendable {
                 }
             }
         } catch {
-            return .answer(OwnResponse(error))
+            return .reply(LocalReply(error))
         }
     }
 
-    private func admit(_ request: Request, _ client: IPAddress?, _ found: Result<Visitor?, Problem>) -> Verdict {
+    private func admit(_ request: Request, _ client: IPAddress?, _ found: Result<Principal?, Problem>) -> Verdict {
         do throws(Problem) {
             let principal = try found.get()
             if let principal { try credentials?.authorize(principal, for: request) }
             try count(late, request, client, principal)
             return .pass
         } catch {
-            return .answer(OwnResponse(error))
+            return .reply(LocalReply(error))
         }
     }
 
-    private func count(_ limits: [Limit], _ request: Request, _ client: IPAddress?, _ principal: Visitor?)
+    private func count(_ limits: [Limit], _ request: Request, _ client: IPAddress?, _ principal: Principal?)
         throws(Problem)
     {
         for (limit, counter) in limits {
@@ -66,7 +66,7 @@ struct AccessFilter: RequestFilter, Sendable {
                 case (.user, nil), (.address, _): .address(client?.subscriber)
                 case (.header(let name), _): .text(value(of: name, in: request).hashValue)
                 }
-            if let rejection = counter.refusal(for: bucket) { throw rejection }
+            if let rejection = counter.rejection(for: bucket) { throw rejection }
         }
     }
 

@@ -39,7 +39,7 @@ struct AccessState: Sendable {
             }
             var check: CredentialCheck?
             if let rules = policy.credentials {
-                next.identityHeaders.formUnion(Visitor.headers + rules.claimHeaders.keys)
+                next.identityHeaders.formUnion(Principal.headers + rules.claimHeaders.keys)
                 let verifiers = rules.issuers.map { next.verifier(of: $0, known: self.verifiers[$0.keys], logger) }
                 check = CredentialCheck(rules, verifiers: verifiers)
             }

@@ -4,7 +4,7 @@ import ApusSecurity
 /// Authenticates the caller, and rejects requests as RFC 6750, section 3, specifies.
 struct CredentialCheck: Sendable {
     enum Finding {
-        case visitor(Visitor)
+        case principal(Principal)
         /// A token whose signature has not been verified yet. Verifying it is too slow for an event loop.
         case newToken(String)
     }
@@ -24,7 +24,7 @@ struct CredentialCheck: Sendable {
             let token = try single("authorization", in: request).flatMap(AuthorizationHeader.bearerToken)
         {
             for verifier in verifiers {
-                if let claims = try? verifier.remembered(token) { return .visitor(Visitor(claims)) }
+                if let claims = try? verifier.remembered(token) { return .principal(Principal(claims)) }
             }
             return .newToken(token)
         }
@@ -38,13 +38,13 @@ struct CredentialCheck: Sendable {
             throw Self.invalidToken("the Authorization header has no bearer token")
         }
         guard let key = keys[Secrets.digest(secret)] else { throw unauthorized("The API key is unknown.") }
-        return .visitor(Visitor(key))
+        return .principal(Principal(key))
     }
 
-    func verify(_ token: String) async -> Result<Visitor, Problem> {
+    func verify(_ token: String) async -> Result<Principal, Problem> {
         for verifier in verifiers {
             do {
-                return .success(Visitor(try await verifier.verify(token)))
+                return .success(Principal(try await verifier.verify(token)))
             } catch let rejection as TokenRefusal {
                 if rejection != .issuer { return .failure(Self.invalidToken(rejection.detail)) }
             } catch {
@@ -58,7 +58,7 @@ struct CredentialCheck: Sendable {
     }
 
     /// Checks the scopes, and sets the headers that identify the caller to the service.
-    func authorize(_ principal: Visitor, for request: Request) throws(Problem) {
+    func authorize(_ principal: Principal, for request: Request) throws(Problem) {
         guard let fields = principal.fields(claimHeaders: rules.claimHeaders) else {
             throw Self.invalidToken("a claim cannot be passed on in a header")
         }
@@ -75,7 +75,7 @@ struct CredentialCheck: Sendable {
 
     /// Whether `authorize` decides the value of this header.
     func sets(_ header: String) -> Bool {
-        (Visitor.headers + rules.claimHeaders.keys).contains { $0.lowercased() == header.lowercased() }
+        (Principal.headers + rules.claimHeaders.keys).contains { $0.lowercased() == header.lowercased() }
     }
 
     private func single(_ name: String, in request: Request) throws(Problem) -> String? {

@@ -39,7 +39,7 @@ public struct CredentialRules: Hashable, Sendable {
         ///   - name: the key's owner. Two keys may share a name while one replaces the other.
         ///   - sha256: 64 hexadecimal digits.
         public init(_ name: String, sha256: String, scopes: [String] = []) throws(GatewayError) {
-            guard !name.isEmpty, Visitor.isForwardable(name) else {
+            guard !name.isEmpty, Principal.isForwardable(name) else {
                 throw .invalid("an API key needs a printable name")
             }
             let digits = sha256.utf8.compactMap(ASCII.hexValue)
@@ -71,7 +71,7 @@ public struct CredentialRules: Hashable, Sendable {
         for scope in scopes + apiKeys.flatMap(\.scopes) {
             do { try OAuthClient.validate(scope: scope) } catch { throw .invalid(error.description) }
         }
-        var taken = Set(Visitor.headers + ["authorization"])
+        var taken = Set(Principal.headers + ["authorization"])
         for name in [apiKeyHeader] + claimHeaders.keys.sorted() {
             guard Field.isValid((name, "")), FieldKind(name) == .plain, taken.insert(name.lowercased()).inserted else {
                 throw .invalid("the header '\(name)' cannot carry an API key or a claim")

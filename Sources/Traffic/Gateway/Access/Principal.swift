@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusSecurity
 
 /// The caller that a token or an API key identifies.
-struct Visitor: Sendable {
+struct Principal: Sendable {
     /// The headers that pass the name, the issuer and the scopes to a service.
     static let headers = ["apus-user", "apus-issuer", "apus-scopes"]
 

@@ -5,7 +5,7 @@ import NIOCore
 /// Decides which peers may send the headers in which a proxy describes its client.
 struct ProxyTrust {
     private static let starts: [StaticString] = ["x-fo", "x-re", "x-or", "apus", "clie"]
-    private static let identityHeaders = Visitor.headers + ["x-original-url", "x-rewrite-url"]
+    private static let identityHeaders = Principal.headers + ["x-original-url", "x-rewrite-url"]
 
     private let isEnabled: Bool
     /// The `trustedProxies` of all routes. Empty trusts every peer.

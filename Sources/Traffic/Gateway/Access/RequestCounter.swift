@@ -39,7 +39,7 @@ final class RequestCounter: Sendable {
     }
 
     /// Counts a request, and returns the rejection if it exceeds the limit.
-    func refusal(for bucket: Bucket) -> Problem? {
+    func rejection(for bucket: Bucket) -> Problem? {
         let status = quota?.status
         do throws(ResilienceError) {
             if bucket == .all, let quota, ![.starting, .stopped].contains(status?.standing) {

@@ -20,7 +20,7 @@ extension CORSPolicy {
         try self.init(
             origins: ["*"], methods: methods, headers: headers, exposedHeaders: exposedHeaders, maxAge: maxAge)
         (origins, self.patterns, self.otherPreflights) = ([], patterns, otherPreflights)
-        if allowsCredentials { answerFields += "access-control-allow-credentials: true\r\n".utf8 }
+        if allowsCredentials { responseFields += "access-control-allow-credentials: true\r\n".utf8 }
     }
 
     /// Converts `*`, `https://*`, `https://*.shop.example` or an exact origin.

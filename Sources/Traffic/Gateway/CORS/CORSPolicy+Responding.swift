@@ -17,37 +17,37 @@ extension CORSPolicy {
         if origins == nil {
             // The headers do not depend on the origin, so one cached response serves all clients.
             out.writeStaticString("access-control-allow-origin: *\r\n")
-            out.writeBytes(answerFields)
+            out.writeBytes(responseFields)
             return
         }
         if let origin, allows(origin) {
             out.writeStaticString("access-control-allow-origin: ")
             out.writeBytes(origin)
             out.writeStaticString("\r\n")
-            out.writeBytes(answerFields)
+            out.writeBytes(responseFields)
         }
         if !isVaried { out.writeStaticString("vary: origin\r\n") }
     }
 
     /// Returns the preflight response without the headers that `write` adds; nil forwards the preflight to the service.
-    func preflight(_ head: RequestHead) -> OwnResponse? {
+    func preflight(_ head: RequestHead) -> LocalReply? {
         head.withValue(of: "origin") { origin in
             guard let origin else { return nil }
             if allows(origin) { return consent(to: head) }
             switch otherPreflights {
             case .forwarded: return nil
-            case .answered: return emptyAnswer
+            case .answered: return emptyReply
             case .refused:
                 let name = String(decoding: origin, as: UTF8.self)
-                return OwnResponse(.forbidden("Cross-origin requests from \(name) are not allowed."))
+                return LocalReply(.forbidden("Cross-origin requests from \(name) are not allowed."))
             }
         }
     }
 
-    private var emptyAnswer: OwnResponse { isImported ? OwnResponse(status: 200, text: []) : .noContent }
+    private var emptyReply: LocalReply { isImported ? LocalReply(status: 200, text: []) : .noContent }
 
-    private func consent(to head: RequestHead) -> OwnResponse {
-        var response = emptyAnswer
+    private func consent(to head: RequestHead) -> LocalReply {
+        var response = emptyReply
         for (name, asked, list) in [("methods", "method", methods), ("headers", "headers", headers)] {
             // With credentials, browsers take a star literally.
             let value = isImported && list == "*" ? head.joinedValues(of: "access-control-request-" + asked) : list

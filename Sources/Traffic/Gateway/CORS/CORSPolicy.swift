@@ -15,7 +15,7 @@ public struct CORSPolicy: Sendable, Hashable {
     var otherPreflights = OtherPreflights.refused
     let allowsPrivateNetwork: Bool
     /// The headers that accompany `Access-Control-Allow-Origin` on every response, as lines.
-    var answerFields: [UInt8]
+    var responseFields: [UInt8]
     /// Further headers of a preflight response.
     let methods: String
     let headers: String
@@ -70,7 +70,7 @@ public struct CORSPolicy: Sendable, Hashable {
         if !exposedHeaders.isEmpty {
             fields += "access-control-expose-headers: \(exposedHeaders.joined(separator: ", "))\r\n"
         }
-        answerFields = Array(fields.utf8)
+        responseFields = Array(fields.utf8)
         self.methods = methods.joined(separator: ", ")
         self.headers = headers.joined(separator: ", ")
         maxAgeSeconds = maxAge.components.seconds
@@ -79,7 +79,7 @@ public struct CORSPolicy: Sendable, Hashable {
     private init() {
         origins = []
         allowsPrivateNetwork = false
-        answerFields = []
+        responseFields = []
         methods = ""
         headers = ""
         maxAgeSeconds = 0

@@ -8,7 +8,7 @@ import ApusResilience
 final class CacheFill: Sendable {
     enum Outcome: Sendable {
         /// A response was stored, or the request was cancelled. The waiters repeat their lookup.
-        case lookAgain
+        case repeatLookup
         case uncacheable
         /// The service could not be reached, or responded with a 5xx status.
         case failed

@@ -48,14 +48,14 @@ struct CacheFilter: RequestFilter {
     {
         let (lookup, now) = (CacheLookup(request, control: control, in: cache, scope: scope), cache.now())
         if let stored = lookup.stored, stored.isFresh(for: control, now: now) {
-            return .answer(lookup.answer(stored, note: waits == 0 ? "hit" : "fwd=miss; collapsed"))
+            return .reply(lookup.reply(stored, note: waits == 0 ? "hit" : "fwd=miss; collapsed"))
         }
         if let stored = lookup.stored, stored.servesWhileRevalidating(for: control, now: now) {
             if request.head.method == .get { revalidate(stored, for: request, key: lookup.key, scope: scope) }
-            return .answer(lookup.answer(stored, note: "hit; ttl=\(stored.timeToLive(now: now))"))
+            return .reply(lookup.reply(stored, note: "hit; ttl=\(stored.timeToLive(now: now))"))
         }
         guard !control.has("only-if-cached") else {
-            return .answer(OwnResponse(.timeout("The response is not in the cache.")))
+            return .reply(LocalReply(.timeout("The response is not in the cache.")))
         }
         let left = deadline - .now()
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
@@ -71,8 +71,8 @@ struct CacheFilter: RequestFilter {
             // Another event loop may have completed its fill since the lookup.
             let again = CacheLookup(request, control: control, in: cache, scope: scope)
             if let stored = again.stored, stored.isFresh(for: control, now: now) {
-                cache.end(fill, of: key, .lookAgain)
-                return .answer(again.answer(stored, note: "hit"))
+                cache.end(fill, of: key, .repeatLookup)
+                return .reply(again.reply(stored, note: "hit"))
             }
         case .wait(let fill) where fill.admitWaiter():
             request.injectedDelay += left
@@ -80,10 +80,10 @@ struct CacheFilter: RequestFilter {
                 await fill.wait(timeout: .nanoseconds(left.nanoseconds))
             } then: { outcome in
                 guard request.downstream != nil else { return .later }
-                if outcome == .failed, let stale = lookup.answerDespiteError(note: "fwd=stale; collapsed") {
-                    return .answer(stale)
+                if outcome == .failed, let stale = lookup.replyDespiteError(note: "fwd=stale; collapsed") {
+                    return .reply(stale)
                 }
-                let waits = outcome == .lookAgain ? waits + 1 : Self.maxWaits
+                let waits = outcome == .repeatLookup ? waits + 1 : Self.maxWaits
                 return serve(request, control, scope: scope, waits: waits, until: deadline)
             }
         case .wait, .bypass: break
@@ -103,7 +103,7 @@ struct CacheFilter: RequestFilter {
     private func revalidate(_ stored: StoredResponse, for request: Request, key: String, scope: String) {
         guard let forwarding = request.forwarding, let fill = cache.withFills({ $0.begin(key) }) else { return }
         guard let copy = request.worker.copy(of: request, heads: (request.head, request.received)) else {
-            return cache.end(fill, of: key, .lookAgain)
+            return cache.end(fill, of: key, .repeatLookup)
         }
         copy.user = request.user
         copy.isAuthorizedExternally = request.isAuthorizedExternally

@@ -23,7 +23,7 @@ final class CacheLookup: ExchangeObserver {
     /// The head as the client sent it, with its own conditional headers.
     private let head: RequestHead
     private let hasCredentials: Bool
-    private let asked: Int64
+    private let requestTime: Int64
     private var arriving: StoredResponse?
 
     init(_ request: Request, control: CacheControl, in cache: ResponseCache, scope: String) {
@@ -37,7 +37,7 @@ final class CacheLookup: ExchangeObserver {
             || (request.received ?? request.head).joinedValues(of: "authorization") != nil
         url = request.cacheHost + request.target
         head = request.head
-        asked = cache.now()
+        requestTime = cache.now()
         let found = cache.look(up: url)
         version = found.version
         varies = found.variants.first { $0.scope == scope }?.selectors.keys.sorted() ?? []
@@ -51,13 +51,13 @@ final class CacheLookup: ExchangeObserver {
     var outlivesClient: Bool { fill?.hasWaiters == true }
 
     /// - Parameter note: for `Cache-Status` (RFC 9211).
-    func answer(_ stored: StoredResponse, note: String) -> OwnResponse {
+    func reply(_ stored: StoredResponse, note: String) -> LocalReply {
         let now = cache.now()
         let isKnown = stored.isKnown(
             noneMatch: head.joinedValues(of: "if-none-match"),
             modifiedSince: head.joinedValues(of: "if-modified-since"), now: now)
         let status = isKnown ? 304 : stored.status
-        var reply = OwnResponse(
+        var reply = LocalReply(
             status: status, reason: HTTPResponseStatus(statusCode: status).reasonPhrase,
             headers: stored.fields(isKnown: isKnown, now: now) + [Self.status(note)], body: isKnown ? [] : stored.body)
         reply.isStorable = true
@@ -65,34 +65,35 @@ final class CacheLookup: ExchangeObserver {
     }
 
     /// Returns the stored response if it may stand in for an error, and no write has removed it meanwhile.
-    func answerDespiteError(note: String) -> OwnResponse? {
+    func replyDespiteError(note: String) -> LocalReply? {
         guard let stale = cache.look(up: url).variants.first(where: selects),
             stale.replacesError(for: control, now: cache.now())
         else { return nil }
-        return answer(stale, note: note)
+        return reply(stale, note: note)
     }
 
     func responseBegan(_ response: inout Response) {
         if response.status >= 500 { endFill(.failed) }
         if stored != nil, Self.errors.contains(response.status),
-            let stale = answerDespiteError(note: "fwd=stale; fwd-status=\(response.status)")
+            let stale = replyDespiteError(note: "fwd=stale; fwd-status=\(response.status)")
         {
             response.replacement = stale
             return
         }
         guard !response.isOwn, head.method == .get else { return }
         if response.status == 304, let stored, !stored.conditions.isEmpty {
-            let fresh = stored.refreshed(by: response.fields, asked: asked, now: cache.now())
+            let fresh = stored.refreshed(by: response.fields, requestTime: requestTime, now: cache.now())
             if mayKeep(fresh) {
                 keep(fresh)
             } else {
                 cache.invalidate(url)
                 giveUp()
             }
-            response.replacement = answer(fresh, note: "fwd=stale; fwd-status=304")
+            response.replacement = reply(fresh, note: "fwd=stale; fwd-status=304")
             return
         }
-        let fresh = StoredResponse(status: response.status, fields: response.fields, asked: asked, now: cache.now())
+        let fresh = StoredResponse(
+            status: response.status, fields: response.fields, requestTime: requestTime, now: cache.now())
         // If closing the connection ends the body, a truncated body looks complete.
         if mayKeep(fresh), response.length ?? 0 <= cache.maxEntryBytes, response.head.body != .untilClose {
             arriving = fresh
@@ -120,7 +121,7 @@ final class CacheLookup: ExchangeObserver {
 
     func finished(status: Int, isComplete: Bool) {
         releaseBody()
-        endFill(isComplete || status == 499 ? .lookAgain : .failed)
+        endFill(isComplete || status == 499 ? .repeatLookup : .failed)
     }
 
     private func selects(_ variant: StoredResponse) -> Bool {

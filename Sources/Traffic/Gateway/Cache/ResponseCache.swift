@@ -83,7 +83,7 @@ public final class ResponseCache: Sendable {
             fills.note(key, isReusable: isReusable, now: now)
             return fills.remove(key, expected: nil)
         }
-        fill?.end(isReusable ? .lookAgain : .uncacheable)
+        fill?.end(isReusable ? .repeatLookup : .uncacheable)
     }
 
     /// Reserves memory for a body that is arriving; returns false if there is none.

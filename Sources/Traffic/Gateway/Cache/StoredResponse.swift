@@ -37,7 +37,7 @@ struct StoredResponse: Sendable {
     var arrival = ContinuousClock.now
 
     /// - Parameter requestTime: the time at which the request was sent.
-    init(status: Int, fields: Fields, asked: Int64, now: Int64) {
+    init(status: Int, fields: Fields, requestTime: Int64, now: Int64) {
         self.status = status
         self.fields = fields
         if self["date"] == nil { self.fields.append(("date", HTTPDate(unixSeconds: now).description)) }
@@ -50,7 +50,7 @@ struct StoredResponse: Sendable {
         let expires = targeted == nil && self["expires"] != nil ? (time("expires", now: now) ?? date) - date : nil
         lifetime = control.has("no-cache") ? 0 : control.seconds("s-maxage") ?? control.seconds("max-age") ?? expires
         let age = CacheControl.elements(of: self["age"]).first.map(CacheControl.seconds(in:)) ?? 0
-        born = min(date, asked - age)
+        born = min(date, requestTime - age)
         ageAtArrival = max(0, now - born)
         self.fields.removeAll { $0.name == "age" }
     }
@@ -111,10 +111,10 @@ struct StoredResponse: Sendable {
     }
 
     /// Returns the response with its fields updated from those of a 304 (section 3.2).
-    func refreshed(by updates: Fields, asked: Int64, now: Int64) -> StoredResponse {
+    func refreshed(by updates: Fields, requestTime: Int64, now: Int64) -> StoredResponse {
         let updates = updates.filter { $0.name != "content-encoding" }
         let kept = fields.filter { old in old.name != "date" && !updates.contains { $0.name == old.name } }
-        var fresh = StoredResponse(status: status, fields: kept + updates, asked: asked, now: now)
+        var fresh = StoredResponse(status: status, fields: kept + updates, requestTime: requestTime, now: now)
         fresh.body = body
         return fresh
     }

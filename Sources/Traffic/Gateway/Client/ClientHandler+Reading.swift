@@ -45,7 +45,7 @@ extension ClientHandler {
                 try begin(bytes, at: now)
             }
         } catch {
-            refuse(error)
+            reject(error)
         }
         return true
     }
@@ -90,7 +90,7 @@ extension ClientHandler {
         body = BodyDecoder(request.head.body)
         unsentWatch = UnsentWatch()
         state.limits = worker.timeouts.client
-        state.headRead(hasBody: request.head.body != .none, keepAlive: request.head.keepAlive, answerDue: request.due)
+        state.headRead(hasBody: request.head.body != .none, keepAlive: request.head.keepAlive, responseDue: request.due)
         if request.head.method == .connect { allowHalfClosure() }
         request.start()
     }
@@ -111,14 +111,14 @@ extension ClientHandler {
                 request?.bodyEnded(trailers: trailers)
             }
         } catch {
-            refuse(.malformedChunk)
+            reject(.malformedChunk)
         }
         return true
     }
 
     /// Rejects the current request, and then closes the connection.
-    func refuse(_ fault: RequestFault) {
-        (request ?? newRequest(at: .now())).refuse(fault)
+    func reject(_ fault: RequestFault) {
+        (request ?? newRequest(at: .now())).reject(fault)
     }
 
     /// Whether the rest of the request body is short enough to be read and discarded.

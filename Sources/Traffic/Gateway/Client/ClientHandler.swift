@@ -87,9 +87,9 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
             armTimer()
             if origin == .accepted { identified() }
             if let role = peer.role { assume(role) }
-        case .refuse where !peer.isTLS && peer.role == nil && !peer.isTCP && !peer.awaitsServerName:
+        case .reject where !peer.isTLS && peer.role == nil && !peer.isTCP && !peer.awaitsServerName:
             newRequest(at: .now()).respond(.tooManyConnections)
-        case .refuse, .drop: abort()
+        case .reject, .drop: abort()
         }
     }
 
@@ -214,7 +214,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     // MARK: Time
 
     func dueChanged(_ due: NIODeadline) {
-        state.answerDue(due)
+        state.setResponseDue(due)
         armTimer()
     }
 
@@ -238,14 +238,14 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
         alarm = Alarm()
         defer { armTimer() }
         if outputMoves(at: now) { return state.outputMoves(until: now + Worker.outputCheck) }
-        if let request, request.due > now { state.answerDue(request.due) }
+        if let request, request.due > now { state.setResponseDue(request.due) }
         switch state.timerFired(at: now) {
         case .none: break
         case .close: context?.channel.closeWithoutWaiting()
-        case .refuseHead: refuse(.headTimeout)
+        case .rejectHead: reject(.headTimeout)
         case .exchange:
             request?.timerFired(at: now)
-            if let request { state.answerDue(request.due) }
+            if let request { state.setResponseDue(request.due) }
         }
     }
 }

@@ -24,7 +24,7 @@ struct ClientState: Hashable {
         /// No response is pending, so close the connection.
         case close
         /// Respond with 408, and close the connection.
-        case refuseHead
+        case rejectHead
         /// The request body or the response is late, and the exchange handles that.
         case exchange
     }
@@ -68,11 +68,11 @@ struct ClientState: Hashable {
     }
 
     /// - Parameter responseDue: the deadline of the exchange.
-    mutating func headRead(hasBody: Bool, keepAlive: Bool, answerDue: NIODeadline) {
+    mutating func headRead(hasBody: Bool, keepAlive: Bool, responseDue: NIODeadline) {
         guard phase == .head else { return }
         phase = hasBody ? .body : .waiting
         if !keepAlive { closesAfter = true }
-        deadline = answerDue
+        deadline = responseDue
     }
 
     mutating func bodyRead(at now: NIODeadline) {
@@ -88,7 +88,7 @@ struct ClientState: Hashable {
         if phase == .waiting { phase = .body }
     }
 
-    mutating func answerDue(_ moment: NIODeadline) {
+    mutating func setResponseDue(_ moment: NIODeadline) {
         if phase == .body || phase == .waiting { deadline = moment }
     }
 
@@ -136,7 +136,7 @@ struct ClientState: Hashable {
         case .head:
             self.deadline = nil
             closesAfter = true
-            return .refuseHead
+            return .rejectHead
         case .body, .waiting:
             self.deadline = nil
             return .exchange

@@ -37,7 +37,7 @@ final class HTTP2ClientStream: Downstream {
             try request.head.parse(lines, within: worker.settings.headLimits)
             guard lines.readableBytes <= worker.settings.maxHeaderBytes else { throw .headTooLarge }
         } catch {
-            return request.refuse(error)
+            return request.reject(error)
         }
         request.start()
         if endStream { request.bodyEnded() }

@@ -1,7 +1,7 @@
 import ApusHTTP
 import NIOCore
 
-extension OwnResponse {
+extension LocalReply {
     /// Returns nil if the response is not valid HTTP. `forHead` says whether the request's method is HEAD.
     func head(forHead: Bool) -> ResponseHead? {
         guard status >= 200, headers.allSatisfy(Field.isValid), reason.utf8.allSatisfy(ASCII.isFieldValue) else {
@@ -20,7 +20,7 @@ extension OwnResponse {
     }
 
     /// An error in the form that gRPC clients read.
-    var forGRPC: OwnResponse {
+    var forGRPC: LocalReply {
         guard status >= 400 else { return self }
         let code =
             switch status {
@@ -37,7 +37,7 @@ extension OwnResponse {
             ("content-type", "application/grpc"), ("grpc-status", String(code)),
             ("grpc-message", "gateway: \(status) \(reason)"),
         ]
-        return OwnResponse(
+        return LocalReply(
             status: 200, reason: "OK", headers: fields + headers.filter { $0.name != "content-type" }, body: [])
     }
 }

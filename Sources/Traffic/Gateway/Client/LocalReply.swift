@@ -4,7 +4,7 @@ import ApusObservability
 import ApusResilience
 
 /// A complete response that the gateway generates itself.
-struct OwnResponse: Sendable {
+struct LocalReply: Sendable {
     var status: Int
     var reason: String
     var headers: [(name: String, value: String)] = []
@@ -13,7 +13,7 @@ struct OwnResponse: Sendable {
     var isStorable = false
 }
 
-extension OwnResponse {
+extension LocalReply {
     init(_ problem: Problem) {
         let names = problem.headers.keys.sorted()
         self.init(
@@ -33,18 +33,18 @@ extension OwnResponse {
         }
     }
 
-    static let notFound = OwnResponse(.notFound("No route matches this path."))
-    static let forbiddenReading = OwnResponse(
+    static let notFound = LocalReply(.notFound("No route matches this path."))
+    static let forbiddenReading = LocalReply(
         .forbidden("A service could read this path as one that has other access rules."))
-    static let tooManyConnections = OwnResponse(
+    static let tooManyConnections = LocalReply(
         .unavailable(
             "The gateway has reached its connection limit.", policy: "max-connections", retryAfter: .seconds(1)))
-    static let noDestination = OwnResponse(Problem(status: 500, detail: "The route has no destination."))
-    static let invalidHeader = OwnResponse(.badGateway("The response would have had an invalid header."))
-    static let undecided = OwnResponse(.timeout("The policy of the route did not decide in time."))
-    static let noContent = OwnResponse(status: 204, reason: "No Content", body: [])
+    static let noDestination = LocalReply(Problem(status: 500, detail: "The route has no destination."))
+    static let invalidHeader = LocalReply(.badGateway("The response would have had an invalid header."))
+    static let undecided = LocalReply(.timeout("The policy of the route did not decide in time."))
+    static let noContent = LocalReply(status: 204, reason: "No Content", body: [])
     static let healthHeaders = [("content-type", "application/json"), (ApusVersion.headerName, ApusVersion.text)]
-    static let alive = OwnResponse(
+    static let alive = LocalReply(
         status: 200, reason: "OK", headers: healthHeaders,
         body: Array(#"{"status":"up","checks":[]}"#.utf8))
 }
@@ -53,20 +53,20 @@ extension Problem {
     /// Creates the reply to a failed exchange. It does not name the service, whose name can be an address.
     ///
     /// - Parameter budgetError: the retry budget's error, if it denied a retry.
-    init(_ failure: ExchangeState.Failure, refusal: ResilienceError? = nil) {
+    init(_ failure: ExchangeState.Failure, budgetError: ResilienceError? = nil) {
         switch failure {
         case .unavailable:
             self = .unavailable("No instance of the service can be reached.", retryAfter: .seconds(1))
         case .connectionLost:
             self = .badGateway(
                 "The connection to an instance of the service was lost; the request may have been carried out.")
-        case .retryRefused:
-            let why = refusal.map { ": \($0.message)" } ?? ""
+        case .retryDenied:
+            let why = budgetError.map { ": \($0.message)" } ?? ""
             self = .unavailable(
                 "An instance of the service could not be reached, and no other was tried\(why).",
-                policy: "retry-budget", retryAfter: refusal?.retryAfter ?? .seconds(1))
-        case .retryRefusedAfterLoss:
-            let why = refusal.map { ": \($0.message)" } ?? ""
+                policy: "retry-budget", retryAfter: budgetError?.retryAfter ?? .seconds(1))
+        case .retryDeniedAfterLoss:
+            let why = budgetError.map { ": \($0.message)" } ?? ""
             var problem = Problem.badGateway(
                 "The connection to an instance of the service was lost, and no other was tried\(why).")
             problem.extensions["policy"] = "retry-budget"

@@ -7,7 +7,7 @@ struct Response {
     /// Whether the gateway or one of its filters generated the response.
     let isOwn: Bool
     /// Replaces this response for the remaining observers and the client.
-    var replacement: OwnResponse?
+    var replacement: LocalReply?
 
     var status: Int { head.status }
 

@@ -8,7 +8,7 @@ protocol RequestFilter {
 enum Verdict {
     /// Continues with the next filter, or forwards to the service.
     case pass
-    case answer(OwnResponse)
+    case reply(LocalReply)
     /// The filter must call `Request.resume` within `stallTimeout`. The body is buffered until then.
     case later
 }

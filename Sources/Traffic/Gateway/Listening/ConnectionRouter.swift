@@ -9,7 +9,7 @@ final class ConnectionRouter {
         let isStrict: Bool
     }
 
-    private static let misdirected: OwnResponse = OwnResponse(
+    private static let misdirected: LocalReply = LocalReply(
         Problem(status: 421, detail: "This connection was opened for another server name; open a new one."))
 
     /// The listeners whose connections need a routing decision, by name.
@@ -65,12 +65,12 @@ final class ConnectionRouter {
 
     /// Returns nil for a request that is left to the HTTP routes.
     func decision(for request: Request) -> Router.Decision? {
-        if let response = challenges?.response(to: request.head) { return .answer(response, cors: nil) }
+        if let response = challenges?.response(to: request.head) { return .reply(response, cors: nil) }
         guard let name = request.peer.serverName, let listener = listeners[request.peer.listener],
             request.head.method != .connect,
             request.head.withView({ listener.table.isMisdirected($0, serverName: name, isStrict: listener.isStrict) })
         else { return nil }
-        request.worker.metrics.refused(status: Self.misdirected.status, method: request.head.method)
-        return .answer(Self.misdirected, cors: nil)
+        request.worker.metrics.rejected(status: Self.misdirected.status, method: request.head.method)
+        return .reply(Self.misdirected, cors: nil)
     }
 }

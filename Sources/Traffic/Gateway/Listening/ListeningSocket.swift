@@ -4,7 +4,7 @@ import NIOPosix
 
 /// The socket of a listener. Its `setup` can be replaced while it stays open.
 final class ListeningSocket: Sendable {
-    private static let acceptPause = TimeAmount.milliseconds(50)
+    private static let acceptBackoff = TimeAmount.milliseconds(50)
 
     let channel: any Channel
     private let current: Locked<ListenerSetup>
@@ -29,7 +29,7 @@ final class ListeningSocket: Sendable {
                     // Without a backoff, the event loop would spin on `accept` when descriptors run out.
                     channel.eventLoop.makeCompletedFuture {
                         try channel.pipeline.syncOperations.addHandler(
-                            AcceptBackoffHandler(backoffProvider: { _ in Self.acceptPause }))
+                            AcceptBackoffHandler(backoffProvider: { _ in Self.acceptBackoff }))
                     }
                 }
                 .childChannelInitializer { channel in

@@ -20,7 +20,7 @@ final class TCPConnectionObserver: ExchangeObserver {
         let observer = TCPConnectionObserver(request, to: forwarding)
         observer.count("apus_gateway_tcp_connections_opened_total")
         request.observe(observer)
-        return forwarding.map { .forward($0) } ?? .answer(.notFound, cors: nil)
+        return forwarding.map { .forward($0) } ?? .reply(.notFound, cors: nil)
     }
 
     func responseBegan(_ response: inout Response) {

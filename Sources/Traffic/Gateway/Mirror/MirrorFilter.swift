@@ -96,7 +96,7 @@ private final class MirroredExchange: ExchangeObserver {
 
     private func compare() {
         guard let real, let mirrored else { return }
-        guard !real.isAbandoned, !real.isBroken, !mirrored.isAbandoned, !mirrored.isRefusedCopy else {
+        guard !real.isAbandoned, !real.isBroken, !mirrored.isAbandoned, !mirrored.isRejectedCopy else {
             return filter.record.skip()
         }
         var sample = mirrored.sample

@@ -17,7 +17,7 @@ struct RecordedResponse {
     /// Whether the client disconnected before the response ended.
     var isAbandoned = false
     /// Whether the service declined to execute a mirrored write.
-    var isRefusedCopy = false
+    var isRejectedCopy = false
 
     var sample: ResponseSample {
         ResponseSample(latency: latency, isFailure: status >= 500 || isBroken || Self.grpcFailures.contains(grpcStatus))

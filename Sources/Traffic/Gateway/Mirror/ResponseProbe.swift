@@ -24,7 +24,7 @@ final class ResponseProbe: ExchangeObserver {
     func responseBegan(_ response: inout Response) {
         (recorded.status, recorded.latency) = (response.status, now() - began)
         recorded.grpcStatus = response.header("grpc-status").flatMap { Int($0) } ?? 0
-        recorded.isRefusedCopy = response.header(MirrorFilter.header) == "refused"
+        recorded.isRejectedCopy = response.header(MirrorFilter.header) == "refused"
         if keepsBody, response.header("content-encoding") == nil { recorded.body = [] }
     }
 

@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusTraffic
 
 /// The state of a route's canary and mirrors.
-struct RouteEvidence: Sendable {
+struct RolloutState: Sendable {
     let name: String
     private(set) var canary: Canary?
     private(set) var mirrors: [MirrorRecord]
@@ -15,7 +15,7 @@ struct RouteEvidence: Sendable {
         mirrors = route.mirrors.map(MirrorRecord.init)
     }
 
-    mutating func inherit(from old: RouteEvidence) {
+    mutating func inherit(from old: RolloutState) {
         canary = old.canary
         mirrors = mirrors.map { new in old.mirrors.first { $0.rule == new.rule } ?? new }
     }

@@ -4,7 +4,7 @@ import ApusJSON
 import NIOCore
 
 extension Request {
-    private static let noOwner: OwnResponse = OwnResponse(
+    private static let noOwner: LocalReply = LocalReply(
         .unavailable("The partition of this request has no owner.", policy: "partition", retryAfter: .seconds(1)))
 
     /// Returns the pool of the request's partition. Nil means that the request got a reply, or is resumed later.

@@ -23,11 +23,11 @@ struct DelayFilter: RequestFilter {
     }
 }
 
-struct AnswerFilter: RequestFilter {
-    let response: OwnResponse
+struct LocalReplyFilter: RequestFilter {
+    let response: LocalReply
     var share = 1.0
 
-    func inspect(_ request: Request) -> Verdict { request.worker.draws(share) ? .answer(response) : .pass }
+    func inspect(_ request: Request) -> Verdict { request.worker.draws(share) ? .reply(response) : .pass }
 }
 
 extension Worker {
@@ -35,7 +35,7 @@ extension Worker {
     func draws(_ share: Double) -> Bool { Double.random(in: 0..<1, using: &random) < share }
 }
 
-extension OwnResponse {
+extension LocalReply {
     init(_ abort: InjectedFault.Abort) {
         let detail = "The traffic policy injected this fault."
         switch abort {

@@ -31,9 +31,9 @@ package struct RequestExplainer {
         var lines: Explanation = [("listener", listener.summary)]
         if let tcp = tcpExplanation(on: listener, url: try URLParts(url)) { return Self.text(lines + tcp) }
         switch table.resolve(head, isTLS: isTLS) {
-        case .refused(let fault): lines.append(("answer", "\(fault.status): \(fault.detail)"))
+        case .rejected(let fault): lines.append(("answer", "\(fault.status): \(fault.detail)"))
         case .page(let page): lines.append(("answer", "the gateway's own \(page) page"))
-        case .answer(let response, let route):
+        case .reply(let response, let route):
             if [404, 405].contains(response.status) { lines += reasons(head, isTLS: isTLS, in: table) }
             lines += [("route", route.map(title)), ("cors", table.cors(of: route)?.summary)]
             lines.append(("answer", "\(response.status) \(response.reason)"))

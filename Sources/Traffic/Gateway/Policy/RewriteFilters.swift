@@ -10,7 +10,7 @@ struct RewriteFilter: RequestFilter {
         var edits = edits.resolved(for: request)
         if let (rewrite, match, hidden) = path {
             guard let new = rewrite.apply(toSent: request.path, matchedBy: match), hidden.allows(rewritten: new) else {
-                return .answer(.notFound)
+                return .reply(.notFound)
             }
             edits.target = new + (request.query.map { (new.contains("?") ? "&" : "?") + $0 } ?? "")
         }
@@ -41,14 +41,14 @@ struct RedirectFilter: RequestFilter {
     let match: TextMatch
 
     func inspect(_ request: Request) -> Verdict {
-        var response = OwnResponse(status: redirect.status, text: [])
+        var response = LocalReply(status: redirect.status, text: [])
         let path =
             redirect.path == nil ? request.path : RoutingPath.source(forRewriting: request.path, matchedBy: match)
         let location = redirect.location(
             isTLS: request.isSecure, authority: request.clientAuthority, path: path, query: request.query,
             matchedBy: match)
         response.headers.append(("location", location))
-        return .answer(response)
+        return .reply(response)
     }
 }
 
@@ -61,7 +61,7 @@ extension HeadEdits {
     }
 }
 
-extension OwnResponse {
+extension LocalReply {
     init(status: Int, text: [UInt8]) {
         self.init(
             status: status, reason: HTTPResponseStatus(statusCode: status).reasonPhrase,

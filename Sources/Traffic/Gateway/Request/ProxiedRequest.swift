@@ -49,7 +49,7 @@ final class Request {
     var observers: [any ExchangeObserver] = []
     /// The number of observers at the end of the list that are skipped, because one of them replaced the response.
     var passedObservers = 0
-    var replacement: OwnResponse?
+    var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
     var status = 0
     /// The `grpc-status` of the response. Only a sidecar records it.
@@ -105,16 +105,16 @@ final class Request {
             if let rejection = crossSiteRejection(decision) { return respond(rejection) }
             switch decision {
             case .forward(let forwarding): try begin(forwarding)
-            case .answer(let response, let policy):
+            case .reply(let response, let policy):
                 cors = policy
                 respond(response)
             case .later(let work):
                 cors = worker.settings.cors
-                follow(decide(work, then: Verdict.answer))
+                follow(decide(work, then: Verdict.reply))
             case nil: truncate(.refusedStream)
             }
         } catch {
-            refuse(error)
+            reject(error)
         }
     }
 
@@ -135,9 +135,9 @@ final class Request {
 
     private func follow(_ verdict: Verdict) {
         guard let downstream, exchange == nil else { return }
-        if let editFault { return refuse(editFault) }
+        if let editFault { return reject(editFault) }
         switch verdict {
-        case .answer(let response):
+        case .reply(let response):
             // A 401 from `otherGuards` becomes a 403, because credentials for this route would not help.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
@@ -169,7 +169,7 @@ final class Request {
     func bodyContinued(_ chunk: ByteBuffer) {
         guard downstream != nil, chunk.readableBytes > 0 else { return }
         bodyBytes += chunk.readableBytes
-        guard bodyBytes <= maxBodyBytes || isStream else { return refuse(.bodyTooLarge) }
+        guard bodyBytes <= maxBodyBytes || isStream else { return reject(.bodyTooLarge) }
         if let exchange { return pass(chunk, to: exchange) }
         heldBody.setOrWriteImmutableBuffer(chunk)
         resumeIfBodyArrived()
@@ -212,15 +212,15 @@ final class Request {
     }
 
     /// Rejects the request at any stage, and aborts a response that has begun.
-    func refuse(_ fault: RequestFault) {
+    func reject(_ fault: RequestFault) {
         exchange?.abandon()
         guard status == 0 else { return truncate(.cancel) }
         if forwarding == nil {
             cors = worker.settings.cors
-            worker.metrics.refused(status: fault.status, method: head.method)
+            worker.metrics.rejected(status: fault.status, method: head.method)
         }
         endsConnection = true
         respond(
-            fault == .bodyTooLarge ? OwnResponse(.payloadTooLarge(limit: maxBodyBytes)) : worker.response(to: fault))
+            fault == .bodyTooLarge ? LocalReply(.payloadTooLarge(limit: maxBodyBytes)) : worker.response(to: fault))
     }
 }

@@ -5,7 +5,7 @@ extension Request {
     /// Applies the `CrossSiteGuard`. A forwarded request gets `Via`, so the service behind relies on this check.
     ///
     /// - Returns: the response to a request that is rejected.
-    func crossSiteRejection(_ decision: Router.Decision?) -> OwnResponse? {
+    func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
         // Browsers send neither mesh certificates, gRPC nor CONNECT to a server.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
         let forwarding: Forwarding? = if case .forward(let forwarding) = decision { forwarding } else { nil }
@@ -45,7 +45,7 @@ extension Request {
         {
             return nil
         }
-        worker.metrics.refused(status: 403, method: head.method)
-        return OwnResponse(.forbidden(rejection.detail))
+        worker.metrics.rejected(status: 403, method: head.method)
+        return LocalReply(.forbidden(rejection.detail))
     }
 }

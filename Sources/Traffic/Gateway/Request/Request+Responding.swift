@@ -3,7 +3,7 @@ import NIOCore
 
 extension Request {
     /// Sends a local reply.
-    func respond(_ response: OwnResponse) {
+    func respond(_ response: LocalReply) {
         guard downstream != nil else { return }
         let response = isGRPC ? response.forGRPC : response
         guard let head = response.head(forHead: head.method == .head) else { return respond(.invalidHeader) }

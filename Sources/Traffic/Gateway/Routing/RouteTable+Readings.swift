@@ -15,7 +15,7 @@ extension RouteTable {
         let overrides = head.methodOverrides
         guard readings != nil || guardedRules != nil || !overrides.isEmpty else { return resolution }
         if let readings, hidden.contains(readings) || hidden.contains(anyOf: further) {
-            return .answer(.notFound, route: nil)
+            return .reply(.notFound, route: nil)
         }
         let own = rules.rules[index]
         var (others, isUnrouted) = ([Int](), false)
@@ -63,7 +63,7 @@ extension RouteTable {
         // If the route's own path has a `;` parameter, the reading without that parameter needs no route.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
-            return .answer(.forbiddenReading, route: own.route)
+            return .reply(.forbiddenReading, route: own.route)
         }
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
     }

@@ -5,16 +5,16 @@ import ApusTraffic
 
 /// Resolves the requests of one listener. Both `Router` and `RequestExplainer` use it.
 final class RouteTable: Sendable {
-    enum OwnPage { case liveness, readiness, metrics, traffic, resume }
+    enum LocalPage { case liveness, readiness, metrics, traffic, resume }
 
     enum Resolution {
         case rule(Int)
         /// Another reading of the request leads to `routes`, whose access rules it must pass too.
         case ambiguous(rule: Int, routes: [Int])
         /// - Parameter route: the route whose CORS policy applies.
-        indirect case answer(OwnResponse, route: Int?)
-        case page(OwnPage)
-        case refused(RequestFault)
+        indirect case reply(LocalReply, route: Int?)
+        case page(LocalPage)
+        case rejected(RequestFault)
     }
 
     let rules: RuleTable
@@ -67,7 +67,7 @@ final class RouteTable: Sendable {
     func resolve(_ head: RequestHead, isTLS: Bool, from clientAddress: String = "", to destination: String? = nil)
         -> Resolution
     {
-        if head.isAsterisk { return .answer(.noContent, route: nil) }
+        if head.isAsterisk { return .reply(.noContent, route: nil) }
         return head.withView(isTLS: isTLS, from: clientAddress, to: destination) { view in
             do throws(RequestFault) {
                 let readings = PathReadings(view.path)
@@ -80,7 +80,7 @@ final class RouteTable: Sendable {
                     checked(resolve(head, $0), head, $0, readings, routed: path, further: further)
                 }
             } catch {
-                return .refused(error)
+                return .rejected(error)
             }
         }
     }
@@ -108,12 +108,12 @@ final class RouteTable: Sendable {
         case .rule(let index): return .rule(index)
         case .wrongMethod(let index):
             let allowed = rules.methods(for: view, all: RequestFault.methods)
-            return .answer(OwnResponse(.methodNotAllowed(allowed: allowed)), route: rules.rules[index].route)
-        case .none: return head.method == .connect ? .refused(.methodRefused) : .answer(.notFound, route: nil)
+            return .reply(LocalReply(.methodNotAllowed(allowed: allowed)), route: rules.rules[index].route)
+        case .none: return head.method == .connect ? .rejected(.methodRefused) : .reply(.notFound, route: nil)
         }
     }
 
-    private func page(at path: UnsafeRawBufferPointer) -> OwnPage? {
+    private func page(at path: UnsafeRawBufferPointer) -> LocalPage? {
         if path.isExactly("/livez") { return .liveness }
         if path.isExactly("/readyz") { return .readiness }
         if path.isExactly("/metrics") { return .metrics }
@@ -135,15 +135,15 @@ final class RouteTable: Sendable {
             var announced = view
             announced.method = method
             let route = route(for: announced) ?? route(for: view)
-            return cors(of: route)?.preflight(head).map { .answer($0, route: route) }
+            return cors(of: route)?.preflight(head).map { .reply($0, route: route) }
         }
     }
 
     /// Responds to an OPTIONS request with `Max-Forwards: 0` (RFC 9110, 7.6.2).
     private func lastForward(_ head: RequestHead, _ view: RequestView) -> Resolution? {
         guard head.maxForwards == 0, case .rule(let index) = match(view) else { return nil }
-        var response = OwnResponse.noContent
+        var response = LocalReply.noContent
         response.headers.append(("allow", rules.methods(for: view, all: RequestFault.methods).joined(separator: ", ")))
-        return .answer(response, route: rules.rules[index].route)
+        return .reply(response, route: rules.rules[index].route)
     }
 }

@@ -12,7 +12,7 @@ final class RouteTarget {
 
     init(_ rule: RuleTable.Rule, of routing: Routing, worker: Worker) {
         (route, match) = (routing.policy.routes[rule.route], rule.match)
-        let rollout = routing.evidence[rule.route]
+        let rollout = routing.rollouts[rule.route]
         let access =
             (worker.core.sidecar?.filters ?? [])
             + routing.access.filters(
@@ -58,14 +58,14 @@ final class RouteTarget {
         var filters: [any RequestFilter] = []
         if let delay = fault.delay { filters.append(DelayFilter(delay: TimeAmount(delay), share: fault.delayShare)) }
         if let abort = fault.abort {
-            filters.append(AnswerFilter(response: OwnResponse(abort), share: fault.abortShare))
+            filters.append(LocalReplyFilter(response: LocalReply(abort), share: fault.abortShare))
         }
         if let compression = route.options.compression { filters.append(compression) }
         if !traffic.responseHeaders.isEmpty { filters.append(ResponseEditor(HeadEdits(traffic.responseHeaders))) }
         switch traffic.answer {
         case .redirect(let redirect): filters.append(RedirectFilter(redirect: redirect, match: match.path))
         case .fixed(let status, let body):
-            filters.append(AnswerFilter(response: OwnResponse(status: status, text: body)))
+            filters.append(LocalReplyFilter(response: LocalReply(status: status, text: body)))
         case nil: break
         }
         if let cache = route.options.cache {

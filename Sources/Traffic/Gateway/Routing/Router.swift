@@ -6,9 +6,9 @@ final class Router {
     enum Decision {
         case forward(Forwarding)
         /// - Parameter cors: the CORS policy for the response.
-        indirect case answer(OwnResponse, cors: CORSPolicy?)
+        indirect case reply(LocalReply, cors: CORSPolicy?)
         /// A response that is computed off the event loop, such as `/readyz` or `/metrics`.
-        case later(@Sendable () async -> OwnResponse)
+        case later(@Sendable () async -> LocalReply)
     }
 
     private final class Listener {
@@ -69,7 +69,7 @@ final class Router {
         if let decision = connections?.decision(for: request) { return decision }
         // A connection can outlive its listener for a moment.
         guard let listener = listeners.first(where: { $0.name == request.peer.listener }) ?? sharedListener else {
-            return .answer(.notFound, cors: nil)
+            return .reply(.notFound, cors: nil)
         }
         let peer = request.peer
         if trust.trusts(peer) { trust.identifyClient(of: request) } else { request.distrustPeer() }
@@ -91,23 +91,23 @@ final class Router {
                     for: routing.policy.routes[$0].options.access ?? request.worker.settings.access, on: request.worker)
             }
             return forward(request, by: rule, of: table, on: listener)
-        case .refused(let fault): throw fault
-        case .answer(let response, let route):
+        case .rejected(let fault): throw fault
+        case .reply(let response, let route):
             // A route for some ports of a host does not affect its other ports.
             if let outbound, peer.role != nil,
                 !table.hasPort(of: request.head, isTLS: request.isSecure, to: peer.destination)
             {
                 return outbound.route(request)
             }
-            request.worker.metrics.refused(status: response.status, method: request.head.method)
-            return .answer(response, cors: table.cors(of: route))
-        case .page(.liveness): return .answer(.alive, cors: table.cors(of: nil))
+            request.worker.metrics.rejected(status: response.status, method: request.head.method)
+            return .reply(response, cors: table.cors(of: route))
+        case .page(.liveness): return .reply(.alive, cors: table.cors(of: nil))
         case .page(.readiness): return .later { [core = request.worker.core] in await core.readiness() }
         case .page(.metrics): return .later { [core = request.worker.core] in core.exposition() }
-        case .page(.resume): return .answer(request.resumeCanary(among: routing), cors: nil)
+        case .page(.resume): return .reply(request.resumeCanary(among: routing), cors: nil)
         case .page(.traffic):
             return .later { [routing, core = request.worker.core] in
-                OwnResponse(status: 200, text: Array((routing.report + core.upstreamReport).utf8))
+                LocalReply(status: 200, text: Array((routing.report + core.upstreamReport).utf8))
             }
         }
     }

@@ -11,33 +11,33 @@ struct Routing: Sendable {
     /// The access filters. The gateway sets them before it builds routers.
     var access = AccessState()
     /// The canary and mirrors of each route, by route index.
-    private(set) var evidence: [RouteEvidence?]
+    private(set) var rollouts: [RolloutState?]
 
     init(_ routes: [GatewayRoute]) { self.init(GatewayPolicy(routes)) }
 
     init(_ policy: GatewayPolicy, now: @escaping Now = { MonotonicTime(NIODeadline.now()) }) {
         self.policy = policy
         self.now = now
-        evidence = policy.routes.map { RouteEvidence($0.traffic) }
+        rollouts = policy.routes.map { RolloutState($0.traffic) }
     }
 
     /// Returns the state for a new policy. Unchanged canaries are kept, so a reload does not restart a stopped one.
     func replacing(_ policy: GatewayPolicy) -> Routing {
-        var (next, old) = (Routing(policy, now: now), evidence.compactMap(\.self))
-        for (index, route) in policy.routes.map(\.traffic).enumerated() where next.evidence[index] != nil {
+        var (next, old) = (Routing(policy, now: now), rollouts.compactMap(\.self))
+        for (index, route) in policy.routes.map(\.traffic).enumerated() where next.rollouts[index] != nil {
             guard let same = old.firstIndex(where: { $0.name == route.name && $0.canary?.plan == route.canary }) else {
                 continue
             }
-            next.evidence[index]?.inherit(from: old.remove(at: same))
+            next.rollouts[index]?.inherit(from: old.remove(at: same))
         }
         return next
     }
 
-    var canaries: [Canary] { evidence.compactMap { $0?.canary } }
+    var canaries: [Canary] { rollouts.compactMap { $0?.canary } }
 
     /// The text of `/traffic`.
     var report: String {
-        let lines = evidence.flatMap { $0?.report ?? [] }
+        let lines = rollouts.flatMap { $0?.report ?? [] }
         return (lines.isEmpty ? "no canaries or mirrors" : lines.joined(separator: "\n")) + "\n"
     }
 }

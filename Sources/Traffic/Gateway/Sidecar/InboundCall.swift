@@ -54,7 +54,7 @@ final class InboundFilter: RequestFilter {
         return request.decide(decide) { verdict in
             let decided = kept.withLock { $0 }
             if case .deny(let denial) = decided, let response = denial.response {
-                return .answer(OwnResponse(response, to: request))
+                return .reply(LocalReply(response, to: request))
             }
             if case .allow(let admission) = decided { request.editResponse(admission.responseChanges) }
             return self.follow(verdict, for: request)
@@ -69,12 +69,12 @@ final class InboundFilter: RequestFilter {
             }
             return .pass
         case .deny(let problem):
-            var response = OwnResponse(problem)
+            var response = LocalReply(problem)
             // A gRPC client sees no body.
             if request.isGRPC, let detail = problem.detail {
                 response.reason += ": " + detail.filter { $0.isASCII && $0 >= " " && $0 <= "~" && $0 != "%" }
             }
-            return .answer(response)
+            return .reply(response)
         case .later(let decide): return request.decide(decide) { self.follow($0, for: request) }
         }
     }

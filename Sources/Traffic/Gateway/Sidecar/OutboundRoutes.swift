@@ -49,12 +49,12 @@ final class OutboundRoutes {
 
     func route(_ request: Request) -> Router.Decision {
         let (peer, worker) = (request.peer, request.worker)
-        guard !request.head.isForHTTPS else { return .answer(Self.wantsConnect, cors: nil) }
+        guard !request.head.isForHTTPS else { return .reply(Self.wantsConnect, cors: nil) }
         var found = (peer.destination ?? request.authority).flatMap { entry(for: $0, on: worker, at: request.started) }
         if let original = peer.originalDestination, found?.destination.kind ?? .foreign == .foreign {
             found = entry(for: original, on: worker, at: request.started)
         }
-        guard let found else { return .answer(Self.unknownHost, cors: nil) }
+        guard let found else { return .reply(Self.unknownHost, cors: nil) }
         return .forward(found.forwarding)
     }
 
@@ -82,9 +82,9 @@ final class OutboundRoutes {
         return (host.lowercased(), Int(port))
     }
 
-    private static let wantsConnect = OwnResponse(
+    private static let wantsConnect = LocalReply(
         .badRequest("The sidecar would send this in plaintext: ask for an https URL by CONNECT."))
-    private static let unknownHost = OwnResponse(
+    private static let unknownHost = LocalReply(
         .badRequest("Name a service in the URL or in Host, as in http://payment/; this host is not a service."))
 }
 

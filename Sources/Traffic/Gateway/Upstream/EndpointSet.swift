@@ -10,7 +10,7 @@ final class EndpointSet {
     static let maxAge = TimeAmount.milliseconds(20)
 
     /// A lease on one instance for one request. Release it with `finish`.
-    struct Placed {
+    struct Selection {
         let endpoint: Endpoint
         let lease: EndpointTable.Lease
     }
@@ -37,17 +37,17 @@ final class EndpointSet {
     }
 
     /// Chooses the instance for the next attempt, excluding those in `tried`.
-    func place(for key: Bytes? = nil, besides tried: [EndpointTable.ID] = [], at now: NIODeadline) -> Placed? {
+    func select(for key: Bytes? = nil, besides tried: [EndpointTable.ID] = [], at now: NIODeadline) -> Selection? {
         refresh(at: now)
         // The table throws only for circuit breakers, and this one has none.
         guard let lease = try? table.choose(for: key, besides: tried, at: MonotonicTime(now)) else { return nil }
-        return Placed(endpoint: endpoints[lease.position], lease: lease)
+        return Selection(endpoint: endpoints[lease.position], lease: lease)
     }
 
     /// Leases the same instance again. Returns nil if it has been removed.
-    func placeAgain(_ selection: Placed, at now: NIODeadline) -> Placed? {
+    func selectAgain(_ selection: Selection, at now: NIODeadline) -> Selection? {
         guard let lease = try? table.lease(selection.lease.id, at: MonotonicTime(now)) else { return nil }
-        return Placed(endpoint: selection.endpoint, lease: lease)
+        return Selection(endpoint: selection.endpoint, lease: lease)
     }
 
     /// Returns whether a ready instance remains that is neither ejected nor in `tried`.
@@ -62,11 +62,11 @@ final class EndpointSet {
     /// one bad request that is repeated often enough could otherwise eject them all.
     ///
     /// - Returns: the IDs of the newly ejected instances.
-    func record(_ selection: Placed, _ outcome: EndpointTable.Outcome, at now: NIODeadline) -> [String] {
+    func record(_ selection: Selection, _ outcome: EndpointTable.Outcome, at now: NIODeadline) -> [String] {
         table.record(selection.lease, outcome, at: MonotonicTime(now)).ejected.map(\.endpoint.id)
     }
 
-    func finish(_ selection: Placed, at now: NIODeadline) {
+    func finish(_ selection: Selection, at now: NIODeadline) {
         table.finish(selection.lease, .ignored, at: MonotonicTime(now))
     }
 

@@ -9,28 +9,28 @@ extension Exchange {
     private var set: EndpointSet { pool.set }
 
     /// Finds an instance and sends the request, now or when connected.
-    func place(again: Bool, at now: NIODeadline) {
-        placed = placed.flatMap { set.placeAgain($0, at: now) } ?? choose(at: now)
-        guard let placed else {
-            if !waitsForOwner(at: now) { act(on: state.nowhereToGo()) }
+    func startAttempt(isRetry: Bool, at now: NIODeadline) {
+        selection = selection.flatMap { set.selectAgain($0, at: now) } ?? choose(at: now)
+        guard let current = selection else {
+            if !waitsForOwner(at: now) { act(on: state.noInstanceAvailable()) }
             return
         }
-        isPlaced = true
-        state.placed()
-        chooseProtocol(for: placed.endpoint)
-        if again { forwarding.metrics.retried() } else { set.requestBegan(at: now) }
-        pool.link(self, to: placed.endpoint, at: now)
-        if again { proceed() }
+        holdsLease = true
+        state.attemptStarted()
+        chooseProtocol(for: current.endpoint)
+        if isRetry { forwarding.metrics.retried() } else { set.requestBegan(at: now) }
+        pool.link(self, to: current.endpoint, at: now)
+        if isRetry { proceed() }
     }
 
-    private func choose(at now: NIODeadline) -> EndpointSet.Placed? {
-        if let other = set.place(for: request.routingKey, besides: tried, at: now) { return other }
-        return forwarding.retries.reusesInstances ? set.place(for: request.routingKey, at: now) : nil
+    private func choose(at now: NIODeadline) -> EndpointSet.Selection? {
+        if let other = set.select(for: request.routingKey, besides: tried, at: now) { return other }
+        return forwarding.retries.reusesInstances ? set.select(for: request.routingKey, at: now) : nil
     }
 
     /// Called when the pool has capacity for a waiting exchange.
     func linkAgain() {
-        guard state.phase == .placing, let endpoint else { return }
+        guard state.phase == .connecting, let endpoint else { return }
         pool.link(self, to: endpoint, at: .now())
         proceed()
     }
@@ -40,7 +40,7 @@ extension Exchange {
     }
 
     func notConnected(blamesInstance: Bool = true) {
-        guard state.phase == .placing else { return }
+        guard state.phase == .connecting else { return }
         if blamesInstance { record(.unreachable, at: .now()) }
         act(on: withinBudget(state.lost(.notConnected)))
     }
@@ -57,7 +57,7 @@ extension Exchange {
 
     func streamReset(_ code: HTTP2ErrorCode) {
         // A gRPC client derives the status of its call from the reset code.
-        guard request.isGRPC, state.phase == .responding || !state.mayAskAnother || !state.retriesResets else {
+        guard request.isGRPC, state.phase == .responding || !state.mayRetryElsewhere || !state.retriesResets else {
             return upstreamLost(.closedBeforeResponse)
         }
         abandon()
@@ -74,19 +74,19 @@ extension Exchange {
             return act(on: verdict)
         }
         attemptDue = .distantFuture
-        guard isPlaced else { return place(again: true, at: now) }
+        guard holdsLease else { return startAttempt(isRetry: true, at: now) }
         if state.requestComplete { record(.failure, at: now) }
-        act(on: state.attemptTimedOut(asksAnother: state.retriesResets && mayAskAnother(at: now)))
+        act(on: state.attemptTimedOut(wantsRetry: state.retriesResets && mayRetryElsewhere(at: now)))
     }
 
     /// Records the response for outlier detection, and decides whether to retry or to forward it.
-    func judge(_ head: ResponseHead, at now: NIODeadline) -> ExchangeState.Verdict {
+    func evaluate(_ head: ResponseHead, at now: NIODeadline) -> ExchangeState.Verdict {
         // If the instance only reports the failure of its own dependency, other instances would most likely fail too.
         let isPassedOn = head.status >= 500 && head.blamesAnother(than: set.service)
         let isError = pool.plan.ejectsForGatewayErrorsOnly ? (502...504).contains(head.status) : head.status >= 500
         // A timeout under a client's short deadline does not count against the instance.
         record(head.status == 504 && !deadlineIsOurs ? .ignored : isError && !isPassedOn ? .failure : .success, at: now)
-        return state.responded(asksAnother: !isPassedOn && forwarding.retries.covers(head) && mayAskAnother(at: now))
+        return state.responded(wantsRetry: !isPassedOn && forwarding.retries.covers(head) && mayRetryElsewhere(at: now))
     }
 
     func act(on verdict: ExchangeState.Verdict) {
@@ -97,9 +97,9 @@ extension Exchange {
             end(keep: nil)
             // Close the connection instead of waiting for the rest of the body.
             if failure == .bodyTimedOut { request.endsConnection = true }
-            let isDenied = failure == .retryRefused || failure == .retryRefusedAfterLoss
+            let isDenied = failure == .retryDenied || failure == .retryDeniedAfterLoss
             let budgetError = isDenied ? set.budget.refusal(at: MonotonicTime(.now())) : nil
-            request.respond(report(problem(for: failure, refusal: budgetError)))
+            request.respond(report(problem(for: failure, budgetError: budgetError)))
         case .truncate:
             end(keep: nil)
             request.truncate(.internalError)
@@ -111,39 +111,39 @@ extension Exchange {
         leave(at: now)
         upstream.take()?.close()
         attemptDue = .distantFuture
-        if elsewhere, let last = placed.take() { tried.append(last.lease.id) }
-        guard state.phase == .placing else { return }
+        if elsewhere, let last = selection.take() { tried.append(last.lease.id) }
+        guard state.phase == .connecting else { return }
         guard elsewhere, let backoff = forwarding.retries.backoff, backoff > .zero else {
-            return place(again: true, at: now)
+            return startAttempt(isRetry: true, at: now)
         }
         attemptDue = now + TimeAmount(backoff)
         request.downstream?.dueChanged(due)
     }
 
     private func record(_ outcome: EndpointTable.Outcome, at now: NIODeadline) {
-        guard isPlaced, let placed else { return }
-        worker.record(placed, outcome, in: set, at: now)
+        guard holdsLease, let current = selection else { return }
+        worker.record(current, outcome, in: set, at: now)
     }
 
     func leave(at now: NIODeadline) {
-        guard isPlaced, let placed else { return }
-        isPlaced = false
-        set.finish(placed, at: now)
+        guard holdsLease, let current = selection else { return }
+        holdsLease = false
+        set.finish(current, at: now)
     }
 
-    private func mayAskAnother(at now: NIODeadline) -> Bool {
-        guard state.mayAskAnother, let placed else { return false }
-        return (forwarding.retries.reusesInstances || set.hasAlternative(to: tried + [placed.lease.id], at: now))
+    private func mayRetryElsewhere(at now: NIODeadline) -> Bool {
+        guard state.mayRetryElsewhere, let current = selection else { return false }
+        return (forwarding.retries.reusesInstances || set.hasAlternative(to: tried + [current.lease.id], at: now))
             && mayTryAgain(at: now)
     }
 
     private func withinBudget(_ verdict: ExchangeState.Verdict) -> ExchangeState.Verdict {
-        verdict == .retry && !mayTryAgain(at: .now()) ? state.retryRefused() : verdict
+        verdict == .retry && !mayTryAgain(at: .now()) ? state.retryDenied() : verdict
     }
 
     private func mayTryAgain(at now: NIODeadline) -> Bool {
         guard isRetrying || pool.retries < pool.plan.limits.maxRetries ?? .max, set.mayTryAgain(at: now) else {
-            worker.metrics.retryRefused(service: set.service)
+            worker.metrics.retryDenied(service: set.service)
             return false
         }
         if !isRetrying { pool.retries += 1 }

@@ -6,8 +6,8 @@ import Logging
 
 extension Exchange {
     /// Returns the reply to a failure, with the status that the route's format prescribes.
-    func problem(for failure: ExchangeState.Failure, refusal: ResilienceError?) -> Problem {
-        let problem = Problem(failure, refusal: refusal)
+    func problem(for failure: ExchangeState.Failure, budgetError: ResilienceError?) -> Problem {
+        let problem = Problem(failure, budgetError: budgetError)
         if failure == .unavailable, forwarding.isUndefined, pool.set.endpoints.allSatisfy({ $0.address == nil }) {
             return Problem(status: 500, detail: "The route leads to a service that does not exist.")
         }
@@ -17,8 +17,8 @@ extension Exchange {
     }
 
     /// Logs where the exchange failed. The reply has none of those details, only the trace ID of the log line.
-    func report(_ problem: Problem) -> OwnResponse {
-        guard problem.status >= 500 else { return OwnResponse(problem) }
+    func report(_ problem: Problem) -> LocalReply {
+        guard problem.status >= 500 else { return LocalReply(problem) }
         let trace =
             newTrace?.context ?? request.header(TraceContext.parentHeader).flatMap { TraceContext(traceparent: $0) }
         let id = trace?.traceID.description ?? "none"
@@ -29,7 +29,7 @@ extension Exchange {
         ])
         var problem = problem
         problem.instance = "urn:trace:\(id)"
-        var response = OwnResponse(problem)
+        var response = LocalReply(problem)
         // A gRPC client sees no body.
         if request.isGRPC { response.reason += " (urn:trace:\(id))" }
         return response

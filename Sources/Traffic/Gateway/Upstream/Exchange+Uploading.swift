@@ -30,7 +30,7 @@ extension Exchange {
     }
 
     private func restartInstanceTimeouts(at now: NIODeadline) {
-        if deadlineIsOurs { deadline = now + patience }
+        if deadlineIsOurs { deadline = now + timeout }
         if upstream != nil, let limit = forwarding.retries.perTryTimeout { attemptDue = now + TimeAmount(limit) }
     }
 }

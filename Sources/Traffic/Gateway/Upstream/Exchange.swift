@@ -18,8 +18,8 @@ final class Exchange {
     var state: ExchangeState
     var upstream: (any UpstreamLink)?
     /// The instance of the current attempt, or of the previous one between attempts.
-    var placed: EndpointSet.Placed?
-    var isPlaced = false
+    var selection: EndpointSet.Selection?
+    var holdsLease = false
     var tried: [EndpointTable.ID] = []
     /// Whether the exchange counts towards `UpstreamCluster.Limits.maxRetries`.
     var isRetrying = false
@@ -31,7 +31,7 @@ final class Exchange {
     /// The deadline for the client's next body bytes; in the distant future unless a request body is awaited.
     var bodyDue = NIODeadline.distantFuture
     /// The timeout from which `deadline` is recomputed whenever the exchange makes progress.
-    var patience: TimeAmount
+    var timeout: TimeAmount
 
     init(_ request: Request, by forwarding: Forwarding, to pool: UpstreamPool) {
         self.request = request
@@ -42,7 +42,7 @@ final class Exchange {
         let limit = forwarding.timeout ?? forwarding.limits.streamIdle
         let asked = request.head.timeoutMilliseconds.map { Int64($0) } ?? .max
         deadlineIsOurs = asked >= limit.nanoseconds / 1_000_000
-        patience = deadlineIsOurs ? limit : .milliseconds(asked)
+        timeout = deadlineIsOurs ? limit : .milliseconds(asked)
         let isIdempotent = request.head.isRepeatable(honouringKey: forwarding.retries.honoursIdempotencyKey)
         state = ExchangeState(
             isRepeatable: isIdempotent || forwarding.retries.repeatsAnyMethod,
@@ -56,18 +56,18 @@ final class Exchange {
 
     var worker: Worker { request.worker }
     /// The instance of the latest attempt.
-    var endpoint: Endpoint? { placed?.endpoint }
+    var endpoint: Endpoint? { selection?.endpoint }
     var due: NIODeadline { min(deadline, min(bodyDue, attemptDue)) }
     var needsNewConnection: Bool { state.mustConnectAnew || request.head.method == .connect }
 
     func start() {
         let now = forwarding.filters.isEmpty ? request.started : .now()
-        deadline = now + patience
+        deadline = now + timeout
         if !state.requestComplete, !request.isStream { bodyDue = now + forwarding.limits.body }
         request.downstream?.dueChanged(due)
         pool.requests += 1
         guard pool.requests <= pool.plan.limits.maxRequests ?? .max else { return overflowed() }
-        place(again: false, at: now)
+        startAttempt(isRetry: false, at: now)
     }
 
     func chooseProtocol(for endpoint: Endpoint) {
@@ -80,7 +80,7 @@ final class Exchange {
     /// Whether reading the client's body must pause.
     var holdsRequest: Bool {
         if let upstream { return !upstream.isWritable }
-        return state.phase == .placing && replay?.readableBytes ?? 0 >= worker.settings.maxReplayBytes
+        return state.phase == .connecting && replay?.readableBytes ?? 0 >= worker.settings.maxReplayBytes
     }
 
     func attach(_ link: any UpstreamLink, kept: Bool, at now: NIODeadline) {
@@ -117,7 +117,7 @@ final class Exchange {
 
     func bodyContinued(_ chunk: ByteBuffer) {
         guard state.phase != .finished else { return }
-        if state.phase == .responding || request.isStream { deadline = .now() + patience } else { uploadProgressed() }
+        if state.phase == .responding || request.isStream { deadline = .now() + timeout } else { uploadProgressed() }
         if state.keepsReplay { replay.setOrWriteImmutableBuffer(chunk) }
         upstream?.send(chunk)
         forgetUselessReplay()
@@ -161,25 +161,25 @@ final class Exchange {
 
     func responseBegan(_ head: ResponseHead) {
         let now = NIODeadline.now()
-        let verdict = judge(head, at: now)
+        let verdict = evaluate(head, at: now)
         guard verdict == .ignore else { return act(on: verdict) }
         replay = nil
         (bodyDue, attemptDue) = (.distantFuture, .distantFuture)
         let isStream = head.status == 101 || request.isStream
         // The `timeout` of a TCP route is its idle timeout.
-        let limit = request.peer.isTCP ? patience : isStream ? forwarding.limits.streamIdle : forwarding.limits.stall
+        let limit = request.peer.isTCP ? timeout : isStream ? forwarding.limits.streamIdle : forwarding.limits.stall
         expectProgress(within: limit, at: now)
         if !request.responseBegan(head, isOwn: false), head.body != .none { responseEnded(nil, keep: nil) }
     }
 
     private func expectProgress(within limit: TimeAmount, at now: NIODeadline) {
-        patience = limit
+        timeout = limit
         deadline = now + limit
         request.downstream?.dueChanged(due)
     }
 
     func clientTakesMoreAgain() {
-        if state.phase == .responding { deadline = .now() + patience }
+        if state.phase == .responding { deadline = .now() + timeout }
         upstream?.resumeReading()
     }
 
@@ -190,7 +190,7 @@ final class Exchange {
     /// Called after each read from the instance.
     func flushToClient() {
         guard state.phase == .responding else { return }
-        deadline = .now() + patience
+        deadline = .now() + timeout
         request.downstream?.flush()
     }
 

@@ -2,7 +2,7 @@
 struct ExchangeState: Hashable {
     enum Phase: Hashable {
         /// Choosing or connecting to an instance; this attempt has sent nothing. Leads to `sending` and `finished`.
-        case placing
+        case connecting
         /// The request, or a part of it, has been sent. Leads to `responding`, back to `connecting`, and to `finished`.
         case sending
         /// The response head has been sent to the client, so no retry is possible. Leads to `finished`.
@@ -42,16 +42,16 @@ struct ExchangeState: Hashable {
         case badResponse
         case timedOut
         /// No connection could be made, and the retry budget is exhausted. No instance has received the request.
-        case retryRefused
+        case retryDenied
         /// The connection was lost before the response, and the retry budget is exhausted.
-        case retryRefusedAfterLoss
+        case retryDeniedAfterLoss
         /// The client did not send its body in time.
         case bodyTimedOut
         /// A limit on the requests to the service is reached.
         case overloaded
     }
 
-    private(set) var phase = Phase.placing
+    private(set) var phase = Phase.connecting
     /// The number of attempts that count towards `maxAttempts`.
     private(set) var attempts = 0
     /// Whether all of the body received so far is buffered for a retry.
@@ -87,41 +87,37 @@ struct ExchangeState: Hashable {
     var survivesIdleClose: Bool { isIdempotent && (resendsForFree || attempts < maxAttempts) }
 
     /// Whether the body that arrives must be kept.
-    var keepsReplay: Bool { phase == .placing || (phase == .sending && canReplay && (isRepeatable || mayBeRefused)) }
+    var keepsReplay: Bool { phase == .connecting || (phase == .sending && canReplay && (isRepeatable || mayBeRefused)) }
 
-    mutating func placed() {
-        guard phase == .placing else { return }
+    mutating func attemptStarted() {
+        guard phase == .connecting else { return }
         attempts += 1
     }
 
     /// Called when a connection is ready and the head is being sent.
     mutating func connected(kept: Bool) {
-        guard phase == .placing else { return }
+        guard phase == .connecting else { return }
         usesKeptConnection = kept
         isReconnecting = false
         phase = .sending
     }
 
     /// Called when the replay buffer is dropped, because the body is too long or no retry is possible.
-    mutating func replayLost() {
-        canReplay = false
-    }
+    mutating func replayLost() { canReplay = false }
 
-    mutating func requestCompleted() {
-        requestComplete = true
-    }
+    mutating func requestCompleted() { requestComplete = true }
 
-    mutating func nowhereToGo() -> Verdict {
-        phase == .placing ? fail(mayHaveActed ? .connectionLost : .unavailable) : .ignore
+    mutating func noInstanceAvailable() -> Verdict {
+        phase == .connecting ? fail(mayHaveActed ? .connectionLost : .unavailable) : .ignore
     }
 
     /// Called when the retry budget denies the retry that a verdict asked for.
-    mutating func retryRefused() -> Verdict {
-        phase == .placing ? fail(mayHaveActed ? .retryRefusedAfterLoss : .retryRefused) : .ignore
+    mutating func retryDenied() -> Verdict {
+        phase == .connecting ? fail(mayHaveActed ? .retryDeniedAfterLoss : .retryDenied) : .ignore
     }
 
     /// Whether the request that was sent may be retried on another instance.
-    var mayAskAnother: Bool { phase == .sending && isSafeToRepeat && attempts < maxAttempts }
+    var mayRetryElsewhere: Bool { phase == .sending && isSafeToRepeat && attempts < maxAttempts }
 
     mutating func lost(_ loss: Loss) -> Verdict {
         switch (phase, loss) {
@@ -130,11 +126,11 @@ struct ExchangeState: Hashable {
         case (.responding, _):
             phase = .finished
             return .truncate
-        case (.placing, _):
+        case (.connecting, _):
             // A failed reconnect confirms the loss that was counted already, so it must not use up a second attempt.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
-            guard attempts < maxAttempts, retriesConnects else { return nowhereToGo() }
+            guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }
             return .retry
         case (.sending, .notConnected):
             return .ignore  // This attempt is connected, so the event belongs to an earlier one.
@@ -146,7 +142,7 @@ struct ExchangeState: Hashable {
                 return resend()
             }
             guard attempts < maxAttempts, retriesResets else { return fail(.connectionLost) }
-            phase = .placing
+            phase = .connecting
             return .retry
         case (.sending, .broken):
             return fail(.badResponse)
@@ -157,8 +153,8 @@ struct ExchangeState: Hashable {
     /// happens whenever an HTTP/2 connection shuts down gracefully.
     mutating func refused() -> Verdict {
         guard phase == .sending else { return lost(.broken) }
-        phase = .placing
-        guard canReplay, mayResend else { return nowhereToGo() }
+        phase = .connecting
+        guard canReplay, mayResend else { return noInstanceAvailable() }
         guard !wasRefused else { return lost(.notConnected) }
         wasRefused = true
         return resend()
@@ -169,28 +165,28 @@ struct ExchangeState: Hashable {
     private mutating func resend() -> Verdict {
         if resendsForFree { attempts -= 1 }
         isReconnecting = true
-        phase = .placing
+        phase = .connecting
         return .retryFresh
     }
 
     mutating func overflowed() -> Verdict {
-        phase == .placing ? fail(mayHaveActed ? .connectionLost : .overloaded) : .ignore
+        phase == .connecting ? fail(mayHaveActed ? .connectionLost : .overloaded) : .ignore
     }
 
-    mutating func attemptTimedOut(asksAnother: Bool) -> Verdict {
+    mutating func attemptTimedOut(wantsRetry: Bool) -> Verdict {
         guard phase == .sending else { return .ignore }
-        guard asksAnother, mayAskAnother else { return fail(.timedOut) }
+        guard wantsRetry, mayRetryElsewhere else { return fail(.timedOut) }
         mayHaveActed = true
-        phase = .placing
+        phase = .connecting
         return .retry
     }
 
     /// Handles the head of a response, and returns `retry`, or `ignore` to forward it.
     /// - Parameter wantsRetry: whether another attempt might succeed.
-    mutating func responded(asksAnother: Bool) -> Verdict {
+    mutating func responded(wantsRetry: Bool) -> Verdict {
         guard phase == .sending else { return .ignore }
-        if asksAnother, mayAskAnother {
-            phase = .placing
+        if wantsRetry, mayRetryElsewhere {
+            phase = .connecting
             return .retry
         }
         phase = .responding
@@ -200,7 +196,7 @@ struct ExchangeState: Hashable {
     /// - Parameter waitsForClient: whether the gateway is waiting for the client's body.
     mutating func deadlinePassed(waitsForClient: Bool) -> Verdict {
         switch phase {
-        case .placing, .sending: fail(waitsForClient && !requestComplete ? .bodyTimedOut : .timedOut)
+        case .connecting, .sending: fail(waitsForClient && !requestComplete ? .bodyTimedOut : .timedOut)
         case .responding, .finished: .ignore
         }
     }
@@ -213,9 +209,7 @@ struct ExchangeState: Hashable {
     }
 
     /// Called when the response is complete, the client is gone, or the rest of the body was rejected.
-    mutating func finish() {
-        phase = .finished
-    }
+    mutating func finish() { phase = .finished }
 
     private mutating func fail(_ failure: Failure) -> Verdict {
         phase = .finished

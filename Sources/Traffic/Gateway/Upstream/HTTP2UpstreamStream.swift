@@ -7,7 +7,7 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
     private let connection: HTTP2UpstreamHandler
     private var id: HTTP2Stream?
     private var exchange: Exchange?
-    private var answersHead = false
+    private var isHeadRequest = false
     /// The bytes whose flow-control window is withheld from the instance until the client catches up.
     private var unconsumed = 0
     private(set) var isWritable = true
@@ -21,7 +21,7 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
     func begin(_ exchange: Exchange, _ request: Request, _ facts: ForwardedFacts) {
         self.exchange = exchange
         let head = request.head
-        answersHead = head.method == .head
+        isHeadRequest = head.method == .head
         request.worker.withScratch { lines, headers in
             head.bytes.withUnsafeReadableBytes { headers.append(pseudo: ":method", $0[head.methodSpan]) }
             headers.append(.scheme, connection.pool.plan.tls == nil ? "http" : "https")
@@ -73,12 +73,12 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
 
     func received(_ headers: HTTP2Headers, endStream: Bool) {
         let worker = connection.pool.worker
-        let isBodiless = answersHead || headers.has(.status, "204") || headers.has(.status, "304")
+        let isBodiless = isHeadRequest || headers.has(.status, "204") || headers.has(.status, "304")
         let lines = headers.responseLines(isEmpty: endStream && !isBodiless)
         var head = ResponseHead()
         head.fields.reserveCapacity(headers.count)
         guard lines.readableBytes <= worker.settings.maxResponseHeaderBytes,
-            (try? head.parse(lines, forHead: answersHead, maxFields: worker.settings.maxHeaderFields)) != nil,
+            (try? head.parse(lines, forHead: isHeadRequest, maxFields: worker.settings.maxHeaderFields)) != nil,
             !endStream || head.body == .none
         else {
             exchange?.upstreamLost(.broken)

@@ -37,7 +37,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     private var repair: ResponseRepair = ResponseRepair()
     private var head = ResponseHead()
     private var body = BodyDecoder.none
-    private var answersHead = false
+    private var isHeadRequest = false
     private var requestIsChunked = false
     private var offersUpgrade = false
     private var isTunnel = false
@@ -58,7 +58,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
 
     func begin(_ exchange: Exchange, _ request: Request, _ facts: ForwardedFacts) {
         self.exchange = exchange
-        answersHead = request.head.method == .head
+        isHeadRequest = request.head.method == .head
         requestIsChunked = request.head.body == .chunked
         offersUpgrade = request.head.wantsUpgrade
         phase = .head
@@ -248,7 +248,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     }
 
     private func parseHead(_ bytes: ByteBuffer) -> Bool {
-        (try? head.parse(bytes, forHead: answersHead, maxFields: worker.settings.maxHeaderFields)) != nil
+        (try? head.parse(bytes, forHead: isHeadRequest, maxFields: worker.settings.maxHeaderFields)) != nil
     }
 
     private func readBody() -> Bool {

@@ -105,7 +105,7 @@ final class UpstreamPool {
                 return exchange.notConnected()
             }
             // If the exchange has ended meanwhile, pool the connection for the next one.
-            guard exchange.state.phase == .placing else { return keep(handler, at: .now()) }
+            guard exchange.state.phase == .connecting else { return keep(handler, at: .now()) }
             exchange.attach(handler, kept: false, at: .now())
             exchange.proceed()
         }

@@ -108,7 +108,7 @@ final class PolicyDraft {
 
     /// The path of one file of a `Secret` or `ConfigMap`.
     func secret(_ name: String, in namespace: String, file: String, at node: PolicyNode) -> String {
-        let directory = site.secretsFolder ?? node.resolve("secrets")
+        let directory = site.secretsDirectory ?? node.resolve("secrets")
         let path = "\(directory)/\(namespace == site.namespace ? "" : namespace + "/")\(name)/\(file)"
         return require(file: path, at: node)
     }

@@ -20,7 +20,7 @@ struct SiteSettings {
     var ports: [Int: GatewayListener] = [:]
     /// Whether different `Gateway`s may share a port, and with it their routes.
     var mergesGateways = false
-    var secretsFolder: String?
+    var secretsDirectory: String?
     var acme: AutomaticCertificates?
     /// The Kubernetes namespace of the gateway as a workload.
     var namespace = "default"
@@ -46,7 +46,7 @@ struct SiteSettings {
         }
         bindHost = try fields["bind"]?.hostName() ?? bindHost
         mergesGateways = try fields["mergeGateways"]?.bool() ?? mergesGateways
-        secretsFolder = try fields["secrets"]?.path() ?? secretsFolder
+        secretsDirectory = try fields["secrets"]?.path() ?? secretsDirectory
         namespace = try fields["namespace"]?.hostName() ?? namespace
         labels = try fields["labels"]?.labels() ?? labels
         bodyRule = try fields["compare"].map(MirrorRule.BodyRule.init) ?? bodyRule

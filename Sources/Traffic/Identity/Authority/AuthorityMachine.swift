@@ -5,7 +5,7 @@ import ApusPrimitives
 /// It times each phase on its own monotonic clock, so a wrong wall clock cannot speed up a rollover. The timer restarts
 /// if the authority was unable to sign, because workloads could not renew then.
 struct AuthorityMachine {
-    private struct Sight {
+    private struct Observation {
         let trust: Trust
         /// The start of the latest read that returned `trust`.
         var confirmed: MonotonicTime
@@ -13,15 +13,15 @@ struct AuthorityMachine {
         let since: MonotonicTime
     }
 
-    private var sight: Sight?
+    private var sight: Observation?
 
     /// Records a read of the store that began at `started` and ended at `completed`.
-    mutating func read(_ trust: Trust, asked: MonotonicTime, answered: MonotonicTime) {
-        if let sight, asked < sight.confirmed { return }
-        if signing(at: answered) == trust {
-            sight?.confirmed = asked
+    mutating func read(_ trust: Trust, started: MonotonicTime, completed: MonotonicTime) {
+        if let sight, started < sight.confirmed { return }
+        if signing(at: completed) == trust {
+            sight?.confirmed = started
         } else {
-            sight = Sight(trust: trust, confirmed: asked, since: answered)
+            sight = Observation(trust: trust, confirmed: started, since: completed)
         }
     }
 

@@ -135,7 +135,7 @@ public final class MeshAuthority: Service {
             let now = settings.time.now()
             state.withLock { state in
                 state.key = key
-                state.machine.read(record.trust, asked: started, answered: now)
+                state.machine.read(record.trust, started: started, completed: now)
                 if state.machine.signing(at: now) == record.trust { state.material = material }
             }
         } catch let error as IdentityError {

@@ -77,7 +77,7 @@ struct AuthorityClient: Sendable {
 
     /// - Parameter offset: the workload's clock minus the authority's, in seconds.
     /// - Returns: a warning, or nil if the offset is harmless.
-    static func complaint(clockOffset offset: Int64, tolerance: Duration) -> String? {
+    static func warning(clockOffset offset: Int64, tolerance: Duration) -> String? {
         // Allow for the response time, and for both clocks being read in whole seconds.
         guard Duration.seconds(abs(offset)) > tolerance + timeout else { return nil }
         return "this machine's clock is \(Duration.seconds(offset).roughly) \(offset > 0 ? "ahead of" : "behind") "
@@ -121,7 +121,7 @@ struct AuthorityClient: Sendable {
                 cause: error)
         }
         let hint =
-            Self.complaint(clockOffset: settings.clock.seconds - bundle.now, tolerance: Trust.maxClockError)
+            Self.warning(clockOffset: settings.clock.seconds - bundle.now, tolerance: Trust.maxClockError)
             ?? "if it is of this trust domain, give the workload a new join token or the output of `apus mesh roots --pem`"
         return IdentityError(.unavailable, "the authority at \(endpoint) cannot be verified: \(hint)")
     }

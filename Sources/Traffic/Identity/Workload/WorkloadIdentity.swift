@@ -27,7 +27,7 @@ public final class WorkloadIdentity: Service {
     private let time: TimeSource
     private let source: Source
     private let origin: String?
-    private let folder: String?
+    private let directory: String?
     private let saved: HeldIdentity?
     private let logger: Logger
     private let latest = Locked<WorkloadCertificate?>(nil)
@@ -70,7 +70,7 @@ public final class WorkloadIdentity: Service {
         saved: HeldIdentity? = nil, origin: String? = nil, folder: String? = nil, clock: WallClock, time: TimeSource,
         logger: Logger, source: @escaping Source
     ) {
-        (self.saved, self.origin, self.folder) = (saved, origin, folder)
+        (self.saved, self.origin, self.directory) = (saved, origin, folder)
         (self.clock, self.time, self.logger, self.source) = (clock, time, logger, source)
     }
 
@@ -109,7 +109,7 @@ public final class WorkloadIdentity: Service {
         var (held, schedule, random) = (saved, RenewalSchedule(at: time.now()), SystemRandomNumberGenerator())
         if let saved { try adopt(saved, age: .seconds(max(0, clock.seconds - saved.receivedAt)), &schedule) }
         // A join token is bound to the first key that uses it, so the key must survive a lost response or a restart.
-        let joinFile = folder.map { PrivateFile("\($0)/join.key") }
+        let joinFile = directory.map { PrivateFile("\($0)/join.key") }
         var key = P256.Signing.PrivateKey()
         if held == nil, let joinFile { key = try P256.Signing.PrivateKey(file: joinFile, creating: true) }
         while true {
@@ -153,7 +153,7 @@ public final class WorkloadIdentity: Service {
             for observer in observers { observer(certificate) }
         }
         let offset = held.receivedAt - held.grant.issuedAt
-        if let warning = AuthorityClient.complaint(clockOffset: offset, tolerance: Trust.clockTolerance(life: life)) {
+        if let warning = AuthorityClient.warning(clockOffset: offset, tolerance: Trust.clockTolerance(life: life)) {
             logger.error("\(warning)")
         }
         changes.notify()
@@ -175,9 +175,9 @@ public final class WorkloadIdentity: Service {
     }
 
     private func save(_ held: HeldIdentity, dropping joinFile: PrivateFile?) {
-        guard let folder else { return }
+        guard let path = directory else { return }
         do {
-            try Self.file(in: folder).write(VersionedJSON.encode(held))
+            try Self.file(in: path).write(VersionedJSON.encode(held))
             try joinFile?.remove()
         } catch {
             logger.error(

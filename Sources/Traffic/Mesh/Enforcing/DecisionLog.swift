@@ -47,7 +47,7 @@ final class DecisionLog: Sendable {
 
     func countAllowed() { allowed.increment() }
 
-    func refuse(_ request: MeshRequest, _ denial: MeshVerdict.Denial) -> MeshVerdict {
+    func reject(_ request: MeshRequest, _ denial: MeshVerdict.Denial) -> MeshVerdict {
         note(.denied, request, rule: denial.rule, denial: denial)
         return .deny(denial)
     }

@@ -13,7 +13,7 @@ final class Enforcement: Sendable {
     private let authorizer: Authorizer
     private let noMatch: MeshVerdict.Denial
     /// The ledger's entry for each rule of the authorizer, so that recording a match needs no lookup by name.
-    let places: [WorkloadLedger.RulePlace]
+    let ledgerEntries: [WorkloadLedger.RuleEntry]
 
     /// - Parameter previous: its keys and verified tokens are reused for unchanged rules.
     init(
@@ -30,19 +30,19 @@ final class Enforcement: Sendable {
             status: 403, rule: "no rule of \(authorizer.allowPolicies.abridged)",
             message: "RBAC: access denied: no ALLOW policy matches")
         let versions = Dictionary(documents.map { ($0.policy.title, $0.version) }) { first, _ in first }
-        places = authorizer.rules.map { .init(policy: versions[$0.policy] ?? $0.policy, index: $0.index) }
+        ledgerEntries = authorizer.rules.map { .init(policy: versions[$0.policy] ?? $0.policy, index: $0.index) }
     }
 
     func authorize(_ facts: RequestFacts, log: DecisionLog, ledger: WorkloadLedger) -> MeshVerdict {
         let decision = authorizer.decide(facts)
         let outcome = decision.enforced
-        if let rule = outcome.rule { ledger.noteMatch(places[rule]) }
+        if let rule = outcome.rule { ledger.noteMatch(ledgerEntries[rule]) }
         if let rule = decision.audit {
-            ledger.noteMatch(places[rule])
+            ledger.noteMatch(ledgerEntries[rule])
             log.note(.audited, facts.request, rule: authorizer.rules[rule].name)
         }
         if let shadow = decision.dryRun {
-            if let rule = shadow.rule, rule != outcome.rule { ledger.noteMatch(places[rule]) }
+            if let rule = shadow.rule, rule != outcome.rule { ledger.noteMatch(ledgerEntries[rule]) }
             if shadow.isAllowed != outcome.isAllowed {
                 let rule =
                     shadow.rule.map { authorizer.rules[$0].name }
@@ -54,7 +54,7 @@ final class Enforcement: Sendable {
             log.countAllowed()
             return .allow(facts.admission)
         }
-        return log.refuse(facts.request, denial(by: outcome.rule))
+        return log.reject(facts.request, denial(by: outcome.rule))
     }
 
     /// Returns the denial of an RPC call by the paths of its method, or nil if they allow it.

@@ -8,7 +8,7 @@ import Logging
 /// The `RequestAuthentication`s of a workload: a request without a token passes, and one with a bad token gets 401.
 struct TokenGate: Sendable {
     /// A header, query parameter or cookie in which some rules expect a token.
-    private struct Place {
+    private struct Source {
         let name: TokenRule.Location
         var readers: [(location: TokenRule.Location, issuer: TokenIssuer)] = []
     }
@@ -17,7 +17,7 @@ struct TokenGate: Sendable {
     private typealias Presented = (source: TokenRule.Location, readings: [(text: String?, issuer: TokenIssuer)])
 
     private var issuers: [TokenIssuer] = []
-    private var places: [Place] = []
+    private var sources: [Source] = []
     /// The headers that are derived from tokens. A caller's own copies are removed.
     private let outputHeaders: [String]
 
@@ -31,9 +31,9 @@ struct TokenGate: Sendable {
                     ?? TokenIssuer(rule, policy: policy.title, after: known, time: time, clock: clock, logger: logger)
                 issuers.append(issuer)
                 for location in rule.locations {
-                    let index = places.firstIndex { $0.name == location.place } ?? places.count
-                    if index == places.count { places.append(Place(name: location.place)) }
-                    places[index].readers.append((location, issuer))
+                    let index = sources.firstIndex { $0.name == location.withoutPrefix } ?? sources.count
+                    if index == sources.count { sources.append(Source(name: location.withoutPrefix)) }
+                    sources[index].readers.append((location, issuer))
                 }
             }
         }
@@ -78,7 +78,7 @@ struct TokenGate: Sendable {
     }
 
     private func presented(in http: MeshRequest.HTTP, path: RequestPath) -> [Presented] {
-        places.compactMap { source in
+        sources.compactMap { source in
             guard let value = source.name.value(in: http, query: path.query) else { return nil }
             let readings = source.readers.compactMap { location, issuer -> (text: String?, issuer: TokenIssuer)? in
                 switch location {
@@ -130,7 +130,7 @@ private struct Admitting {
 
 extension TokenRule.Location {
     /// The location without its prefix, so that it is equal for all rules that read the same value.
-    fileprivate var place: Self {
+    fileprivate var withoutPrefix: Self {
         switch self {
         case .bearer: .header("authorization", prefix: "")
         case .header(let name, _): .header(name, prefix: "")

@@ -51,7 +51,7 @@ final class TokenIssuer: Sendable {
 
     /// Returns a token from the cache; nil unless its signature has been checked and it is still valid.
     func remembered(_ text: String) -> Verified? {
-        checked[text].flatMap { keys.holds($0.key) && refusal(of: $0) == nil ? $0 : nil }
+        checked[text].flatMap { keys.holds($0.key) && rejection(of: $0) == nil ? $0 : nil }
     }
 
     /// - Throws: `TokenRefusal`, `PublishedKeys.Unavailable`.
@@ -78,12 +78,12 @@ final class TokenIssuer: Sendable {
         for name in rule.spaceDelimitedClaims { claims.split(Self.path(of: name, in: claims)) }
         let validity = (try seconds("nbf") ?? -.infinity, try seconds("exp") ?? .infinity)
         let verified = Verified(claims: claims, headers: headers, key: key, validity: validity)
-        if let error = refusal(of: verified) { throw error }
+        if let error = rejection(of: verified) { throw error }
         checked.remember(text, verified)
         return verified
     }
 
-    private func refusal(of token: Verified) -> TokenRefusal? {
+    private func rejection(of token: Verified) -> TokenRefusal? {
         let now = Double(clock.seconds)
         if now > token.validity.until + Self.clockSkewSeconds { return .expired }
         return now < token.validity.from - Self.clockSkewSeconds ? .notYetValid : nil

@@ -14,7 +14,7 @@ enum MeshKeys {
     /// The prefix of reports. It is followed by `NAMESPACE/NAME/INSTANCE`, and the value is a `WorkloadReport` in JSON.
     static let reports: Bytes = "apus/mesh/reports/v1/"
     /// Writing this key asks all workloads to update their reports.
-    static let question: Bytes = "apus/mesh/question/v1"
+    static let reportRequest: Bytes = "apus/mesh/question/v1"
 
     static func policy(_ kind: MeshPolicy.Kind, namespace: String, name: String) -> Bytes {
         policies + Bytes("\(namespace)/\(kind.rawValue)/\(name)")

@@ -3,13 +3,13 @@ import ApusResilience
 import NIOPosix
 
 /// An update from a policy source to its `PolicyGuard`.
-enum PolicyNews: Sendable {
+enum PolicyUpdate: Sendable {
     /// All policies, the oldest first.
     case policies([MeshDocument])
     /// A policy is invalid.
-    case refused(String)
+    case rejected(String)
     /// The source is unreachable, or has lost its data.
-    case trouble(String)
+    case unavailable(String)
 }
 
 /// Reads policy files again when they change.
@@ -21,7 +21,7 @@ struct PolicyFileFollower {
     let time: TimeSource
 
     /// - Throws: `PolicyError` if the files are invalid at startup; `CancellationError`.
-    func run(_ receive: @Sendable (PolicyNews) -> Void) async throws {
+    func run(_ receive: @Sendable (PolicyUpdate) -> Void) async throws {
         var reported = try await read()
         receive(.policies(try MeshDocument.read(reported.get()).documents))
         var seen = reported
@@ -35,7 +35,7 @@ struct PolicyFileFollower {
             do {
                 receive(.policies(try MeshDocument.read(texts.get()).documents))
             } catch {
-                receive(.refused("\(error)"))
+                receive(.rejected("\(error)"))
             }
         }
     }

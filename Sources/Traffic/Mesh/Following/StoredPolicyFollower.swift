@@ -19,7 +19,7 @@ struct StoredPolicyFollower: Sendable {
         var entries: [Bytes: Entry] = [:]
         var listed = Revision.zero
         var marker: Bytes?
-        var isAway = false
+        var isUnavailable = false
     }
 
     let store: any CoordinationStore
@@ -27,7 +27,7 @@ struct StoredPolicyFollower: Sendable {
     let time: TimeSource
 
     /// - Throws: `CancellationError` only.
-    func run(_ receive: @Sendable (PolicyNews) -> Void) async throws {
+    func run(_ receive: @Sendable (PolicyUpdate) -> Void) async throws {
         let shared = Locked(Copy())
         try await PrefixFollower(store: store, prefix: MeshKeys.policies, time: time).run { update in
             var copy = shared.withLock { $0 }
@@ -37,11 +37,11 @@ struct StoredPolicyFollower: Sendable {
         }
     }
 
-    private func apply(_ update: PrefixFollower.Update, to copy: inout Copy) -> [PolicyNews] {
+    private func apply(_ update: PrefixFollower.Update, to copy: inout Copy) -> [PolicyUpdate] {
         switch update {
         case .away(let error):
-            defer { copy.isAway = true }
-            return copy.isAway ? [] : [.trouble("the control plane does not respond (\(error))")]
+            defer { copy.isUnavailable = true }
+            return copy.isUnavailable ? [] : [.unavailable("the control plane does not respond (\(error))")]
         case .listed(let list, let revision, let lostHistory):
             let marker = list.first { $0.key == MeshKeys.marker }?.value
             let hasLostData = lostHistory || (copy.marker != nil && marker != copy.marker)
@@ -50,8 +50,8 @@ struct StoredPolicyFollower: Sendable {
             for key in copy.entries.keys { copy.entries[key]?.isLost = true }
             for pair in list where concerns(pair.key) { copy.entries[pair.key] = entry(pair, after: before[pair.key]) }
             let isMissingSome = hasLostData && copy.entries.values.contains(where: \.isLost)
-            return [news(copy)]
-                + (isMissingSome ? [.trouble("the control plane has lost policies; apply them again")] : [])
+            return [makeUpdate(copy)]
+                + (isMissingSome ? [.unavailable("the control plane has lost policies; apply them again")] : [])
         case .changed(let events, _):
             var hasChanged = false
             for event in events where event.kv.modRevision > copy.listed {
@@ -61,7 +61,7 @@ struct StoredPolicyFollower: Sendable {
                 copy.entries[event.kv.key] = pair.map { entry($0, after: copy.entries[$0.key]) }
                 hasChanged = true
             }
-            return hasChanged ? [news(copy)] : []
+            return hasChanged ? [makeUpdate(copy)] : []
         }
     }
 
@@ -76,12 +76,12 @@ struct StoredPolicyFollower: Sendable {
         return Entry(created: pair.createRevision, value: pair.value, document: document)
     }
 
-    private func news(_ copy: Copy) -> PolicyNews {
+    private func makeUpdate(_ copy: Copy) -> PolicyUpdate {
         let entries = copy.entries.sorted { ($0.value.created, $0.key) < ($1.value.created, $1.key) }
         do {
             return .policies(try entries.map { try $0.value.document.get() })
         } catch {
-            return .refused("\(error)")
+            return .rejected("\(error)")
         }
     }
 }

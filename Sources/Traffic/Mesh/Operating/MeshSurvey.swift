@@ -19,14 +19,14 @@ package struct MeshSurvey: Sendable {
     let instances: [ServiceInstance]
     /// The time of the snapshot, in seconds since 1970.
     let now: Int64
-    private let question: Revision
+    private let requestRevision: Revision
 
     /// Asks the workloads for fresh reports, and waits `answerTime` for them.
     ///
     /// - Throws: `CoordinationError`.
     package init(store: any CoordinationStore, time: TimeSource = .continuous, clock: WallClock = .system) async throws
     {
-        question = try await store.put(MeshKeys.question, .empty)
+        requestRevision = try await store.put(MeshKeys.reportRequest, .empty)
         try await time.sleep(for: Self.answerTime)
         stored = try await StoredPolicies(store: store).list()
         reports = try await Self.values(under: MeshKeys.reports, in: store)
@@ -66,7 +66,7 @@ package struct MeshSurvey: Sendable {
         var calls: [String: WorkloadReport.ClearCaller] = [:]
         for report in reports {
             // A report written in response to this snapshot's request is fresh, whatever the workload's clock says.
-            let age = report.answers >= question.rawValue ? 0 : max(0, Double(now) - Double(report.madeAt))
+            let age = report.answers >= requestRevision.rawValue ? 0 : max(0, Double(now) - Double(report.madeAt))
             for var caller in report.clearCallers {
                 let secondsAgo = Double(caller.secondsAgo) + age
                 guard (0...window.seconds).contains(secondsAgo), isWanted(report, caller) else { continue }

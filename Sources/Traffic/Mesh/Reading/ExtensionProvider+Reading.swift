@@ -42,7 +42,7 @@ extension ExtensionProvider {
                 throw node.error("not supported: a request is not routed again after its check")
             }
             if let node = fields["includeRequestBodyInCheck"] {
-                guard sendsBody else { throw RefusedField.requestBody.error(at: node) }
+                guard sendsBody else { throw UnsupportedField.requestBody.error(at: node) }
                 try node.fields { body in
                     check.maxBodyBytes = try body.require("maxRequestBytes").int(in: 1...ExternalCheck.bodyLimit)
                     check.allowsPartialBody = try body["allowPartialMessage"]?.bool() ?? false

@@ -86,8 +86,8 @@ extension SpecReader {
     private func attribute(_ node: PolicyNode) throws -> RequestAttribute {
         let key = try node.string()
         if let known = Self.conditionKeys.first(where: { $0.key == key }) { return known.value }
-        if key == RefusedField.serverName.rawValue { throw RefusedField.serverName.error(at: node) }
-        if key.hasPrefix("experimental.envoy.filters.") { throw RefusedField.envoyFilters.error(at: node) }
+        if key == UnsupportedField.serverName.rawValue { throw UnsupportedField.serverName.error(at: node) }
+        if key.hasPrefix("experimental.envoy.filters.") { throw UnsupportedField.envoyFilters.error(at: node) }
         let stem = key.prefix { $0 != "[" }
         let names = key.dropFirst(stem.count + 1).dropLast().split(separator: "][", omittingEmptySubsequences: false)
         if key.hasSuffix("]"), names.allSatisfy({ !$0.isEmpty && !$0.contains(where: "[]'\"".contains) }) {

@@ -55,13 +55,13 @@ extension SpecReader {
                 let set = try? JSONDecoder().decode(JSONWebKeySet.self, from: Data(json.utf8))
             else { throw node.error(#"expected a text with a JSON Web Key Set, such as '{"keys": […]}'"#) }
             if set.canVerify { return .inline(json) }
-            if json.contains(#""oct""#) { throw RefusedField.sharedSecret.error(at: node) }
+            if json.contains(#""oct""#) { throw UnsupportedField.sharedSecret.error(at: node) }
             throw node.error("has no key that can verify signatures: RSA of 2048 bits or more, EC or Ed25519")
         }
         let node = try fields.require("issuer")
         let issuer = try filled(node)
         if !isURL(issuer) {
-            if issuer.contains("@") { throw RefusedField.emailIssuer.error(at: node) }
+            if issuer.contains("@") { throw UnsupportedField.emailIssuer.error(at: node) }
             warn(node, "is no URL at which keys could be discovered, so its tokens get 401; add jwksUri or jwks")
         }
         return .discovered(issuer)

@@ -16,7 +16,7 @@ final class SpecReader {
 
     func policy(_ kind: MeshPolicy.Kind, name: String, spec node: PolicyNode, isDryRun: Bool) throws -> MeshPolicy {
         try node.refuseNulls()
-        let targets: [RefusedField] = [.targetRef, .targetRefs]
+        let targets: [UnsupportedField] = [.targetRef, .targetRefs]
         for (name, member) in try node.entries() where !isForGateway {
             if let field = targets.first(where: { $0.rawValue == name }) { throw field.error(at: member) }
         }
@@ -57,7 +57,7 @@ final class SpecReader {
                 .choice(["STRICT": .strict, "PERMISSIVE": .permissive, "DISABLE": .disable, "UNSET": .unset]) ?? .unset
         }
         if hasSelector, namespace == MeshWorkload.rootNamespace {
-            throw RefusedField.rootSelector.error(at: try fields.require("selector"))
+            throw UnsupportedField.rootSelector.error(at: try fields.require("selector"))
         }
         var ports: [Int: MeshPolicy.Mode] = [:]
         if let node = fields["portLevelMtls"] {

@@ -1,7 +1,7 @@
 import ApusDocuments
 
 /// The fields of Istio that the mesh does not support. docs/guides/traffic/mesh.md lists the same.
-enum RefusedField: String, CaseIterable {
+enum UnsupportedField: String, CaseIterable {
     case requestBody = "includeRequestBodyInCheck"
     case targetRef
     case targetRefs

@@ -6,7 +6,7 @@ import ApusSecurity
 /// The observations of a `PolicyGuard` for its next report, in bounded memory.
 final class WorkloadLedger: Sendable {
     /// A rule of a version of a policy.
-    final class RulePlace: Sendable {
+    final class RuleEntry: Sendable {
         fileprivate let policy: String
         fileprivate let index: Int
         fileprivate let isNoted = Locked(false)
@@ -25,7 +25,7 @@ final class WorkloadLedger: Sendable {
         var ruleCounts: [String: Int] = [:]
         var matched: [String: Set<Int>] = [:]
         /// Whether anything has changed since the last report that would affect `apus mesh check`.
-        var hasNews = true
+        var hasChanges = true
     }
 
     /// Beyond this number, plaintext callers are aggregated by port; beyond twice as many, across all ports.
@@ -47,7 +47,7 @@ final class WorkloadLedger: Sendable {
         (state, self.time, self.clock) = (Locked(State(report: report)), time, clock)
     }
 
-    var hasNews: Bool { state.withLock { $0.hasNews } }
+    var hasChanges: Bool { state.withLock { $0.hasChanges } }
     var hasClearCallers: Bool { state.withLock { !$0.callers.isEmpty } }
 
     func noteClearCall(_ request: MeshRequest, wasRefused: Bool) {
@@ -60,26 +60,26 @@ final class WorkloadLedger: Sendable {
             }
             let old = state.callers[caller]
             state.callers[caller] = ((old?.calls ?? 0) + 1, now, wasRefused)
-            if old == nil { state.hasNews = true }
+            if old == nil { state.hasChanges = true }
         }
     }
 
-    func noteMatch(_ rule: RulePlace) {
+    func noteMatch(_ rule: RuleEntry) {
         guard !rule.isNoted.withLock({ exchange(&$0, with: true) }) else { return }
-        state.withLock { if $0.matched[rule.policy, default: []].insert(rule.index).inserted { $0.hasNews = true } }
+        state.withLock { if $0.matched[rule.policy, default: []].insert(rule.index).inserted { $0.hasChanges = true } }
     }
 
     func note(expiry: Int64) {
         let now = clock.seconds
         state.withLock { state in
             guard state.report.certificate?.expiresAt != expiry else { return }
-            (state.report.certificate, state.hasNews) = (.init(receivedAt: now, expiresAt: expiry), true)
+            (state.report.certificate, state.hasChanges) = (.init(receivedAt: now, expiresAt: expiry), true)
         }
     }
 
     func note(problem: String?) {
         let problem = problem.map { String($0.prefix(Self.maxProblemLength)) }
-        state.withLock { if exchange(&$0.report.problem, with: problem) != problem { $0.hasNews = true } }
+        state.withLock { if exchange(&$0.report.problem, with: problem) != problem { $0.hasChanges = true } }
     }
 
     /// Tracks these policies. Unchanged ones keep their recorded matches.
@@ -89,7 +89,7 @@ final class WorkloadLedger: Sendable {
             if case .authorization(_, let rules, _) = document.policy.spec { counts[document.version] = rules.count }
         }
         state.withLock { state in
-            if state.ruleCounts != counts { state.hasNews = true }
+            if state.ruleCounts != counts { state.hasChanges = true }
             state.ruleCounts = counts
             state.matched = state.matched.filter { counts[$0.key] != nil }
         }
@@ -99,7 +99,7 @@ final class WorkloadLedger: Sendable {
         let now = time.now()
         let state = state.withLock { state in
             state.callers = state.callers.filter { now - $0.value.last < Self.memory }
-            state.hasNews = false
+            state.hasChanges = false
             return state
         }
         var report = state.report

@@ -10,7 +10,7 @@ final class WorkloadReporter: Sendable {
     private struct State {
         var lease: LeaseID?
         /// The revision of the latest write to `MeshKeys.reportRequest`.
-        var question = Revision.zero
+        var requestRevision = Revision.zero
     }
 
     /// The interval at which the reporter checks whether a report is requested or due.
@@ -49,14 +49,14 @@ final class WorkloadReporter: Sendable {
     func reportStop() async { _ = await write(hasStopped: true, timeout: Self.lastTimeout) }
 
     private func listen() async throws {
-        try await PrefixFollower(store: store, prefix: MeshKeys.question, time: time).run { update in
+        try await PrefixFollower(store: store, prefix: MeshKeys.reportRequest, time: time).run { update in
             let revision: Revision? =
                 switch update {
                 case .listed(let list, _, _): list.first?.modRevision
                 case .changed(let events, _): events.last?.kv.modRevision
                 case .away: nil
                 }
-            if let revision { state.withLock { $0.question = revision } }
+            if let revision { state.withLock { $0.requestRevision = revision } }
         }
     }
 
@@ -64,9 +64,9 @@ final class WorkloadReporter: Sendable {
         var (last, handled, hasFailed) = (MonotonicTime?.none, Revision.zero, false)
         while true {
             try await time.sleep(for: Self.tick)
-            let requested = state.withLock { $0.question }
+            let requested = state.withLock { $0.requestRevision }
             let age = last.map { time.now() - $0 } ?? Self.heartbeat
-            let hasChanges = ledger.hasNews || hasFailed
+            let hasChanges = ledger.hasChanges || hasFailed
             let mustReport = requested != handled && (hasChanges || ledger.hasClearCallers)
             handled = requested
             guard mustReport || age >= (hasChanges ? Self.minInterval : Self.heartbeat) else { continue }
@@ -77,7 +77,7 @@ final class WorkloadReporter: Sendable {
 
     private func write(hasStopped: Bool, timeout: Duration) async -> Bool {
         var report = ledger.makeReport()
-        (report.hasStopped, report.answers) = (hasStopped, state.withLock { $0.question.rawValue })
+        (report.hasStopped, report.answers) = (hasStopped, state.withLock { $0.requestRevision.rawValue })
         do {
             let key = MeshKeys.reports + Bytes("\(report.title)/\(instance)")
             let value = Bytes(try JSONEncoder().encode(report))

@@ -17,24 +17,24 @@ final class BrokerThread {
         var unclaimed: [Delivery] = []
     }
 
-    let folder: TopicFolder
+    let folder: TopicDirectory
     /// Once it is set, every job is rejected with this error.
     var end: MessagingError?
     private var members: [Int: Member] = [:]
     /// In arrival order, so that members are served fairly.
     private var receivers: [(member: Int, waiter: Waiter<[Delivery]>)] = []
 
-    init(_ folder: TopicFolder) { self.folder = folder }
+    init(_ folder: TopicDirectory) { self.folder = folder }
 
     /// How long the next iteration may wait for jobs, in milliseconds.
-    private var pause: Int { end == nil ? min(max(0, folder.nextDue - folder.now), 1000) : 1000 }
+    private var maxWait: Int { end == nil ? min(max(0, folder.nextDue - folder.now), 1000) : 1000 }
 
     /// Returns after a job has set `end` to `closed`.
     func run(_ queue: WorkQueue<Job>, failed: (MessagingError) -> Void) {
         var jobs: [Job] = []
         while end?.code != .closed {
-            queue.take(into: &jobs, until: .now() + .milliseconds(pause))
-            turn(jobs, failed: failed)
+            queue.take(into: &jobs, until: .now() + .milliseconds(maxWait))
+            iterate(jobs, failed: failed)
         }
         folder.unlock()
     }
@@ -49,14 +49,14 @@ final class BrokerThread {
         for await _ in wakes.stream {
             alarm?.cancel()
             queue.take(into: &jobs, until: .now())
-            turn(jobs, failed: failed)
+            iterate(jobs, failed: failed)
             if end?.code == .closed { break }
-            alarm = time.setAlarm(at: time.now() + .milliseconds(max(1, pause))) { wakes.continuation.yield() }
+            alarm = time.setAlarm(at: time.now() + .milliseconds(max(1, maxWait))) { wakes.continuation.yield() }
         }
         folder.unlock()
     }
 
-    private func turn(_ jobs: [Job], failed: (MessagingError) -> Void) {
+    private func iterate(_ jobs: [Job], failed: (MessagingError) -> Void) {
         func write(_ work: () throws -> Void) -> MessagingError? {
             do { try work() } catch {
                 let failure = MessagingError(.failed, "\(error)", mayHaveHappened: true, cause: error)
@@ -67,7 +67,7 @@ final class BrokerThread {
             return nil
         }
         var failure = end ?? write { try folder.advance(to: Date().unixTime) }
-        let answers = jobs.map { $0(self) }
+        let completions = jobs.map { $0(self) }
         failure =
             failure
             ?? write {
@@ -75,7 +75,7 @@ final class BrokerThread {
                 try folder.commit()
                 if end != nil { try folder.sync() }
             }
-        for answer in answers { answer?(failure) }
+        for completion in completions { completion?(failure) }
         if end == nil, !receivers.isEmpty { _ = write(deliver) }
         guard let end else { return }
         for receiver in receivers { receiver.waiter.answer(.failure(end)) }

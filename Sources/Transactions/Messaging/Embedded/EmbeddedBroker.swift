@@ -32,8 +32,8 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
     package init(directory: String, limits: EmbeddedBrokerLimits, logger: Logger, disk: Disk) throws {
         try limits.validate()
         window = PublishWindow(maxPendingBytes: limits.maxPendingBytes)
-        let opened = Result { try TopicFolder(path: directory, limits: limits, disk: disk, logger: logger) }
-        let folder: TopicFolder = try opened.mapError(MessagingError.init(storage:)).get()
+        let opened = Result { try TopicDirectory(path: directory, limits: limits, disk: disk, logger: logger) }
+        let folder: TopicDirectory = try opened.mapError(MessagingError.init(storage:)).get()
         let wakes: BrokerThread.Wakes? =
             Simulation.world == nil ? nil : AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
         var notify: (@Sendable () -> Void)?
@@ -43,9 +43,9 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
     }
 
     /// - Parameter wakes: non-nil in a simulation, which uses a task instead of the thread.
-    private func startThread(on opened: TopicFolder, wakes: BrokerThread.Wakes?, logger: Logger) {
+    private func startThread(on opened: TopicDirectory, wakes: BrokerThread.Wakes?, logger: Logger) {
         // Safe: from here on, only the new thread accesses the topics.
-        nonisolated(unsafe) let folder: TopicFolder = opened
+        nonisolated(unsafe) let folder: TopicDirectory = opened
         let failed: @Sendable (MessagingError) -> Void = { [stopped] failure in
             logger.critical("the message log failed", metadata: ["error": "\(failure.message)"])
             stopped.fail(failure)

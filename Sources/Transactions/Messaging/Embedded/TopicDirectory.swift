@@ -5,8 +5,8 @@ import Logging
 /// The topics and groups of an embedded broker. It has no thread and reads no clock, so a simulation can drive it.
 ///
 /// An iteration is `advance`, any changes and `commit`, followed by deliveries and another `commit`.
-final class TopicFolder {
-    private static let upkeepMilliseconds = 1000
+final class TopicDirectory {
+    private static let maintenanceMilliseconds = 1000
     private static let prefix = "topic-"
 
     private let installation: Installation
@@ -18,9 +18,9 @@ final class TopicFolder {
     private var logsByName: [String: TopicLog] = [:]
     private var readers: [GroupReader] = []
     private var lastNumber = 0
-    private var lastUpkeep: UnixTime = 0
+    private var lastMaintenance: UnixTime = 0
     /// Whether background work has failed, and is to be retried at the next maintenance.
-    private var isStuck = false
+    private var hasWorkFailed = false
     private var outage: Outage
     private var clock: WaitClock
 
@@ -118,8 +118,8 @@ final class TopicFolder {
 
     /// When the next iteration is due if no job arrives.
     var nextDue: UnixTime {
-        var due = readers.reduce(lastUpkeep + Self.upkeepMilliseconds) { min($0, $1.dispatcher.nextDue) }
-        guard !isStuck else { return due }
+        var due = readers.reduce(lastMaintenance + Self.maintenanceMilliseconds) { min($0, $1.dispatcher.nextDue) }
+        guard !hasWorkFailed else { return due }
         for log in logs { due = min(due, log.state.scheduled.min?.time ?? due) }
         return readers.allSatisfy(\.dispatcher.deadLetters.isEmpty) ? due : now
     }
@@ -127,9 +127,9 @@ final class TopicFolder {
     func advance(to time: UnixTime) throws(DiskError) {
         clock.advance(to: time)
         for log in logs { log.clockLead = clock.lead }
-        if abs(now - lastUpkeep) >= Self.upkeepMilliseconds {
-            if !isStuck { outage.end() }
-            (lastUpkeep, isStuck) = (now, false)
+        if abs(now - lastMaintenance) >= Self.maintenanceMilliseconds {
+            if !hasWorkFailed { outage.end() }
+            (lastMaintenance, hasWorkFailed) = (now, false)
             try sync()
             for log in logs { attempt { try retain(log) } }
         }
@@ -164,7 +164,7 @@ final class TopicFolder {
     private func retain(_ log: TopicLog) throws {
         try log.sweep()
         let (first, before) = (log.state.first.offset, log.state.groups.mapValues(\.expired))
-        if try log.trim(at: now - clock.lead) { lastUpkeep = 0 }
+        if try log.trim(at: now - clock.lead) { lastMaintenance = 0 }
         guard log.state.first.offset > first else { return }
         for (name, progress) in log.state.groups where progress.expired != before[name] {
             try reader(of: progress.group).dispatcher.discard(keepingHeld: true) {
@@ -179,8 +179,8 @@ final class TopicFolder {
     /// Runs work that changes nothing when it fails, and logs a failure instead of throwing it.
     private func attempt(_ work: () throws -> Void) {
         do { try work() } catch {
-            if !isStuck { outage.note(error) }
-            isStuck = true
+            if !hasWorkFailed { outage.note(error) }
+            hasWorkFailed = true
         }
     }
 

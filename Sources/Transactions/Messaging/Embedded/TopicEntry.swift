@@ -59,7 +59,7 @@ extension TopicEntry: Packable {
         case 9: self = try .sought(group: reader.unpack(), offset: reader.unpack())
         case 10: self = try .trimmed(to: reader.unpack(), bytes: reader.unpack())
         case 11: self = try .fenced(lock: reader.unpack(), number: reader.unpack())
-        default: throw reader.flaw(expected: "a known kind of entry")
+        default: throw reader.malformed(expected: "a known kind of entry")
         }
     }
 

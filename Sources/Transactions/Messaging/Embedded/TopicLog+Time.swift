@@ -5,7 +5,7 @@ import HeapModule
 /// Releases delayed messages, and applies retention.
 extension TopicLog {
     /// The maximum number of bytes that one iteration reads for delays or retention, so that publishers do not wait.
-    private static let turnBytes = 4 << 20
+    private static let bytesPerIteration = 4 << 20
 
     func releaseScheduled(at now: UnixTime) throws {
         var (found, bytes) = ([Int: StoredMessage](), 0)
@@ -16,7 +16,7 @@ extension TopicLog {
                     record(.released)
                     continue
                 }
-                guard bytes < Self.turnBytes else { return }
+                guard bytes < Self.bytesPerIteration else { return }
                 bytes += try readScheduled(at: next, into: &found)
             }
             guard let stored = found[next.offset] else { throw log.damage(at: next.position, "no delayed message") }
@@ -47,7 +47,7 @@ extension TopicLog {
             ? state.groups.values.map { $0.finished.firstMissing(from: 0) }.min() ?? 0 : 0
         var (mark, bytes) = (state.first, state.bytes)
         var hasMore = mark.offset < state.nextOffset && (mark.time < oldest || bytes > room || mark.offset < needed)
-        while hasMore, state.bytes - bytes < Self.turnBytes {
+        while hasMore, state.bytes - bytes < Self.bytesPerIteration {
             do {
                 hasMore = try read(from: &mark) { stored in
                     guard stored.time < oldest || bytes > room || stored.offset < needed else { return false }

@@ -70,7 +70,7 @@ extension Verdict: Packable {
         case 0: self = .ack
         case 1: self = try .nack(delay: reader.unpack(), reason: reader.unpack())
         case 2: self = try .reject(reason: reader.unpack())
-        default: throw reader.flaw(expected: "a verdict")
+        default: throw reader.malformed(expected: "a verdict")
         }
     }
 
@@ -90,7 +90,7 @@ extension ReplayStart: Packable {
         case 1: self = try .offset(reader.unpack())
         case 2: self = try .time(Date(unixTime: reader.unpack()))
         case 3: self = .end
-        default: throw reader.flaw(expected: "the start of a replay")
+        default: throw reader.malformed(expected: "the start of a replay")
         }
     }
 

@@ -36,12 +36,12 @@ extension ByteWriter {
 extension ByteReader {
     package mutating func unpack<Value: Packable>() throws -> Value { try Value(from: &self) }
 
-    func flaw(expected: String) -> Malformed { Malformed(offset: offset, expected: expected) }
+    func malformed(expected: String) -> Malformed { Malformed(offset: offset, expected: expected) }
 
     /// Reads a count of elements, and checks it against the remaining bytes, since each element takes at least one.
     fileprivate mutating func count() throws -> Int {
         let count: Int = try unpack()
-        guard (0...remaining).contains(count) else { throw flaw(expected: "\(count) elements") }
+        guard (0...remaining).contains(count) else { throw malformed(expected: "\(count) elements") }
         return count
     }
 }

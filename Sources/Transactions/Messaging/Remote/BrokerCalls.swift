@@ -45,7 +45,7 @@ enum BrokerCalls {
     }
 
     /// Converts the errors of a broker to `Problem`s, which `MessagingError.init(_:from:)` converts back.
-    static func answering<Value>(_ body: () async throws -> Value) async throws -> Value {
+    static func mappingErrors<Value>(_ body: () async throws -> Value) async throws -> Value {
         do {
             return try await body()
         } catch let error as MessagingError {

@@ -11,15 +11,15 @@ public import ServiceLifecycle
 public struct BrokerServer: Service {
     private struct Member {
         let consumer: any MessageConsumer
-        let turn = Semaphore(permits: 1)
+        let lock = Semaphore(permits: 1)
         let last = Locked((count: 0, answer: [UInt8]()))
 
         func receive(after received: Int) async throws -> [UInt8] {
-            try await turn.withPermit {
+            try await lock.withPermit {
                 if let lost = last.withLock({ $0.count > received ? $0.answer : nil }) { return lost }
-                let answer = try await consumer.receive().packed
-                last.withLock { $0 = ($0.count + 1, answer) }
-                return answer
+                let response = try await consumer.receive().packed
+                last.withLock { $0 = ($0.count + 1, response) }
+                return response
             }
         }
     }
@@ -63,7 +63,7 @@ public struct BrokerServer: Service {
             func on<Input, Output>(
                 _ method: RPCMethod<Input, Output>, _ handler: @escaping @Sendable (Input) async throws -> Output
             ) {
-                service.on(method) { input in try await BrokerCalls.answering { try await handler(input) } }
+                service.on(method) { input in try await BrokerCalls.mappingErrors { try await handler(input) } }
             }
             func command<Input>(
                 _ method: RPCMethod<Input, NoContent>, _ handler: @escaping @Sendable (Input) async throws -> Void
@@ -90,7 +90,7 @@ public struct BrokerServer: Service {
             on(BrokerCalls.receive) { try await member($0.member).receive(after: $0.received) }
             service.on(BrokerCalls.join) { requests, answers in
                 for try await request in requests {
-                    try await BrokerCalls.answering { try await join(request, answers) }
+                    try await BrokerCalls.mappingErrors { try await join(request, answers) }
                 }
             }
         }

@@ -88,15 +88,15 @@ public struct RemoteBroker: ReplayableBroker, Service {
     private struct Consumer: MessageConsumer {
         let broker: RemoteBroker
         let member: Int
-        let turn = Semaphore(permits: 1)
+        let lock = Semaphore(permits: 1)
         let received = Locked(0)
 
         func receive() async throws -> [Delivery] {
-            try await turn.withPermit {
-                let answer = try await broker.call(
+            try await lock.withPermit {
+                let response = try await broker.call(
                     BrokerCalls.receive, .init(member: member, received: received.withLock { $0 }))
                 received.withLock { $0 += 1 }
-                return try [Delivery](packed: answer)
+                return try [Delivery](packed: response)
             }
         }
 

@@ -42,7 +42,7 @@ public struct OutboxRelay: Service {
     }
 
     /// The backoff after one full group has rejected a batch. It is long, as each retry duplicates it for other groups.
-    private static let doublingPause = Duration.seconds(30)
+    private static let partialBackoff = Duration.seconds(30)
 
     package let monitor: PartMonitor
     /// Decides when each pass runs, instead of after every `interval`. It may skip a pass, and must not wait if `isDue`.
@@ -180,7 +180,7 @@ public struct OutboxRelay: Service {
                 state.hasMore = state.hasMore || batch.isFull
             } catch {
                 failure = error
-                if Self.reachesOtherGroups(error) { state.paused[topic] = .now + Self.doublingPause }
+                if Self.reachesOtherGroups(error) { state.paused[topic] = .now + Self.partialBackoff }
             }
         }
         if let failure { throw failure }

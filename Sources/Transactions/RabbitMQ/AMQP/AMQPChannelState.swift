@@ -72,7 +72,7 @@ final class AMQPChannelState {
             try payload.number(UInt8.self)
             incoming.exchange = try payload.text()
         case .returned:
-            _ = try AMQPHandler.refusal(in: &payload)
+            _ = try AMQPHandler.readError(in: &payload)
             (incomingTag, incoming.exchange) = (nil, try payload.text())
         case .ack, .nack:
             let full = MessagingError(
@@ -88,7 +88,7 @@ final class AMQPChannelState {
             // If both sides close simultaneously, the channel number stays in use until our close is acknowledged too.
             if failure.withLock({ $0 == nil }) { handler.channels[number] = nil }
             handler.send { $0.write(.closeChannelOK, [], on: number) }
-            end(try AMQPHandler.refusal(in: &payload))
+            end(try AMQPHandler.readError(in: &payload))
         case .closeChannelOK:
             handler.channels[number] = nil
             end(AMQPChannel.closed)

@@ -76,7 +76,7 @@ final class AMQPHandler: ChannelInboundHandler, @unchecked Sendable {
     }
 
     /// Reads the reply code and text of a `close` or a `return` as an error.
-    static func refusal(in payload: inout ByteBuffer) throws -> MessagingError {
+    static func readError(in payload: inout ByteBuffer) throws -> MessagingError {
         let codes: [Int: MessagingError.Code] = [
             403: .permissionDenied, 530: .permissionDenied, 404: .notFound, 406: .conflict,
         ]
@@ -125,7 +125,7 @@ final class AMQPHandler: ChannelInboundHandler, @unchecked Sendable {
             }
         case .openOK: opened.send()
         case .close:
-            let rejection = try Self.refusal(in: &payload)
+            let rejection = try Self.readError(in: &payload)
             send { $0.write(.closeOK, [], on: 0) }
             end(rejection.message, code: rejection.code)
         case .closeOK: end("the connection was closed")

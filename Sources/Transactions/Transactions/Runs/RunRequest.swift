@@ -60,7 +60,6 @@ package struct RunRequest: Sendable, Codable {
         }
     }
 
-    /// - Throws: `wrongPhase`.
     func checkStuck(_ isStuck: @autoclosure () throws -> Bool) throws {
         guard requiresStuck == true, try !isStuck() else { return }
         throw SagaError(.wrongPhase, "the \(run.kind.rawValue) \(run.id) is no longer stuck")

@@ -107,9 +107,9 @@ extension SagaCoordinator: RunEngine {
             // A compensation must not overtake an attempt in flight, so the saga is due only when its claim expires.
             let expiry: Int64? = try connection.queryValue(
                 "SELECT due_at_ms FROM apus_sagas WHERE id = \(id) AND owner IS NOT NULL")
-            try SagaStore.overrule(record, at: expiry ?? intervention.at, in: connection)
+            try SagaStore.forceSave(record, at: expiry ?? intervention.at, in: connection)
         case .retry, .resolve:
-            try SagaStore.overrule(record, at: intervention.at, in: connection)
+            try SagaStore.forceSave(record, at: intervention.at, in: connection)
             if request.action.kind == .resolve { try resolved(step, of: id, in: connection) }
         }
         for (key, _) in earlier.dropLast(RunIntervention.maxKept - 1) {

@@ -58,7 +58,7 @@ extension WorkflowWorker: RunEngine {
         let pass: (any SagaPass)? = gate?.enter(id)
         defer { pass?.end() }
         if gate != nil, pass == nil { throw SagaError(.wrongPhase, "the run \(id) is moving to another partition") }
-        let result: (workflow: String, transition: WorkflowRow.Turn?)?
+        let result: (workflow: String, transition: WorkflowRow.Transition?)?
         do {
             if request.action.kind == .signal { try await checkPayload(of: request) }
             result = try await store.database.transaction { [self] connection in
@@ -96,7 +96,7 @@ extension WorkflowWorker: RunEngine {
 
     /// Applies the action. Returns the run's final transition if it was cancelled, and otherwise nil.
     private func commit(_ request: RunRequest, to status: WorkflowStatus, in row: WorkflowRow) throws
-        -> WorkflowRow.Turn?
+        -> WorkflowRow.Transition?
     {
         switch request.action.kind {
         case .cancel:

@@ -7,10 +7,10 @@ import Metrics
 
 extension TwoPhaseCoordinator {
     /// The interval between attempts to write a decision whose response was lost.
-    private static let decisionPause = Duration.milliseconds(100)
+    private static let decisionRetryInterval = Duration.milliseconds(100)
 
     /// Errors after which `SQLDatabase` has certainly committed nothing.
-    private static let refusals: Set<SQLError.Code> = [
+    private static let rejections: Set<SQLError.Code> = [
         .unavailable, .busy, .overloaded, .conflict, .interrupted, .closed, .full, .readOnly, .permissionDenied,
         .invalidStatement,
     ]
@@ -101,10 +101,10 @@ extension TwoPhaseCoordinator {
         do {
             isWritten = try await within(settings.timeout, "the log") { try await self.log.commit(decisions, in: run) }
         } catch {
-            if error is CancellationError || (error as? SQLError).map({ Self.refusals.contains($0.code) }) == true {
+            if error is CancellationError || (error as? SQLError).map({ Self.rejections.contains($0.code) }) == true {
                 throw error
             }
-            return try await insist(on: decisions, in: run, after: error)
+            return try await retry(on: decisions, in: run, after: error)
         }
         guard !isWritten else { return }
         giveUp(run)
@@ -114,8 +114,7 @@ extension TwoPhaseCoordinator {
     }
 
     /// Retries writing the decision. The first write may have succeeded, or still may, so a rollback is not allowed.
-    private func insist(on decisions: [TwoPhaseLog.Decision], in run: TwoPhaseRun, after error: any Error) async throws
-    {
+    private func retry(on decisions: [TwoPhaseLog.Decision], in run: TwoPhaseRun, after error: any Error) async throws {
         let isWritten = try? await within(settings.timeout, "the log") {
             while true {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
@@ -124,7 +123,7 @@ extension TwoPhaseCoordinator {
                     // Even without a decision in the log, recovery may have committed the branches and deleted it.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
-                try await self.time.sleep(for: Self.decisionPause)
+                try await self.time.sleep(for: Self.decisionRetryInterval)
             }
         }
         guard isWritten != true else { return }
@@ -148,7 +147,7 @@ extension TwoPhaseCoordinator {
         let now = time.now()
         for branch in left {
             branch.participant.doubts.withLock { $0.suspect(branch.name, fate, at: now) }
-            _ = branch.participant.news.trySend(())
+            _ = branch.participant.wakeUps.trySend(())
         }
     }
 

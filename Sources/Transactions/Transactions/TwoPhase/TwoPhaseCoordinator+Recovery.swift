@@ -45,7 +45,7 @@ extension TwoPhaseCoordinator {
                 continue
             }
             try? await select {
-                receive(from: participant.news) { _ in }
+                receive(from: participant.wakeUps) { _ in }
                 timeout(settings.recoveryInterval, time: time) {}
             }
         }
@@ -83,14 +83,14 @@ extension TwoPhaseCoordinator {
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity
-            decided = .success(try await askLog { try await $0.decisions(in: participant.name, identity: identity) })
+            decided = .success(try await withLog { try await $0.decisions(in: participant.name, identity: identity) })
         } catch {
             decided = .failure(error)
         }
         let found: (identity: String, branches: [String])
         do {
             found = try await within(settings.callTimeout, participant.name) {
-                let identity = try await participant.askIdentity()
+                let identity = try await participant.queryIdentity()
                 let prepared = try await participant.database.preparedTransactions(prefix: run.prefix)
                 return (identity, prepared)
             }
@@ -125,7 +125,7 @@ extension TwoPhaseCoordinator {
     ) async throws -> (any Error)? {
         guard !branches.isEmpty else { return nil }
         let names = branches.map(\.name)
-        var view = try await askLog { try await $0.view(of: names) }
+        var view = try await withLog { try await $0.view(of: names) }
         var failure: (any Error)?
         for branch in branches {
             func next() -> TwoPhaseDoubts.Step {
@@ -133,13 +133,13 @@ extension TwoPhaseCoordinator {
                 return participant.doubts.withLock { [view] in
                     $0.step(
                         for: branch.name, of: branch.run.number, isOwn: branch.run == own, view: view,
-                        patience: settings.takeOverAfter, at: now)
+                        takeOverAfter: settings.takeOverAfter, at: now)
                 }
             }
             var step = next()
-            if step == .strikeOut {
-                try await askLog { try await $0.strikeOut(run: branch.run.number) }
-                view = try await askLog { try await $0.view(of: names) }
+            if step == .evict {
+                try await withLog { try await $0.evict(run: branch.run.number) }
+                view = try await withLog { try await $0.view(of: names) }
                 step = next()
             }
             guard step == .commit || step == .rollBack else { continue }
@@ -161,8 +161,8 @@ extension TwoPhaseCoordinator {
     ) async throws {
         let prepared = Set(found.branches)
         let ended = decisions.filter { $0.identity == found.identity && !prepared.contains($0.branch) }.map(\.branch)
-        if !ended.isEmpty { try await askLog { try await $0.forget(ended) } }
-        if decisions.count >= TwoPhaseLog.batch, !ended.isEmpty { _ = participant.news.trySend(()) }
+        if !ended.isEmpty { try await withLog { try await $0.forget(ended) } }
+        if decisions.count >= TwoPhaseLog.batch, !ended.isEmpty { _ = participant.wakeUps.trySend(()) }
         let strays = decisions.filter { $0.identity != found.identity }
         guard let stray = strays.first else { return }
         suspect(strays, in: participant)
@@ -190,7 +190,7 @@ extension TwoPhaseCoordinator {
             metadata: ["database": "\(participant.name)", "branch": "\(branch)", "outcome": "\(fate.rawValue)"])
     }
 
-    private func askLog<T: Sendable>(_ body: @escaping @Sendable (TwoPhaseLog) async throws -> T) async throws -> T {
+    private func withLog<T: Sendable>(_ body: @escaping @Sendable (TwoPhaseLog) async throws -> T) async throws -> T {
         try await within(settings.callTimeout, "the log") { [log] in try await body(log) }
     }
 }

@@ -6,7 +6,7 @@ struct TwoPhaseDoubts {
         /// The branch's coordinator may still be working on it.
         case wait
         /// The branch's coordinator seems to be gone: evict its run, and read the log again.
-        case strikeOut
+        case evict
         case commit
         case rollBack
     }
@@ -43,7 +43,7 @@ struct TwoPhaseDoubts {
     ///   - branch: a branch that no call of this coordinator was still handling when `view` was read.
     ///   - isOwn: whether `run` was this coordinator's current run then. If so, no decision of it is still in flight.
     mutating func step(
-        for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, patience: Duration,
+        for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime
     ) -> Step {
         guard let doubt = doubts[branch] else { return .wait }
@@ -53,7 +53,7 @@ struct TwoPhaseDoubts {
             // Give its coordinator until the next search to commit it, as the second of two concurrent commits fails.
             return isOrphan || doubt.sightings > 1 ? .commit : .wait
         }
-        guard isOrphan else { return now - doubt.since >= patience ? .strikeOut : .wait }
+        guard isOrphan else { return now - doubt.since >= takeOverAfter ? .evict : .wait }
         doubts[branch]?.fate = .rollBack
         return .rollBack
     }

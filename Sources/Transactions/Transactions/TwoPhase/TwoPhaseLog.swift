@@ -57,7 +57,7 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    func strikeOut(run: Int64) async throws {
+    func evict(run: Int64) async throws {
         try await database.transaction { connection in
             _ = try connection.execute("UPDATE apus_two_phase_runs SET run = NULL WHERE run = \(run)")
         }

@@ -8,7 +8,7 @@ final class TwoPhaseParticipant: Sendable {
     let database: any PreparingDatabase
     let doubts = Locked(TwoPhaseDoubts())
     /// Wakes recovery when a branch was left for it.
-    let news = Channel<Void>(capacity: 1)
+    let wakeUps = Channel<Void>(capacity: 1)
     private let knownIdentity = Locked<String?>(nil)
 
     init(name: String, database: any PreparingDatabase) {
@@ -20,11 +20,11 @@ final class TwoPhaseParticipant: Sendable {
 
     func identity() async throws -> String {
         if let lastIdentity { return lastIdentity }
-        return try await askIdentity()
+        return try await queryIdentity()
     }
 
     /// Queries the identity again, because the address may now lead to another database.
-    func askIdentity() async throws -> String {
+    func queryIdentity() async throws -> String {
         let identity = try await database.preparingIdentity()
         knownIdentity.withLock { $0 = identity }
         return identity

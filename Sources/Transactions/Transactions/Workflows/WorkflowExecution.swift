@@ -8,11 +8,11 @@ import Metrics
 /// Executes one claimed run: replays it, and continues until it waits, ends or loses its claim.
 struct WorkflowExecution: Sendable {
     /// Transient errors after which `SQLDatabase` has certainly committed nothing.
-    private static let passing: Set<SQLError.Code> = [
+    private static let transientCodes: Set<SQLError.Code> = [
         .busy, .overloaded, .conflict, .unavailable, .interrupted, .full, .readOnly,
     ]
     /// The backoff after the first transient error. It doubles up to `pollInterval`.
-    private static let firstPause = Duration.milliseconds(10)
+    private static let firstBackoff = Duration.milliseconds(10)
 
     let claim: WorkflowClaim
     let worker: WorkflowWorker
@@ -52,13 +52,13 @@ struct WorkflowExecution: Sendable {
 
     /// Saves the progress. It retries while the claim is held, because a step whose result is lost would run again.
     @discardableResult func write(
-        _ progress: WorkflowProgress, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
-    ) async throws -> WorkflowRow.Turn {
-        var backoff = Backoff(from: Self.firstPause, to: worker.settings.pollInterval)
+        _ progress: WorkflowProgress, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
+    ) async throws -> WorkflowRow.Transition {
+        var backoff = Backoff(from: Self.firstBackoff, to: worker.settings.pollInterval)
         while true {
             do {
                 return try await worker.store.write(progress, under: claim, at: worker.clock.now(), change)
-            } catch let error as SQLError where Self.passing.contains(error.code) {
+            } catch let error as SQLError where Self.transientCodes.contains(error.code) {
                 try Task.checkCancellation()
                 logger.warning("cannot save the workflow; trying again", metadata: ["error": "\(error)"])
                 try await worker.time.sleep(for: backoff.next())
@@ -104,12 +104,12 @@ struct WorkflowExecution: Sendable {
         } catch {
             if !Task.isCancelled { logger.warning("cannot continue the workflow", metadata: ["error": "\(error)"]) }
             let damage = (error as? WorkflowError).map { SagaState.message($0.message) }
-            let pause =
+            let delay =
                 damage != nil
                 ? worker.settings.stuckRetryInterval : Task.isCancelled ? .zero : worker.settings.pollInterval
             // A separate task ignores cancellation. If the release fails, other workers wait for the claim to expire.
             _ = await Task {
-                try await worker.store.release(claim, until: worker.moment(after: pause), stuckBecause: damage)
+                try await worker.store.release(claim, until: worker.moment(after: delay), stuckBecause: damage)
             }.result
             return Task.isCancelled ? "interrupted" : SagaState.message(of: error)
         }
@@ -122,7 +122,7 @@ struct WorkflowExecution: Sendable {
             do {
                 _ = try worker.checked(json)
             } catch {
-                return try await stick(pass, "the result or next input cannot be stored: \(error)", until: retry)
+                return try await markStuck(pass, "the result or next input cannot be stored: \(error)", until: retry)
             }
             if case .startsOver = pass.ending {
                 try await write(pass.unsaved) { try $0.startOver(input: json) }
@@ -137,7 +137,7 @@ struct WorkflowExecution: Sendable {
         case .yields:
             try await write(pass.unsaved) { try $0.release(as: .queued, until: $0.now) }
         case .stuck(let reason):
-            try await stick(pass, reason, until: retry)
+            try await markStuck(pass, reason, until: retry)
         case .runaway:
             // The interruption may already have parked the run and released the claim, so `write` cannot be used.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
@@ -151,7 +151,7 @@ struct WorkflowExecution: Sendable {
 
     static let runaway = "the code catches every error in an endless loop: catch only WorkflowError"
 
-    private func stick(_ pass: WorkflowDefinition.Pass, _ reason: String, until due: Int64) async throws {
+    private func markStuck(_ pass: WorkflowDefinition.Pass, _ reason: String, until due: Int64) async throws {
         let reason = SagaState.message(reason)
         let process: String = worker.store.process
         let dependsOnVersion: Bool = WorkflowStore.versionErrors.contains { reason.hasPrefix($0) }

@@ -2,7 +2,7 @@ import ApusSQL
 
 extension WorkflowRow {
     func status() throws -> WorkflowStatus? {
-        guard WorkflowStore.flaw(ofName: id) == nil else { return nil }
+        guard WorkflowStore.violation(ofName: id) == nil else { return nil }
         return try connection.queryOne("SELECT \(WorkflowStatus.columns) FROM apus_workflows WHERE id = \(id)")
             .map(WorkflowStatus.init)
     }

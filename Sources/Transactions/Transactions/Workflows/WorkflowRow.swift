@@ -7,9 +7,9 @@ import ApusSQL
 struct WorkflowRow {
     typealias Event = WorkflowHistory.Event
 
-    enum Turn: Sendable {
+    enum Transition: Sendable {
         /// The run continues, with the event that it asked for if the transaction has found one.
-        case goesOn(Event?)
+        case continues(Event?)
         case released
         /// The run has ended. The count is of the signals that were accepted but never consumed.
         case ended(droppedSignals: Int)
@@ -43,14 +43,14 @@ struct WorkflowRow {
         }
     }
 
-    func park(until due: Int64, awaiting subject: String? = nil) throws -> Turn {
+    func park(until due: Int64, awaiting subject: String? = nil) throws -> Transition {
         try release(as: .waiting, until: due, awaiting: subject)
     }
 
     func release(
         as phase: WorkflowStatus.Phase, until due: Int64, awaiting subject: String? = nil, error: String? = nil
     )
-        throws -> Turn
+        throws -> Transition
     {
         try connection.execute(
             """
@@ -61,7 +61,7 @@ struct WorkflowRow {
         return .released
     }
 
-    func end(as phase: WorkflowStatus.Phase, output: String? = nil, error: String? = nil) throws -> Turn {
+    func end(as phase: WorkflowStatus.Phase, output: String? = nil, error: String? = nil) throws -> Transition {
         let parent: String? = try connection.queryOne(
             "UPDATE apus_workflows SET output = \(output), ended_at_ms = \(now) WHERE id = \(id) RETURNING parent"
         )?.decode("parent", as: String?.self)
@@ -71,7 +71,7 @@ struct WorkflowRow {
         return .ended(droppedSignals: try waitingSignals())
     }
 
-    func startOver(input: String) throws -> Turn {
+    func startOver(input: String) throws -> Transition {
         try connection.execute("DELETE FROM apus_workflow_events WHERE run = \(id)")
         try deleteFailedAttempts()
         try connection.execute(
@@ -113,7 +113,7 @@ struct WorkflowRow {
     }
 
     /// Consumes the oldest signal or parks the run. Signals sent after `until` are left for a later wait.
-    func takeSignal(_ name: String, until: Int64) throws -> Turn {
+    func takeSignal(_ name: String, until: Int64) throws -> Transition {
         let oldest = try connection.queryOne(
             """
             SELECT number, payload FROM apus_workflow_signals
@@ -121,20 +121,20 @@ struct WorkflowRow {
             """)
         guard let oldest else {
             return until <= now
-                ? .goesOn(Event(kind: .signal, name: name)) : try park(until: until, awaiting: "signal \(name)")
+                ? .continues(Event(kind: .signal, name: name)) : try park(until: until, awaiting: "signal \(name)")
         }
         // Only the idempotency key of a consumed signal is kept, to detect duplicates.
         let taken: SQLQuery = "run = \(id) AND number = \(oldest["number"])"
         try connection.execute("DELETE FROM apus_workflow_signals WHERE \(taken) AND idempotency_key IS NULL")
         try connection.execute("UPDATE apus_workflow_signals SET payload = NULL, taken_at_ms = \(now) WHERE \(taken)")
-        return .goesOn(Event(kind: .signal, name: name, value: try oldest.decode("payload", as: String.self)))
+        return .continues(Event(kind: .signal, name: name, value: try oldest.decode("payload", as: String.self)))
     }
 
-    func takeResult(of child: String, label: String) throws -> Turn {
+    func takeResult(of child: String, label: String) throws -> Transition {
         switch try WorkflowRow(id: child, connection: connection, now: now).result() {
-        case .success(let output): .goesOn(Event(kind: .result, name: label, value: output))
+        case .success(let output): .continues(Event(kind: .result, name: label, value: output))
         case .failure(let error):
-            .goesOn(Event(kind: .result, name: label, errorCode: error.code, error: error.message))
+            .continues(Event(kind: .result, name: label, errorCode: error.code, error: error.message))
         case nil: try park(until: WorkflowStore.never, awaiting: "child \(child)")
         }
     }

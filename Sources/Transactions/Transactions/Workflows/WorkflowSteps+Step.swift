@@ -52,7 +52,7 @@ extension WorkflowSteps {
         _ body: @Sendable (WorkflowStepContext) async throws -> Value
     ) async throws -> Value {
         let key = "\(prefix)/\(label(.step, name))"
-        let event = try await answer(.step, name) { execution in
+        let event = try await nextEvent(.step, name) { execution in
             let (worker, earlier) = (execution.worker, progress.pending)
             let context = try await beginAttempt(
                 of: name, key: worker.gate?.idempotencyKey(for: key) ?? key, in: execution)
@@ -100,7 +100,7 @@ extension WorkflowSteps {
         failures?.beginRetry(due: progress.pending?.until, at: now)
         progress.pending = .init(
             kind: .step, name: name, since: now, attempts: attempt, error: progress.pending?.error, failures: failures)
-        try await commit(in: execution) { _ in .goesOn(nil) }
+        try await commit(in: execution) { _ in .continues(nil) }
         return WorkflowStepContext(
             workflowID: id, idempotencyKey: key, attempt: attempt, fencingToken: execution.claim.fencingToken)
     }

@@ -6,7 +6,7 @@ extension WorkflowSteps {
 
     /// Waits for `duration`, counted from when the run first got here, even if the clock is set back.
     public func sleep(_ name: String, for duration: Duration) async throws {
-        _ = try await answer(.timer, name) { execution in
+        _ = try await nextEvent(.timer, name) { execution in
             let due = beginWait(.timer, name, for: duration, in: execution) ?? WorkflowStore.never
             if due > execution.worker.clock.now() { try await commit(in: execution) { try $0.park(until: due) } }
             return append(Event(kind: .timer, name: name))
@@ -30,7 +30,7 @@ extension WorkflowSteps {
     > {
         let (name, label) = (workflow.name, label(.child, workflow.name))
         let (parent, child) = (id, Self.fitted("\(prefix)/\(label)"))
-        _ = try await answer(.child, name) { execution in
+        _ = try await nextEvent(.child, name) { execution in
             let json = try stored(input, as: "the input of the child \(label)", in: execution)
             let event = Event(kind: .child, name: name)
             try await commit(in: execution) { row in
@@ -38,7 +38,7 @@ extension WorkflowSteps {
                 guard try new.insert(name, input: json, parent: parent, gate: execution.worker.gate) else {
                     throw WorkflowError(.invalid, "cannot start the child \(child): a run with this id exists")
                 }
-                return .goesOn(event)
+                return .continues(event)
             }
             execution.worker.wake()
             return event
@@ -50,7 +50,7 @@ extension WorkflowSteps {
     ///
     /// - Throws: `WorkflowError`: `failed`, `cancelled`.
     public func result<Output>(of child: WorkflowChild<Output>) async throws -> Output {
-        let event = try await answer(.result, child.label) { execution in
+        let event = try await nextEvent(.result, child.label) { execution in
             beginWait(.result, child.label, for: nil, in: execution)
             return try await commitWait(in: execution) { try $0.takeResult(of: child.id, label: child.label) }
         }
@@ -90,7 +90,7 @@ extension WorkflowSteps {
     }
 
     private func take(_ name: String, timeout: Duration?) async throws -> Event {
-        try await answer(.signal, name) { execution in
+        try await nextEvent(.signal, name) { execution in
             let until = beginWait(.signal, name, for: timeout, in: execution) ?? WorkflowStore.never
             return try await commitWait(in: execution) { try $0.takeSignal(name, until: until) }
         }
@@ -112,7 +112,7 @@ extension WorkflowSteps {
 
     /// - Parameter change: either parks the run or returns an event.
     private func commitWait(
-        in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
+        in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
     ) async throws -> Event {
         guard let event = try await commit(in: execution, change) else { throw interrupt(.parked) }
         return event

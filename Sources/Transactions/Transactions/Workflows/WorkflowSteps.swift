@@ -67,7 +67,7 @@ public final class WorkflowSteps {
     }
 
     /// Returns the next event of the history, or calls `live` if the history is exhausted.
-    func answer(_ kind: Event.Kind, _ name: String, live: (WorkflowExecution) async throws -> Event) async throws
+    func nextEvent(_ kind: Event.Kind, _ name: String, live: (WorkflowExecution) async throws -> Event) async throws
         -> Event
     {
         try await checkInterruption()
@@ -75,7 +75,7 @@ public final class WorkflowSteps {
         if let event = recorded.popFirst() { return event }
         guard let execution else { throw interrupt(.parked) }
         let settings = execution.worker.settings
-        if let problem = WorkflowStore.flaw(ofName: name) {
+        if let problem = WorkflowStore.violation(ofName: name) {
             throw interrupt(.stuck("the name of a \(kind) \(problem)"))
         }
         guard progress.position + progress.events.count < settings.maxHistoryEvents,
@@ -103,9 +103,9 @@ public final class WorkflowSteps {
 
     /// Commits the progress and `change`. Throws unless the run continues.
     @discardableResult func commit(
-        in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
+        in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
     ) async throws -> Event? {
-        let transition: WorkflowRow.Turn
+        let transition: WorkflowRow.Transition
         do {
             transition = try await execution.write(progress, change)
         } catch let error as WorkflowError {
@@ -113,7 +113,7 @@ public final class WorkflowSteps {
         } catch {
             throw interrupt(.abandoned(error))
         }
-        guard case .goesOn(let event) = transition else { throw interrupt(.parked) }
+        guard case .continues(let event) = transition else { throw interrupt(.parked) }
         if let event { append(event) }
         progress.position += progress.events.count
         progress.events = []
@@ -172,8 +172,8 @@ public final class WorkflowSteps {
     }
 
     private func mismatch(_ action: String, _ next: (kind: Event.Kind, name: String)) -> WorkflowDefinition.Ending {
-        let place = "call \(recorded.startIndex + 1)"
+        let location = "call \(recorded.startIndex + 1)"
         return .stuck(
-            "not deterministic: at \(place) the history has \(next.kind.named(next.name)), but the code \(action)")
+            "not deterministic: at \(location) the history has \(next.kind.named(next.name)), but the code \(action)")
     }
 }

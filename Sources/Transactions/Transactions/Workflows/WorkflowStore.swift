@@ -77,14 +77,14 @@ struct WorkflowStore: Sendable {
     ]
 
     /// Returns why `name` is not a valid ID, name or key, or nil if it is.
-    static func flaw(ofName name: String) -> String? {
+    static func violation(ofName name: String) -> String? {
         if name.isEmpty { return "is empty" }
         if name.utf8.count > maxNameBytes { return "has \(name.utf8.count) bytes, and may have \(maxNameBytes)" }
         return name.utf8.contains(0) ? "contains the character U+0000" : nil
     }
 
     static func check(_ name: String, as role: String) throws {
-        if let problem = flaw(ofName: name) { throw WorkflowError(.invalid, "\(role) \(problem)") }
+        if let problem = violation(ofName: name) { throw WorkflowError(.invalid, "\(role) \(problem)") }
     }
 
     /// The `+ 0` keeps SQLite from choosing the index of the due times, in which all ended and delayed runs would match.
@@ -154,8 +154,8 @@ struct WorkflowStore: Sendable {
     /// - Throws: `ClaimLost`, or what the database throws.
     func write(
         _ progress: WorkflowProgress, under claim: WorkflowClaim, at now: Int64,
-        _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
-    ) async throws -> WorkflowRow.Turn {
+        _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
+    ) async throws -> WorkflowRow.Transition {
         let pending = try progress.pending.map(WorkflowCoding<WorkflowStatus.Pending>().encode)
         return try await database.transaction { connection in
             let count = try connection.execute(
@@ -164,7 +164,7 @@ struct WorkflowStore: Sendable {
             let row = WorkflowRow(id: claim.id, connection: connection, now: now)
             try row.append(progress.events, after: progress.position)
             let transition = try change(row)
-            if case .goesOn(let event?) = transition {
+            if case .continues(let event?) = transition {
                 try row.append([event], after: progress.position + progress.events.count)
                 try connection.execute("UPDATE apus_workflows SET pending = NULL WHERE id = \(claim.id)")
             }
@@ -231,7 +231,7 @@ struct WorkflowStore: Sendable {
 
     /// Counts the stuck runs, and the overdue ones, which are unclaimed although they were due before `time`. The runs
     /// of a `limited` workflow are not overdue while one of them is claimed, because they are queuing behind it.
-    func countTroubles(dueBefore time: Int64, limited: [String]) async throws -> (stuck: Int, overdue: Int) {
+    func countStuckAndOverdue(dueBefore time: Int64, limited: [String]) async throws -> (stuck: Int, overdue: Int) {
         try await database.read { connection in
             let stuck: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_workflows WHERE phase = 'stuck'")
             let busy: SQLQuery = "SELECT name FROM apus_workflows WHERE \(Self.isClaimed(after: time))"

@@ -59,7 +59,7 @@ extension WorkflowWorker {
     /// - Throws: `WorkflowError.Code.notFound`, `SQLError`.
     @discardableResult public func cancel(_ id: String, reason: String) async throws -> Bool {
         defer { wake() }
-        let end: (workflow: String, transition: WorkflowRow.Turn)? = try await store.database.transaction {
+        let end: (workflow: String, transition: WorkflowRow.Transition)? = try await store.database.transaction {
             connection in
             let row = self.row(id, connection)
             let status = try row.existingStatus()

@@ -18,14 +18,14 @@ extension WorkflowWorker {
         monitor.markStarted()
         await withGracefulShutdownHandler {
             await withDiscardingTaskGroup { group in
-                group.addTask { await self.keepHouse() }
+                group.addTask { await self.runMaintenance() }
                 if let poll = store.database.sharedPoll {
                     group.addTask { await poll.whenDue(in: "apus_workflows", by: self.clock, self.wake) }
                 }
                 await work(in: &group)
                 let end = time.now() + settings.shutdownTimeout
                 while !Task.isCancelled, state.withLock({ !$0.active.isEmpty }), time.now() < end {
-                    await waitForNews(atMost: end - time.now())
+                    await waitForWakeUp(atMost: end - time.now())
                 }
                 group.cancelAll()
             }
@@ -38,14 +38,14 @@ extension WorkflowWorker {
     private func work(in group: inout DiscardingTaskGroup) async {
         state.withLock { $0.hasTakenOver = false }
         while !isStopping, !Task.isCancelled {
-            var pause = store.database.ownPollInterval(settings.pollInterval)
+            var interval = store.database.ownPollInterval(settings.pollInterval)
             do {
                 let due: Int64? = try await startDue(in: store.database) { _, run in group.addTask { await run() } }
-                if let due { pause = min(pause, .milliseconds(due - clock.now())) }
+                if let due { interval = min(interval, .milliseconds(due - clock.now())) }
             } catch {
                 if !Task.isCancelled { logger.error("cannot query due workflows", metadata: ["error": "\(error)"]) }
             }
-            if pause > .zero { await waitForNews(atMost: pause) }
+            if interval > .zero { await waitForWakeUp(atMost: interval) }
         }
     }
 
@@ -91,15 +91,15 @@ extension WorkflowWorker {
         }
     }
 
-    private func waitForNews(atMost duration: Duration) async {
+    private func waitForWakeUp(atMost duration: Duration) async {
         try? await select {
-            receive(from: news) { _ in }
+            receive(from: wakeUps) { _ in }
             timeout(duration, time: time) {}
         }
     }
 
     /// Periodically purges the runs that are past their retention, and counts the stuck and overdue ones.
-    private func keepHouse() async {
+    private func runMaintenance() async {
         let gauges: [Meter] = [Meter(label: "apus_workflow_stuck"), Meter(label: "apus_workflow_overdue")]
         var added: [Int] = [0, 0]
         defer { for (gauge, count) in zip(gauges, added) { gauge.add(-count) } }
@@ -108,7 +108,7 @@ extension WorkflowWorker {
             do {
                 let now = clock.now()
                 let limited: [String] = state.withLock { $0.admission?.limits.keys.sorted() ?? [] }
-                let counts = try await store.countTroubles(
+                let counts = try await store.countStuckAndOverdue(
                     dueBefore: now - settings.claimTTL.milliseconds, limited: limited)
                 for (index, count) in [counts.stuck, counts.overdue].enumerated() {
                     gauges[index].add(count - exchange(&added[index], with: count))

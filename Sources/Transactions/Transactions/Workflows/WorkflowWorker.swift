@@ -73,7 +73,7 @@ public final class WorkflowWorker: Service {
     let store: WorkflowStore
     let state = Locked(State())
     /// Wakes the main loop. Notifications that arrive before it wakes are coalesced.
-    let news = Channel<Void>(capacity: 1)
+    let wakeUps = Channel<Void>(capacity: 1)
 
     /// - Parameters:
     ///   - owner: the name of this instance, the same after each restart ("order-1"). At its start it immediately takes
@@ -106,7 +106,7 @@ public final class WorkflowWorker: Service {
 
     /// Checks for due runs now instead of at the next poll.
     public func wake() {
-        _ = news.trySend(())
+        _ = wakeUps.trySend(())
     }
 
     var isStopping: Bool { state.withLock { $0.isStopping } }
@@ -126,7 +126,8 @@ public final class WorkflowWorker: Service {
         return json
     }
 
-    func ended(_ id: String, of workflow: String, as phase: WorkflowStatus.Phase, in transition: WorkflowRow.Turn) {
+    func ended(_ id: String, of workflow: String, as phase: WorkflowStatus.Phase, in transition: WorkflowRow.Transition)
+    {
         Counter(label: "apus_workflow_total", dimensions: [("workflow", workflow), ("outcome", phase.rawValue)])
             .increment()
         guard case .ended(let count) = transition, count > 0 else { return }

@@ -97,7 +97,7 @@ extension Arcade {
         /// https://github.com/oxia-db/oxia/pull/1273
         case inquiryKeyedByCaller
 
-        var desk: Desk {
+        var section: Section {
             switch self {
             case .undoIsMissing, .undoUsesAnotherKey, .undoNeedsUnsavedState: .prizes
             case .checkBeforeSlowCall, .lockWithoutFencing, .leaseInTable, .staleCacheFill, .cacheInEachInstance,
@@ -135,7 +135,7 @@ extension Arcade {
             case .lockWithoutFencing:
                 [
                     "counter tries to take the lock 'ada'",
-                    "it is paused just before, and replaced (Arcade+Books.swift:",
+                    "it is paused just before, and replaced (Arcade+Ledger.swift:",
                     "counter-2 commits INSERT entries", "counter continues", ", from Arcade+Counter.swift:",
                 ]
             case .leaseInTable:
@@ -145,7 +145,7 @@ extension Arcade {
                     "counter-2 commits UPDATE leases", "counter commits INSERT entries",
                 ]
             case .staleCacheFill:
-                ["reads entries: the response takes 2 s", "commits INSERT entries", "the check calls Books.Inquire"]
+                ["reads entries: the response takes 2 s", "commits INSERT entries", "the check calls Ledger.Inquire"]
             case .cacheInEachInstance:
                 ["the run begins with two instances", "reads entries", "commits INSERT entries", "the check calls"]
             case .deduplicationInStatic:

@@ -12,7 +12,7 @@ extension Arcade {
         }
 
         static let migrations =
-            Books.migrations + [
+            Ledger.migrations + [
                 SQLMigration("2", statements: ["CREATE TABLE leases (until BIGINT)", "INSERT INTO leases VALUES (0)"])
             ]
         static let spend = RPCMethod<Purchase, Bool>("Counter.Spend", .idempotent)
@@ -21,7 +21,7 @@ extension Arcade {
 
         /// Ada can afford only one of the purchases. Without a fault, her requests do not overlap.
         static let scenario: @Sendable (ExploredApp) async throws -> Void = { app in
-            async let shown: Int? = try? app.call(Books.inquire, Books.Inquiry(account: "ada"), as: "ada")
+            async let shown: Int? = try? app.call(Ledger.inquire, Ledger.Inquiry(account: "ada"), as: "ada")
             try await app.advance(by: .milliseconds(100))
             async let first: Bool? = try? app.call(Counter.spend, Purchase(id: "1", points: 400), as: "ada")
             try await app.advance(by: .milliseconds(500))
@@ -42,12 +42,12 @@ extension Arcade {
                 return mayHaveChanged
             }
             guard Arcade.has(.staleCacheFill) || Arcade.has(.cacheInEachInstance) else {
-                return Books.exposeBalances(of: app)
+                return Ledger.exposeBalances(of: app)
             }
-            app.expose(Books.inquire, to: .users) { inquiry in
+            app.expose(Ledger.inquire, to: .users) { inquiry in
                 let known: BalanceCache = cache.withLock { $0 }
                 if let balance = known.balance { return balance }
-                let balance: Int = try await app.database.read { try Books.balance(of: inquiry.account, in: $0) }
+                let balance: Int = try await app.database.read { try Ledger.balance(of: inquiry.account, in: $0) }
                 cache.withLock {
                     if $0.version == known.version || Arcade.has(.staleCacheFill) { $0.balance = balance }
                 }
@@ -96,15 +96,15 @@ extension Arcade {
         private static func earlyResult(of purchase: Purchase, in sql: any SQLConnection) throws -> Bool? {
             if Arcade.has(.deduplicationInStatic) {
                 if !handled.withLock({ $0.insert(purchase.id).inserted }) { return true }
-            } else if try Books.isPosted(purchase.id, in: sql) {
+            } else if try Ledger.isPosted(purchase.id, in: sql) {
                 return true
             }
-            return try Books.balance(of: "ada", in: sql) < purchase.points ? false : nil
+            return try Ledger.balance(of: "ada", in: sql) < purchase.points ? false : nil
         }
 
         private static func debit(_ purchase: Purchase, in sql: any SQLConnection) throws {
-            try Books.post(-purchase.points, to: "ada", ref: purchase.id, in: sql)
-            try Books.post(purchase.points, to: "house", ref: purchase.id, in: sql)
+            try Ledger.post(-purchase.points, to: "ada", ref: purchase.id, in: sql)
+            try Ledger.post(purchase.points, to: "house", ref: purchase.id, in: sql)
         }
     }
 }

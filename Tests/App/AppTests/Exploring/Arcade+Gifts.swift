@@ -26,7 +26,7 @@ extension Arcade {
                 let gift = Gift(
                     id: purchase.id, sender: try Caller.current.user, recipient: "bob", points: purchase.points)
                 return try await app.once("give", key: gift.id, for: purchase) { sql in
-                    try Books.post(-gift.points, to: gift.sender, ref: gift.id, in: sql)
+                    try Ledger.post(-gift.points, to: gift.sender, ref: gift.id, in: sql)
                     if Arcade.has(.recipientInSendersPartition) {
                         try credit(gift, in: sql)
                     } else {
@@ -36,11 +36,11 @@ extension Arcade {
                 }
             }
             app.on(sent) { try credit($0, in: $1) }
-            Books.exposeBalances(of: app)
+            Ledger.exposeBalances(of: app)
         }
 
         private static func credit(_ gift: Gift, in sql: any SQLConnection) throws {
-            try Books.post(gift.points, to: gift.recipient, ref: gift.id, in: sql)
+            try Ledger.post(gift.points, to: gift.recipient, ref: gift.id, in: sql)
         }
     }
 }

@@ -9,7 +9,7 @@ extension Arcade {
             var isCharged = false
         }
 
-        static let migrations = Books.migrations
+        static let migrations = Ledger.migrations
         static let redeem = RPCMethod<Redemption, SagaOutcome>("Prizes.Redeem", .idempotent)
         static let debit = StepMethod<String>("Prizes.Debit")
 
@@ -21,9 +21,9 @@ extension Arcade {
 
         static func build(_ app: ComponentContext) {
             app.serve(debit) { (id: String, sql: any SQLConnection) in
-                try Books.post(-300, to: "ada", ref: id, in: sql)
+                try Ledger.post(-300, to: "ada", ref: id, in: sql)
             } undo: { id, sql in
-                if !Arcade.has(.undoIsMissing) { try Books.post(300, to: "ada", ref: "undo \(id)", in: sql) }
+                if !Arcade.has(.undoIsMissing) { try Ledger.post(300, to: "ada", ref: "undo \(id)", in: sql) }
             }
             let ship: SagaStep<Redemption>.Body = { state, _ in
                 try await Cards.charge(50, key: "shipping-\(state.id)", by: app)
@@ -36,11 +36,11 @@ extension Arcade {
             }
             let steps: [SagaStep<Redemption>] = [
                 .call(app.peer(Self.self), debit) { $0.id }, .task("shipping", ship, undo: unship),
-                .transaction("record") { state, sql in try Books.post(350, to: "house", ref: state.id, in: sql) },
+                .transaction("record") { state, sql in try Ledger.post(350, to: "house", ref: state.id, in: sql) },
             ]
             let saga = app.saga("redeem", of: Redemption.self, steps: steps)
             app.expose(redeem, to: .users) { try await saga.run(id: $0.id, $0) }
-            Books.exposeBalances(of: app)
+            Ledger.exposeBalances(of: app)
         }
     }
 }

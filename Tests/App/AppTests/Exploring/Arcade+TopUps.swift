@@ -4,7 +4,7 @@ import Foundation
 extension Arcade {
     /// Sells points, which are credited if they are valid today.
     struct TopUps: Component {
-        static let migrations = Books.migrations
+        static let migrations = Ledger.migrations
         static let buy = RPCMethod<Purchase, SagaOutcome>("TopUps.Buy", .idempotent)
 
         static let scenario: @Sendable (ExploredApp) async throws -> Void = { app in
@@ -37,7 +37,7 @@ extension Arcade {
             if Arcade.has(.swallowsSecondFailure) { last = .task("credit", creditTwice) }
             let saga = app.saga("buy", of: Purchase.self, steps: [.task("charge", charge, undo: refund), last])
             app.expose(buy, to: .users) { try await saga.run(id: $0.id, $0) }
-            Books.exposeBalances(of: app)
+            Ledger.exposeBalances(of: app)
         }
 
         private static func key(of purchase: Purchase, attempt: Int) -> String {
@@ -50,8 +50,8 @@ extension Arcade {
 
         private static func credit(_ purchase: Purchase, in sql: any SQLConnection) throws {
             let now = Date()
-            guard validity(from: now)?.contains(now) == true, try !Books.isPosted(purchase.id, in: sql) else { return }
-            try Books.post(purchase.points, to: "ada", ref: purchase.id, in: sql)
+            guard validity(from: now)?.contains(now) == true, try !Ledger.isPosted(purchase.id, in: sql) else { return }
+            try Ledger.post(purchase.points, to: "ada", ref: purchase.id, in: sql)
         }
 
         /// Returns when points that are bought now are valid; nil if one of the dates does not exist.

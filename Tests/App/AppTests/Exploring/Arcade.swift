@@ -4,9 +4,10 @@ import Testing
 
 /// An arcade whose players buy, spend and give away points. One bug at a time can be planted in it.
 ///
-/// Its desks do not call each other. Each is explored alone with a short scenario, which keeps the runs cheap, and all have the same check.
+/// Its sections do not call each other. Each is explored alone with a short scenario, which keeps the runs cheap.
+/// All have the same check.
 enum Arcade {
-    enum Desk: String, CaseIterable, Codable { case prizes, topUps, counter, gifts }
+    enum Section: String, CaseIterable, Codable { case prizes, topUps, counter, gifts }
 
     struct Purchase: Codable { let id: String, points: Int }
 
@@ -20,9 +21,11 @@ enum Arcade {
     static func has(_ bug: Bug) -> Bool { planted.withLock { $0 } == bug }
 
     @discardableResult
-    static func explore(_ desk: Desk, with bug: Bug?, _ options: ExplorationOptions) async throws -> ExplorationReport {
+    static func explore(_ section: Section, with bug: Bug?, _ options: ExplorationOptions) async throws
+        -> ExplorationReport
+    {
         planted.withLock { $0 = bug }
-        switch desk {
+        switch section {
         case .prizes: return try await explore(Prizes.self, options, Prizes.scenario)
         case .topUps: return try await explore(TopUps.self, options, TopUps.scenario)
         case .counter: return try await explore(Counter.self, options, Counter.scenario)
@@ -40,20 +43,20 @@ enum Arcade {
         return try await Only<Subject>.explore(options, scenario, check: { try await check(subject, in: $0) })
     }
 
-    /// The books balance: points come only from charges, nothing is booked twice or overdrawn, and players see what is booked.
-    private static func check(_ desk: any Component.Type, in app: ExploredApp) async throws {
-        let rows = try await app.query(desk, "SELECT account, ref, points FROM entries")
-        let entries: [Books.Entry] = try rows.map { try $0.decode(as: Books.Entry.self) }
+    /// Checks that points come only from charges, nothing is posted twice or overdrawn, and players see their balance.
+    private static func check(_ component: any Component.Type, in app: ExploredApp) async throws {
+        let rows = try await app.query(component, "SELECT account, ref, points FROM entries")
+        let entries: [Ledger.Entry] = try rows.map { try $0.decode(as: Ledger.Entry.self) }
         let total: Int = entries.reduce(0) { $0 + $1.points }
         let charged: Int = await Cards.shared.total
         let distinct: Int = Set(entries.map { "\($0.account) \($0.ref)" }).count
         #expect(total == charged)
         #expect(distinct == entries.count)
         for account in Set(entries.map(\.account)).subtracting(["house"]).sorted() {
-            let booked: Int = entries.filter { $0.account == account }.reduce(Books.openingPoints) { $0 + $1.points }
+            let booked: Int = entries.filter { $0.account == account }.reduce(Ledger.openingPoints) { $0 + $1.points }
             #expect(booked >= 0)
             for _ in 1...2 {
-                let shown: Int = try await app.call(Books.inquire, Books.Inquiry(account: account), as: "ada")
+                let shown: Int = try await app.call(Ledger.inquire, Ledger.Inquiry(account: account), as: "ada")
                 #expect(shown == booked)
             }
         }

@@ -31,7 +31,7 @@ import Testing
 
     private func find(_ bug: Arcade.Bug, _ options: ExplorationOptions) async throws -> ExplorationFailure {
         let found = try await #require(throws: ExplorationFailure.self) {
-            try await Arcade.explore(bug.desk, with: bug, options)
+            try await Arcade.explore(bug.section, with: bug, options)
         }
         let isFoundByCheck: Bool =
             found.reason.hasPrefix("Expectation failed") && found.reason.contains("(Arcade.swift:")

@@ -6,7 +6,7 @@ import Testing
 
 @testable import ApusTesting
 
-/// What a pass of an exploration means, and what a failure is blamed on.
+/// Tests the guarantees of a passing exploration, and the cause that a failing one reports.
 @Suite(.serialized, .enabled(if: ExplorationOptions.isSupported)) struct ExplorationVerdictTests {
     struct Stall: App {
         static let components: [any Component.Type] = [Till.self]
@@ -61,7 +61,7 @@ import Testing
                 service.on(Clerk.read) { _ in true }
                 service.on(Clerk.erase) { _ in true }
             }
-            let desk = RPCService("Clerk") { service in
+            let clerk = RPCService("Clerk") { service in
                 service.on(Clerk.file) { (id: String) async throws -> Bool in
                     _ = try await peer.call(Clerk.read, id)
                     return try await app.database.transaction { try filing.start(id: id, id, in: $0) }
@@ -69,7 +69,7 @@ import Testing
                 service.on(Clerk.shred) { _ in true }
             }
             app.serve(archive)
-            app.expose(desk, to: .users)
+            app.expose(clerk, to: .users)
         }
     }
 

@@ -16,7 +16,7 @@ struct PasswordOverloadTests {
         }
     }
 
-    @Test func `a login that the password hasher rejects is told to try again`() async throws {
+    @Test func `a login that the password hasher rejects is asked to retry`() async throws {
         try await Site.test { app in
             let response = try await app.request(.post, "/login")
             #expect(response.status == 503 && response.headers[.retryAfter] == "1", "\(response.text)")

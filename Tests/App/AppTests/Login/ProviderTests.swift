@@ -14,7 +14,7 @@ struct ProviderTests {
     @TaskLocal static var base = ""
 
     struct Portal: App {
-        static let components: [any Component.Type] = [Desk.self]
+        static let components: [any Component.Type] = [Lobby.self]
         static var login: [LoginProvider] {
             [
                 .oidc(
@@ -31,8 +31,8 @@ struct ProviderTests {
         }
     }
 
-    struct Desk: Component {
-        static let who = RPCMethod<NoContent, String>("Desk.Who", .safe)
+    struct Lobby: Component {
+        static let who = RPCMethod<NoContent, String>("Lobby.Who", .safe)
 
         static func build(_ app: ComponentContext) {
             app.expose(who, to: .anyone) { _ in
@@ -147,15 +147,15 @@ struct ProviderTests {
         return content + "." + Base64URL.encode(signature.rawRepresentation)
     }
 
-    @Test func `the tokens of five providers are accepted, and machines are told from users`() async throws {
+    @Test func `the tokens of five providers are accepted, and machines differ from users`() async throws {
         try await withIssuer {
             try await Portal.test(logLevel: .critical) { app in
                 for (issuer, claims, caller) in Self.samples {
-                    #expect(try await app.call(Desk.who, NoContent(), token: token(issuer, claims)) == caller)
+                    #expect(try await app.call(Lobby.who, NoContent(), token: token(issuer, claims)) == caller)
                 }
                 let valid = #""sub":"u","client_id":"c1""#
                 let marked = try token("cognito", valid + #","apus":{"machine":true}"#)
-                #expect(try await app.call(Desk.who, NoContent(), token: marked) == "user u -")
+                #expect(try await app.call(Lobby.who, NoContent(), token: marked) == "user u -")
                 let rejected = try [
                     token("cognito", valid, isForged: true), token("cognito", valid, times: #""exp":1"#),
                     token("cognito", valid, times: #""iat":1"#),
@@ -168,7 +168,7 @@ struct ProviderTests {
                 ]
                 for (index, token) in rejected.enumerated() {
                     let problem = await #expect(throws: Problem.self, "\(index)") {
-                        try await app.call(Desk.who, NoContent(), token: token)
+                        try await app.call(Lobby.who, NoContent(), token: token)
                     }
                     #expect(problem?.status == 401, "\(index)")
                 }

@@ -37,10 +37,10 @@ import Testing
         #expect(Set(entries.map(\.lease)).count == 1)
 
         try await server.stop()
-        try await eventually { await !replica["desk"].health.report(.readiness).isUp }
+        try await eventually { await !replica["reception"].health.report(.readiness).isUp }
         try await server.start()
-        try await eventually { await replica["desk"].health.report(.readiness).isUp }
-        try await replica["desk"].enqueueStay("ada")
+        try await eventually { await replica["reception"].health.report(.readiness).isUp }
+        try await replica["reception"].enqueueStay("ada")
         try await replica["rooms"].database.transaction { try $0.publish(Hotel.left, "ada") }
         for name in ["rooms", "laundry"] { try await eventually { try await replica[name].journal().contains("ada") } }
         try await replica.stop()

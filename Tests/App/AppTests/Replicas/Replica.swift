@@ -51,7 +51,7 @@ final class Replica: Sendable {
 
 /// An application with a saga that calls a peer, a setting, and an event.
 struct Hotel: App {
-    static let components: [any Component.Type] = [Rooms.self, Desk.self, Laundry.self]
+    static let components: [any Component.Type] = [Rooms.self, Reception.self, Laundry.self]
     static let left = Event<String>("left")
 
     struct Rooms: Journaling {
@@ -65,7 +65,7 @@ struct Hotel: App {
         }
     }
 
-    struct Desk: Journaling {
+    struct Reception: Journaling {
         static let price = Setting("price", default: 1)
 
         static func stay(at rooms: Peer) -> Saga<String> {
@@ -95,10 +95,10 @@ extension ComponentContext {
         try await database.query("SELECT entry FROM journal ORDER BY entry").map { try $0.decode(at: 0) }
     }
 
-    /// Stores a saga of `Hotel.Desk` without waking any coordinator.
+    /// Stores a saga of `Hotel.Reception` without waking any coordinator.
     func enqueueStay(_ id: String, claimedBy owner: String? = nil, until due: Int64? = nil) async throws {
         let coordinator = try #require(parts.coordinator)
-        let saga = Hotel.Desk.stay(at: Peer("rooms", key: nil, from: environment))
+        let saga = Hotel.Reception.stay(at: Peer("rooms", key: nil, from: environment))
         let time = due ?? SagaCoordinator.systemMilliseconds()
         try await database.transaction { sql in
             try coordinator.enqueue(saga, id: id, state: id, in: sql)

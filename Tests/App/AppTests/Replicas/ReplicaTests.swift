@@ -16,7 +16,7 @@ import Testing
     init() async throws {
         let server = try await PostgresServer.shared
         url = try await server.newDatabase()
-        // Replicas that start together wait for each other's turns, also on a busy machine.
+        // Replicas that start together wait for each other's write locks, also on a busy machine.
         try await server.sql("ALTER DATABASE \(try #require(url.split(separator: "/").last)) SET lock_timeout = '60s'")
     }
 
@@ -41,27 +41,27 @@ import Testing
     }
 
     @Test func `replicas share settings and logouts, and take only the claims that have expired`() async throws {
-        func startDesk() async throws -> Replica {
-            try await Replica.start(Hotel.self, url, running: ["desk"], with: ["APUS_INSTANCE": "1"])
+        func startReception() async throws -> Replica {
+            try await Replica.start(Hotel.self, url, running: ["reception"], with: ["APUS_INSTANCE": "1"])
         }
         let rooms = try await Replica.start(Hotel.self, url, running: ["rooms"])
-        let (first, second) = (try await startDesk(), try await startDesk())
-        let desk = first["desk"]
-        try await #require(desk.config).set("price", to: 2.settingValue)
-        try await eventually { Hotel.Desk.price.value(from: second["desk"].config?.value(for: "price")) == 2 }
-        try await Revocations.publish(sessionID: "s", seconds: 600, to: desk.store, prefix: "revoked/")
-        #expect(try await Revocations.isPublished("s", in: second["desk"].store, prefix: "revoked/"))
+        let (first, second) = (try await startReception(), try await startReception())
+        let reception = first["reception"]
+        try await #require(reception.config).set("price", to: 2.settingValue)
+        try await eventually { Hotel.Reception.price.value(from: second["reception"].config?.value(for: "price")) == 2 }
+        try await Revocations.publish(sessionID: "s", seconds: 600, to: reception.store, prefix: "revoked/")
+        #expect(try await Revocations.isPublished("s", in: second["reception"].store, prefix: "revoked/"))
 
         // The claim stands for one that the first replica keeps renewing.
         try await first.stop()
-        try await second["desk"].enqueueStay("living", claimedBy: desk.sagaOwner, until: .max - 1)
+        try await second["reception"].enqueueStay("living", claimedBy: reception.sagaOwner, until: .max - 1)
         try await second.stop()
-        let third = try await startDesk()
-        try await third["desk"].enqueueStay("upgraded", claimedBy: "desk-1")
+        let third = try await startReception()
+        try await third["reception"].enqueueStay("upgraded", claimedBy: "reception-1")
         try await eventually { try await rooms["rooms"].journal().contains("upgraded") }
         #expect(try await rooms["rooms"].journal() == ["upgraded"])
 
-        let store = third["desk"].store
+        let store = third["reception"].store
         var foreign = ServiceInstance(
             service: "rooms", id: "rooms-0", host: "127.0.0.1", port: try await freePorts(1)[0])
         foreign.metadata = [ServiceInstance.networkKey: "another host"]

@@ -9,7 +9,7 @@ import Testing
 @testable import ApusApp
 
 struct Uploads: Component {
-    /// What the handlers have received, by the ID in their paths.
+    /// The data that the handlers have received, by the ID in their paths.
     static let progress = Locked<[String: String]>([:])
 
     static func build(_ app: ComponentContext) {

@@ -183,7 +183,7 @@ import Testing
         try await app.start()
         let databases = try await DatabaseSet(Fixture.layout, startingAt: app.settings.data.location)
         defer { databases.close() }
-        let probe: SQLQuery = "SELECT pg_try_advisory_xact_lock(\(databases.all[1].turnKey))"
+        let probe: SQLQuery = "SELECT pg_try_advisory_xact_lock(\(databases.all[1].writeLockKey))"
         let writer = try await HeldTransaction.begin(at: databases.all[1], writes: true)
         #expect(try await databases.all[0].database.query(probe)[0].decode(at: 0, as: Bool.self) == false)
         try await writer.commit()

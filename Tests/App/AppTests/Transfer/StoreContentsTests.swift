@@ -6,14 +6,14 @@ import Testing
 struct StoreContentsTests {
     @Test func `the later change of each setting wins, and counters do not go back`() async throws {
         let (source, target) = (EmbeddedStore(), EmbeddedStore())
-        let folder: Bytes = "apus/config/mailer/"
+        let prefix: Bytes = "apus/config/mailer/"
         for (store, value, stamps) in [
             (source, "8", #"{"old":1,"new":3,"reset":3,"gone":1}"#),
             (target, "5", #"{"old":2,"new":2,"reset":2,"gone":2}"#),
         ] {
-            try await store.put(folder + ".written", Bytes(stamps))
+            try await store.put(prefix + ".written", Bytes(stamps))
             for name in ["old", "new", "plain", store === source ? "gone" : "reset"] {
-                try await store.put(folder + Bytes(name), Bytes(value))
+                try await store.put(prefix + Bytes(name), Bytes(value))
             }
             try await store.put("apus/fences/lock", Bytes(value))
         }

@@ -93,13 +93,13 @@ struct ExecutorRosterTests {
     }
 
     @Test func workThatWouldWaitTooLongIsTakenOver() {
-        var pulse = ExecutorPulse()
+        var pulse = ExecutorProgress()
         // 4 jobs wait, and 100 were done in 100 µs: the last waits for 4 µs. With 40 it waits for 40 µs.
-        let talk = pulse.look(waiting: 4, jobsDone: 100, elapsed: .microseconds(100))
-        let crowd = pulse.look(waiting: 40, jobsDone: 200, elapsed: .microseconds(100))
+        let talk = pulse.poll(waiting: 4, jobsDone: 100, elapsed: .microseconds(100))
+        let crowd = pulse.poll(waiting: 40, jobsDone: 200, elapsed: .microseconds(100))
         // The thread is blocked, or computes.
-        let stuck = pulse.look(waiting: 1, jobsDone: 200, elapsed: .microseconds(50))
-        let alone = pulse.look(waiting: 0, jobsDone: 200, elapsed: .seconds(1))
+        let stuck = pulse.poll(waiting: 1, jobsDone: 200, elapsed: .microseconds(50))
+        let alone = pulse.poll(waiting: 0, jobsDone: 200, elapsed: .seconds(1))
         #expect((talk, crowd) == (false, true))
         #expect((stuck, alone) == (true, false))
     }

@@ -30,7 +30,7 @@ import Testing
                 case 1...9:
                     let isFree = inside.count < configuration.maxConcurrent && line.isEmpty
                     switch state.enter(step) {
-                    case .inside:
+                    case .admitted:
                         outcomes[0] += 1
                         #expect(isFree, "seed \(seed), step \(step)")
                         inside.append(step)
@@ -38,7 +38,7 @@ import Testing
                         outcomes[1] += 1
                         #expect(!isFree && line.count < configuration.maxWaiting, "seed \(seed), step \(step)")
                         line.append((step, number))
-                    case .refused:
+                    case .rejected:
                         outcomes[2] += 1
                         #expect(!isFree && line.count >= configuration.maxWaiting, "seed \(seed), step \(step)")
                     }

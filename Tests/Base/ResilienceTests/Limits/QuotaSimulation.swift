@@ -8,7 +8,7 @@ struct QuotaSimulation {
     struct Instance {
         var shares: QuotaShares
         var id: String
-        var isCutOff = false
+        var isPartitioned = false
         /// When it settles its share next, and what it does then.
         var next: MonotonicTime
         var listed: (members: [QuotaShares.Member], revision: Int64, start: MonotonicTime, id: String)?
@@ -44,7 +44,7 @@ struct QuotaSimulation {
     var records: [String: Record] = [:]
     var revision: Int64 = 1
     var late: [Late] = []
-    var isStoreAway = false
+    var isStoreUnavailable = false
     /// How many of a thousand writes arrive late or lose their response.
     var faults = 0
     var admitted: [MonotonicTime] = []
@@ -99,7 +99,7 @@ struct QuotaSimulation {
     /// First the list, and some time later what follows from it: others act in between.
     private mutating func settle(_ index: Int) {
         let pause = Duration.milliseconds(Int.random(in: 160...240, using: &random))
-        guard !isStoreAway, !instances[index].isCutOff else {
+        guard !isStoreUnavailable, !instances[index].isPartitioned else {
             instances[index].listed = nil
             instances[index].shares.away(at: now)
             instances[index].next = now + pause

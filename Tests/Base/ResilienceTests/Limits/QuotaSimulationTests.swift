@@ -49,7 +49,7 @@ import Testing
         for seed in 0..<15 as Range<UInt64> {
             var simulation = QuotaSimulation(seed: seed, instances: 4, permits: 100)
             simulation.run(for: .seconds(3))
-            simulation.isStoreAway = true
+            simulation.isStoreUnavailable = true
             simulation.run(for: .seconds(10)) { simulation in
                 #expect(simulation.used <= simulation.total, "seed \(seed), at \(simulation.now)")
             }
@@ -57,7 +57,7 @@ import Testing
                 #expect(instance.shares.standing(at: simulation.now) == .alone)
                 #expect(instance.shares.share(at: simulation.now) == simulation.total / 4)
             }
-            simulation.isStoreAway = false
+            simulation.isStoreUnavailable = false
             // All are back within a second or so; meanwhile some have what is granted and some still an even part.
             simulation.run(for: .seconds(2)) { #expect($0.used <= 2 * $0.total) }
             simulation.run(for: .seconds(1)) { #expect($0.used <= $0.total, "seed \(seed)") }
@@ -72,12 +72,12 @@ import Testing
             simulation.faults = 100
             simulation.run(for: .seconds(3))
             let cutOff = 1 + Int(seed) % (count - 1)
-            for index in 0..<cutOff { simulation.instances[index].isCutOff = true }
+            for index in 0..<cutOff { simulation.instances[index].isPartitioned = true }
             let bound = simulation.total * (count + cutOff) / count
             simulation.run(for: .seconds(12)) { simulation in
                 #expect(simulation.used <= bound, "seed \(seed), at \(simulation.now)")
             }
-            for index in 0..<cutOff { simulation.instances[index].isCutOff = false }
+            for index in 0..<cutOff { simulation.instances[index].isPartitioned = false }
             simulation.faults = 0
             simulation.run(for: .seconds(2)) { #expect($0.used <= 2 * $0.total, "seed \(seed)") }
             simulation.run(for: .seconds(2)) { #expect($0.used <= $0.total, "seed \(seed)") }

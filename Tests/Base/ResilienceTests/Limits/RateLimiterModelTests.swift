@@ -146,11 +146,11 @@ import Testing
     }
 
     @Test func cancelledReservationsAreBounded() {
-        var places = VacantPlaces()
+        var places = CancelledReservations()
         for index in 1...1_000 { places.add(1, due: .zero + .seconds(index), at: .zero) }
         var taken = 0
         while places.take(1, at: .zero, before: .max) != nil { taken += 1 }
-        #expect(taken == VacantPlaces.maximum)
+        #expect(taken == CancelledReservations.maximum)
         #expect(places.isEmpty)
     }
 }

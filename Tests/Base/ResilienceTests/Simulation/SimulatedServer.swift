@@ -6,7 +6,7 @@ struct SimulatedServer {
     /// What a worker does.
     struct Job {
         let attempt: Int
-        let place: ConcurrencyLimit.Permit?
+        let limitPermit: ConcurrencyLimit.Permit?
     }
 
     var limit: ConcurrencyLimit?

@@ -45,8 +45,8 @@ extension Simulation {
         var permit: CircuitBreaker.Permit?
         if !breakers.isEmpty {
             do { permit = try breakers[server].acquire(at: now) } catch {
-                record.lastRefusal = now - .zero
-                return again(call, .refused(error))
+                record.lastRejection = now - .zero
+                return again(call, .rejected(error))
             }
         }
         let attempt = attempts.count
@@ -66,7 +66,7 @@ extension Simulation {
 
     mutating func fail(_ attempt: Int, _ failure: Failure) {
         // A rejection for overload comes from a healthy callee, whose concurrency limit already keeps its load down.
-        let outcome: CircuitBreaker.Outcome = if case .refused = failure { .ignored } else { .failure }
+        let outcome: CircuitBreaker.Outcome = if case .rejected = failure { .ignored } else { .failure }
         guard end(attempt, outcome) else { return }
         again(attempts[attempt].call, failure)
     }
@@ -79,9 +79,9 @@ extension Simulation {
         if let permit = attempts[attempt].permit {
             breakers[attempts[attempt].server].record(permit, outcome, at: now)
         }
-        if scenario.policies.passesDeadline, let place = attempts[attempt].place {
+        if scenario.policies.passesDeadline, let place = attempts[attempt].limitPermit {
             // The server has the deadline too, and is notified when the client gives up.
-            attempts[attempt].place = nil
+            attempts[attempt].limitPermit = nil
             servers[attempts[attempt].server].limit?.release(place, outcome == .failure ? .dropped : .ignored, at: now)
         }
         record.note(now.nanoseconds, Int64(attempt), outcome == .success ? 1 : 0)
@@ -92,8 +92,8 @@ extension Simulation {
         guard calls[call].running.isEmpty else { return }
         let decision: RetryDecision =
             switch failure {
-            case .refused(let error) where error.code == .circuitOpen: .stop
-            case .refused(let error): .standard(error)
+            case .rejected(let error) where error.code == .circuitOpen: .stop
+            case .rejected(let error): .standard(error)
             case .timedOut, .failed: .retry
             }
         let next = scenario.policies.retry.next(

@@ -8,10 +8,10 @@ extension Simulation {
             return queue.schedule(.failed(attempt: attempt), at: now + .milliseconds(1))
         }
         do {
-            attempts[attempt].place = try servers[server].limit?.acquire(
+            attempts[attempt].limitPermit = try servers[server].limit?.acquire(
                 calls[attempts[attempt].call].priority, at: now)
         } catch {
-            return fail(attempt, .refused(error))
+            return fail(attempt, .rejected(error))
         }
         guard servers[server].waiting < scenario.queueBound else {
             return queue.schedule(.failed(attempt: attempt), at: now + .milliseconds(1))
@@ -25,8 +25,8 @@ extension Simulation {
         if case .outage = servers[server].fault { return }
         while servers[server].busyWorkers < scenario.workers, let attempt = servers[server].dequeue() {
             if scenario.policies.passesDeadline, attempts[attempt].isOver { continue }
-            let job = SimulatedServer.Job(attempt: attempt, place: attempts[attempt].place)
-            attempts[attempt].place = nil
+            let job = SimulatedServer.Job(attempt: attempt, limitPermit: attempts[attempt].limitPermit)
+            attempts[attempt].limitPermit = nil
             var time = scenario.serviceTime.sample(&servers[server].random)
             if case .slow(let factor) = servers[server].fault { time = .seconds(time.seconds * factor) }
             servers[server].busyWorkers += 1
@@ -37,7 +37,7 @@ extension Simulation {
 
     mutating func finish(_ job: SimulatedServer.Job, on server: Int) {
         servers[server].busyWorkers -= 1
-        if let place = job.place { servers[server].limit?.release(place, .completed, at: now) }
+        if let place = job.limitPermit { servers[server].limit?.release(place, .completed, at: now) }
         succeed(job.attempt)
         work(on: server)
     }

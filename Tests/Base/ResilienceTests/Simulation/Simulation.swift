@@ -38,13 +38,13 @@ struct Simulation {
         let permit: CircuitBreaker.Permit?
         var isOver = false
         /// Its position in the server's queue, until a worker takes it.
-        var place: ConcurrencyLimit.Permit?
+        var limitPermit: ConcurrencyLimit.Permit?
     }
 
     /// How an attempt failed.
     enum Failure {
         case timedOut, failed
-        case refused(ResilienceError)
+        case rejected(ResilienceError)
     }
 
     let scenario: Scenario

@@ -24,7 +24,7 @@ struct SimulationRecord {
     private(set) var succeeded = [0, 0, 0, 0]
     private(set) var failed = [0, 0, 0, 0]
     /// The time of a breaker's last rejection, since the beginning; zero if there was none.
-    var lastRefusal = Duration.zero
+    var lastRejection = Duration.zero
     var longestQueue = 0
     var work = Duration.zero
     /// A hash of all events, their times and their results, which is equal for equal runs.

@@ -5,14 +5,14 @@ import TestSupport
 @testable import ApusControlPlane
 
 /// A server of etcd's API: a real etcd 3.5.1 or a member. Tests send both the same requests.
-struct Answerer: EtcdCaller, CustomStringConvertible {
+struct ServerUnderTest: EtcdCaller, CustomStringConvertible {
     let description: String
     let client: GRPCClient
 
     /// Runs `body` with a real etcd and with a member.
     static func both<Value: Sendable>(
         etcdFlags: [String] = [], _ adjust: (inout ControlPlaneSettings) -> Void = { _ in },
-        _ body: (_ etcd: Answerer, _ apus: Answerer) async throws -> Value
+        _ body: (_ etcd: ServerUnderTest, _ apus: ServerUnderTest) async throws -> Value
     ) async throws -> Value {
         let etcd = try await EtcdServer(.etcd(), flags: etcdFlags)
         return try await TestCluster.with(adjust) { members in
@@ -21,7 +21,8 @@ struct Answerer: EtcdCaller, CustomStringConvertible {
             return try await GRPCClient.with("127.0.0.1:\(etcd.members[0].clientPort)", settings: settings) { theirs in
                 try await GRPCClient.with("127.0.0.1:\(port)", settings: settings) { ours in
                     try await body(
-                        Answerer(description: "etcd", client: theirs), Answerer(description: "apus", client: ours))
+                        ServerUnderTest(description: "etcd", client: theirs),
+                        ServerUnderTest(description: "apus", client: ours))
                 }
             }
         }

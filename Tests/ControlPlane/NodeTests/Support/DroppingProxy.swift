@@ -3,21 +3,21 @@ import NIOCore
 import NIOPosix
 
 /// A TCP proxy that forwards connections to a port, and can drop all of them on request.
-final class Cutter: Sendable {
+final class DroppingProxy: Sendable {
     private let server: any Channel
     private let open: Locked<[any Channel]>
-    private let cutCount = Locked(0)
+    private let dropCount = Locked(0)
 
     var port: Int { server.localAddress!.port! }
     /// The number of dropped connections.
-    var cuts: Int { cutCount.withLock { $0 } }
+    var cuts: Int { dropCount.withLock { $0 } }
 
     private init(server: any Channel, open: Locked<[any Channel]>) {
         self.server = server
         self.open = open
     }
 
-    static func start(to port: Int) async throws -> Cutter {
+    static func start(to port: Int) async throws -> DroppingProxy {
         let open = Locked<[any Channel]>([])
         let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -37,21 +37,21 @@ final class Cutter: Sendable {
                     }
             }
             .bind(host: "127.0.0.1", port: 0).get()
-        return Cutter(server: server, open: open)
+        return DroppingProxy(server: server, open: open)
     }
 
-    func cut() {
+    func dropConnections() {
         let channels = open.withLock { open in
             defer { open = [] }
             return open.filter(\.isActive)
         }
-        cutCount.withLock { $0 += channels.count }
+        dropCount.withLock { $0 += channels.count }
         for channel in channels { channel.close(promise: nil) }
     }
 
     func stop() async {
         try? await server.close()
-        cut()
+        dropConnections()
     }
 
     private final class Forwarder: ChannelInboundHandler {

@@ -5,7 +5,7 @@ import ApusRaft
 /// An in-memory storage that fails on request.
 final class FaultyStorage: NodeStorage {
     private struct Listener {
-        var tell: (@Sendable (NodeStorageEvent) -> Void)?
+        var notify: (@Sendable (NodeStorageEvent) -> Void)?
     }
 
     private let memory = MemoryStorage()
@@ -15,7 +15,7 @@ final class FaultyStorage: NodeStorage {
     var recovered: PersistentState { memory.recovered }
 
     func start(_ events: @escaping @Sendable (NodeStorageEvent) -> Void) {
-        listener.withLock { $0.tell = events }
+        listener.withLock { $0.notify = events }
         memory.start(events)
     }
 
@@ -25,7 +25,7 @@ final class FaultyStorage: NodeStorage {
     }
 
     func report(_ event: NodeStorageEvent) {
-        listener.withLock { $0.tell }?(event)
+        listener.withLock { $0.notify }?(event)
     }
 
     /// Simulates a stalled disk: writes wait until `resume`.

@@ -50,16 +50,16 @@ private final class FakeConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    private let answer: [UInt8]
+    private let response: [UInt8]
     private let closes: Bool
     private let delay: TimeAmount
     private let counts: Locked<FakeServer.Counts>
     private var received: [UInt8] = []
-    private var answered = 0
+    private var responded = 0
     private var counted = 0
 
     init(answer: [UInt8], closes: Bool, delay: TimeAmount, counts: Locked<FakeServer.Counts>) {
-        self.answer = answer
+        self.response = answer
         self.closes = closes
         self.delay = delay
         self.counts = counts
@@ -79,10 +79,10 @@ private final class FakeConnection: ChannelInboundHandler {
         counts.withLock { $0.dataBytes += dataBytes - counted }
         counted = dataBytes
         let calls = frames.count { $0.type == 1 }
-        guard calls > answered else { return }
-        counts.withLock { $0.calls += calls - answered }
-        answered = calls
-        var bytes = answer
+        guard calls > responded else { return }
+        counts.withLock { $0.calls += calls - responded }
+        responded = calls
+        var bytes = response
         // A reset names the stream that it is for.
         if bytes.count > 3, bytes[3] == 3 {
             bytes.replaceSubrange(5..<9, with: RawFrames.integer(UInt32(calls * 2 - 1)))

@@ -6,7 +6,7 @@ import Testing
 
 /// How a client handles a server's frames.
 struct HTTP2ClientTests {
-    private static let answer = Wire.headers(1, Wire.response, end: false)
+    private static let response = Wire.headers(1, Wire.response, end: false)
 
     private static func client(open count: Int = 1) throws -> ScriptedSide {
         let client = ScriptedSide(.client)
@@ -52,15 +52,15 @@ struct HTTP2ClientTests {
     static let cases: [Case] = [
         Case(
             "8.1: a response, data and trailers",
-            [answer, Wire.data(1, 2), Wire.headers(1, Wire.trailers)],
+            [response, Wire.data(1, 2), Wire.headers(1, Wire.trailers)],
             tells: ["headers 1 [:status: 200]", "data 1 dd", "trailers 1 [grpc-status: 0]", "closed 1 completed"]),
         Case(
             "8.1: 1xx before the response", [Wire.headers(1, early, end: false), Wire.headers(1, Wire.response)],
             tells: ["informational 1 [:status: 100]", "headers 1 [:status: 200] end", "closed 1 completed"]),
         broken("8.1: 1xx that ends the stream", [Wire.headers(1, early)]),
         broken("8.1: DATA before the response", [Wire.data(1, 1)]),
-        broken("8.1: trailers without END_STREAM", [answer, Wire.headers(1, Wire.trailers, end: false)]),
-        broken("8.1: a second response", [answer, Wire.headers(1, Wire.response)]),
+        broken("8.1: trailers without END_STREAM", [response, Wire.headers(1, Wire.trailers, end: false)]),
+        broken("8.1: a second response", [response, Wire.headers(1, Wire.response)]),
         broken("8.1.1: too little DATA", [Wire.headers(1, long, end: false), Wire.data(1, 2, end: true)]),
         broken("8.1.1: too much DATA", [Wire.headers(1, long, end: false), Wire.data(1, 4)]),
         broken(
@@ -143,7 +143,7 @@ struct HTTP2ClientTests {
         client.side.connection.reset(HTTP2Stream(id: 1, slot: 0), .cancel)
         #expect(client.takeLines() == ["RST_STREAM 1 CANCEL"])
         client.send(
-            Self.answer + Wire.data(1, 9) + Wire.headers(1, Wire.trailers) + Wire.windowUpdate(1, 1) + Wire.reset(1))
+            Self.response + Wire.data(1, 9) + Wire.headers(1, Wire.trailers) + Wire.windowUpdate(1, 1) + Wire.reset(1))
         client.send(Wire.headers(3, Wire.response))
         #expect(client.takeLines() == [])
         #expect(

@@ -147,7 +147,7 @@ struct HTTP2FloodTests {
 
     @Test func aReaderMayPingToMeasureTheBandwidth() {
         let server = ScriptedSide()
-        server.answers = false
+        server.responds = false
         server.send(Wire.headers(1))
         let stream = HTTP2Stream(id: 1, slot: 0)
         #expect(server.side.respond(on: stream))
@@ -163,7 +163,7 @@ struct HTTP2FloodTests {
         let server = ScriptedSide()
         server.send(Wire.settings([(4, 0)]) + Wire.headers(1))
         let response = ByteBuffer(repeating: 1, count: 50_000)
-        server.answers = false
+        server.responds = false
         server.send(Wire.headers(3))
         let stream = HTTP2Stream(id: 3, slot: 1)
         #expect(server.side.respond(on: stream))

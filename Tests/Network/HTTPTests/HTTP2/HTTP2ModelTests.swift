@@ -112,7 +112,7 @@ private final class HTTP2Model {
         var server: HTTP2Stream?
         var up = Flow()
         var down = Flow()
-        var answered = false
+        var responded = false
         var wasReset = false
         var closedAtClient = false
         var closedAtServer = false
@@ -205,7 +205,7 @@ private final class HTTP2Model {
             guard let stream = streams[index].server, !streams[index].closedAtServer, !streams[index].down.ended,
                 streams[index].down.mayWrite
             else { continue }
-            if !streams[index].answered { streams[index].answered = server.respond(on: stream) }
+            if !streams[index].responded { streams[index].responded = server.respond(on: stream) }
             let count = random.below(random.chance(10) ? largest : 500)
             let result = server.connection.sendData(
                 Self.bytes(id, from: streams[index].down.sent, count: count), on: stream)
@@ -269,11 +269,11 @@ private final class HTTP2Model {
     private func collect() {
         up.write(client.takeOutput())
         down.write(server.takeOutput())
-        for event in client.takeEvents() { hear(event, atClient: true) }
-        for event in server.takeEvents() { hear(event, atClient: false) }
+        for event in client.takeEvents() { receive(event, atClient: true) }
+        for event in server.takeEvents() { receive(event, atClient: false) }
     }
 
-    private func hear(_ event: HTTP2Event, atClient: Bool) {
+    private func receive(_ event: HTTP2Event, atClient: Bool) {
         switch event {
         case .headers(let stream, let fields, let end):
             let index = Int(stream.id / 2)
@@ -292,25 +292,25 @@ private final class HTTP2Model {
             }
             flow.received += bytes.readableBytes
             flow.unread += bytes.readableBytes
-            hearEnd(end, &flow)
+            receiveEnd(end, &flow)
             if atClient { streams[index].down = flow } else { streams[index].up = flow }
-        case .trailers(let stream, _): hearEnd(true, &streams[Int(stream.id / 2)].down)
+        case .trailers(let stream, _): receiveEnd(true, &streams[Int(stream.id / 2)].down)
         case .writable(let stream):
             let index = Int(stream.id / 2)
             if atClient { streams[index].up.mayWrite = true } else { streams[index].down.mayWrite = true }
-        case .closed(let stream, let reason): hearClosed(Int(stream.id / 2), reason, atClient: atClient)
+        case .closed(let stream, let reason): receiveClosed(Int(stream.id / 2), reason, atClient: atClient)
         case .failed(let failure): broken("\(atClient ? "client" : "server"): \(failure)")
         default: break
         }
     }
 
-    private func hearEnd(_ end: Bool, _ flow: inout Flow) {
+    private func receiveEnd(_ end: Bool, _ flow: inout Flow) {
         guard end else { return }
         if flow.endSeen || !flow.ended || flow.received != flow.sent { broken("an end too early") }
         flow.endSeen = true
     }
 
-    private func hearClosed(_ index: Int, _ reason: HTTP2CloseReason, atClient: Bool) {
+    private func receiveClosed(_ index: Int, _ reason: HTTP2CloseReason, atClient: Bool) {
         if atClient ? streams[index].closedAtClient : streams[index].closedAtServer { broken("closed twice") }
         if atClient { streams[index].closedAtClient = true } else { streams[index].closedAtServer = true }
         if reason != .completed, reason != .refused, !streams[index].wasReset { broken("closed for \(reason)") }

@@ -35,7 +35,7 @@ struct HTTP2ShutdownTests {
 
     @Test func anUnacknowledgedDrainPingTimesOut() {
         let server = ScriptedSide()
-        server.answers = false
+        server.responds = false
         server.send(Wire.headers(1))
         server.side.connection.shutDown()
         #expect(server.takeLines() == ["GOAWAY 2147483647 NO_ERROR", "PING"])
@@ -95,7 +95,7 @@ struct HTTP2ShutdownTests {
 
     @Test func closingImmediatelySendsTheReason() {
         let server = ScriptedSide()
-        server.answers = false
+        server.responds = false
         server.send(Wire.headers(1))
         server.side.connection.close(.enhanceYourCalm, "too_many_pings")
         #expect(server.takeLines() == ["GOAWAY 1 ENHANCE_YOUR_CALM"])
@@ -105,7 +105,7 @@ struct HTTP2ShutdownTests {
     @Test("8.1: a server that has responded wants no more of the request")
     func earlyResponse() {
         let server = ScriptedSide()
-        server.answers = false
+        server.responds = false
         server.send(Wire.headers(1, end: false) + Wire.data(1, 10))
         let stream = HTTP2Stream(id: 1, slot: 0)
         #expect(server.side.respond(on: stream))

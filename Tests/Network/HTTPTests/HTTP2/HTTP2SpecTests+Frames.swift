@@ -1,7 +1,7 @@
 @testable import ApusHTTP
 
 extension HTTP2SpecTests {
-    static let answer = ["HEADERS 1 [:status: 200]", "DATA 1 5 end"]
+    static let response = ["HEADERS 1 [:status: 200]", "DATA 1 5 end"]
     private static let open = Wire.headers(1, end: false)
     private static let closed = [Wire.headers(1)]
 
@@ -9,14 +9,14 @@ extension HTTP2SpecTests {
     static let framing: [Case] = [
         Case(
             "4.1", "unknown types are ignored", [Wire.frame(0xFA, flags: 0xFF, 0, [1, 2]), Wire.headers(1)],
-            .fine(answer)),
+            .fine(response)),
         Case(
             "4.1", "undefined flags are ignored", [Wire.frame(6, flags: 0xFE, 0, [UInt8](repeating: 0, count: 8))],
             .fine(["PING ack"])),
         Case(
             "4.1", "the reserved bit is ignored", [Wire.frame(6, 0x8000_0000, [UInt8](repeating: 0, count: 8))],
             .fine(["PING ack"])),
-        Case("4.2", "DATA of 2^14 bytes", [open, Wire.data(1, 16_384, end: true)], .fine(answer)),
+        Case("4.2", "DATA of 2^14 bytes", [open, Wire.data(1, 16_384, end: true)], .fine(response)),
         Case("4.2", "DATA above the limit", [open, Wire.data(1, 16_385)], .goAway(.frameSizeError)),
         Case(
             "4.2", "HEADERS above the limit", [Wire.headers(1, [UInt8](repeating: 0x82, count: 16_385))],
@@ -46,7 +46,7 @@ extension HTTP2SpecTests {
         Case("5.1", "idle: RST_STREAM", [Wire.reset(1)], .goAway(.protocolError)),
         Case("5.1", "idle: WINDOW_UPDATE", [Wire.windowUpdate(1, 1)], .goAway(.protocolError)),
         Case("5.1", "idle: CONTINUATION", [Wire.continuation(1, Wire.request)], .goAway(.protocolError)),
-        Case("5.1", "idle: PRIORITY", [Wire.priority(1), Wire.headers(1)], .fine(answer)),
+        Case("5.1", "idle: PRIORITY", [Wire.priority(1), Wire.headers(1)], .fine(response)),
         Case(
             "5.1", "half-closed: DATA", [Wire.settings([(4, 0)]), Wire.headers(1), Wire.data(1, 1)],
             .reset(.streamClosed)),
@@ -58,7 +58,7 @@ extension HTTP2SpecTests {
             .goAway(.protocolError)),
         Case(
             "5.1", "half-closed: WINDOW_UPDATE", [Wire.settings([(4, 0)]), Wire.headers(1), Wire.windowUpdate(1, 5)],
-            .fine(answer)),
+            .fine(response)),
         Case("5.1", "closed by RST_STREAM: DATA", [open, Wire.reset(1), Wire.data(1, 1)], .reset(.streamClosed)),
         Case("5.1", "closed by RST_STREAM: HEADERS", [open, Wire.reset(1), Wire.headers(1)], .goAway(.streamClosed)),
         Case(
@@ -69,12 +69,12 @@ extension HTTP2SpecTests {
         Case("5.1", "closed by END_STREAM: CONTINUATION", closed + [Wire.continuation(1, [])], .goAway(.protocolError)),
         Case(
             "5.1", "closed: WINDOW_UPDATE, RST_STREAM and PRIORITY",
-            closed + [Wire.windowUpdate(1, 1), Wire.reset(1), Wire.priority(1)], .fine(answer)),
+            closed + [Wire.windowUpdate(1, 1), Wire.reset(1), Wire.priority(1)], .fine(response)),
         Case("5.1.1", "an even number", [Wire.headers(2)], .goAway(.protocolError)),
         Case("5.1.1", "a number that was skipped", [Wire.headers(5), Wire.headers(3)], .goAway(.protocolError)),
         Case(
             "5.3.1", "a stream that depends on itself: no error since RFC 9113",
-            [Wire.priority(1, dependsOn: 1), Wire.headers(1)], .fine(answer)),
+            [Wire.priority(1, dependsOn: 1), Wire.headers(1)], .fine(response)),
     ]
 
     /// Section 6.
@@ -84,15 +84,15 @@ extension HTTP2SpecTests {
             "6.1", "padding beyond the frame", [open, Wire.frame(0, flags: 9, 1, [6, 1, 2, 3, 4, 5])],
             .goAway(.protocolError)),
         Case("6.1", "padded DATA without a length", [open, Wire.frame(0, flags: 9, 1)], .goAway(.frameSizeError)),
-        Case("6.1", "padding is dropped", [open, Wire.frame(0, flags: 9, 1, [3, 1, 2, 0, 0, 0])], .fine(answer)),
-        Case("6.1", "padding only", [open, Wire.frame(0, flags: 9, 1, [3, 0, 0, 0])], .fine(answer)),
+        Case("6.1", "padding is dropped", [open, Wire.frame(0, flags: 9, 1, [3, 1, 2, 0, 0, 0])], .fine(response)),
+        Case("6.1", "padding only", [open, Wire.frame(0, flags: 9, 1, [3, 0, 0, 0])], .fine(response)),
         Case("6.2", "HEADERS on stream 0", [Wire.headers(0)], .goAway(.protocolError)),
         Case(
             "6.2", "padding beyond the frame", [Wire.frame(1, flags: 0xD, 1, [200] + Wire.request)],
             .goAway(.protocolError)),
         Case(
             "6.2", "padding and priority",
-            [Wire.frame(1, flags: 0x2D, 1, [2, 0, 0, 0, 0, 1] + Wire.request + [0, 0])], .fine(answer)),
+            [Wire.frame(1, flags: 0x2D, 1, [2, 0, 0, 0, 0, 1] + Wire.request + [0, 0])], .fine(response)),
         Case(
             "6.2", "a priority that is cut off", [Wire.frame(1, flags: 0x25, 1, [0, 0, 0])], .goAway(.frameSizeError)),
         Case("6.3", "PRIORITY on stream 0", [Wire.priority(0)], .goAway(.protocolError)),
@@ -124,7 +124,7 @@ extension HTTP2SpecTests {
         Case("6.8", "GOAWAY of 7 bytes", [Wire.frame(7, 0, [UInt8](repeating: 0, count: 7))], .goAway(.frameSizeError)),
         Case(
             "6.8", "what is open goes on after GOAWAY", [open, Wire.goAway(0), Wire.data(1, 1, end: true)],
-            .fine(answer)),
+            .fine(response)),
         Case("6.9", "a connection's WINDOW_UPDATE by 0", [Wire.windowUpdate(0, 0)], .goAway(.protocolError)),
         Case("6.9", "a stream's WINDOW_UPDATE by 0", [open, Wire.windowUpdate(1, 0)], .reset(.protocolError)),
         Case("6.9", "WINDOW_UPDATE of 3 bytes", [Wire.frame(8, 0, [0, 0, 1])], .goAway(.frameSizeError)),
@@ -149,7 +149,7 @@ extension HTTP2SpecTests {
             [Wire.headers(1, Array(Wire.request[..<9]), whole: false)]
                 + Wire.request[9...].map { Wire.continuation(1, [$0], whole: false) }.prefix(9) + [
                     Wire.continuation(1, Array(Wire.request[18...]))
-                ], .fine(answer)),
+                ], .fine(response)),
         Case(
             "6.10", "CONTINUATION on stream 0", [Wire.headers(1, whole: false), Wire.continuation(0, [])],
             .goAway(.protocolError)),

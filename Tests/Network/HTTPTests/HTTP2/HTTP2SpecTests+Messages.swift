@@ -20,7 +20,7 @@ extension HTTP2SpecTests {
     static let messages: [Case] = [
         Case(
             "8.1", "trailers", [Wire.headers(1, end: false), Wire.data(1, 1), Wire.headers(1, Wire.trailers)],
-            .fine(answer)),
+            .fine(response)),
         Case(
             "8.1", "trailers without END_STREAM",
             [Wire.headers(1, end: false), Wire.headers(1, Wire.trailers, end: false)], .reset(.protocolError)),
@@ -42,7 +42,7 @@ extension HTTP2SpecTests {
             .reset(.protocolError)),
         Case(
             "8.1.1", "DATA that adds up",
-            [Wire.headers(1, length, end: false), Wire.data(1, 1), Wire.data(1, 2, end: true)], .fine(answer)),
+            [Wire.headers(1, length, end: false), Wire.data(1, 1), Wire.data(1, 2, end: true)], .fine(response)),
         Case("8.1.1", "no DATA after content-length", [Wire.headers(1, length)], .reset(.protocolError)),
         field("a content-length that is no number", "8.1.1", "content-length", "1a"),
         field("a negative content-length", "8.1.1", "content-length", "-1"),
@@ -56,15 +56,15 @@ extension HTTP2SpecTests {
         field("LF in a value", "8.2.1", "x-test", "o\nk"),
         field("a blank before a value", "8.2.1", "x-test", " ok"),
         field("a tab after a value", "8.2.1", "x-test", "ok\t"),
-        field("an empty value", "8.2.1", "x-test", "", .fine(answer)),
-        field("blanks and other bytes in a value", "8.2.1", "x-test", "a b\té", .fine(answer)),
+        field("an empty value", "8.2.1", "x-test", "", .fine(response)),
+        field("blanks and other bytes in a value", "8.2.1", "x-test", "a b\té", .fine(response)),
         field("connection", "8.2.2", "connection", "keep-alive"),
         field("keep-alive", "8.2.2", "keep-alive", "1"),
         field("proxy-connection", "8.2.2", "proxy-connection", "close"),
         field("transfer-encoding", "8.2.2", "transfer-encoding", "chunked"),
         field("upgrade", "8.2.2", "upgrade", "h2c"),
         field("te with another value", "8.2.2", "te", "trailers, deflate"),
-        field("te: trailers", "8.2.2", "te", "trailers", .fine(answer)),
+        field("te: trailers", "8.2.2", "te", "trailers", .fine(response)),
         field("an unknown pseudo field", "8.3", ":test", "ok"),
         field(":status in a request", "8.3", ":status", "200"),
         request("a pseudo field after a regular one", "8.3", [("x-test", "ok")] + bare),
@@ -76,8 +76,8 @@ extension HTTP2SpecTests {
         request(":method twice", "8.3.1", [(":method", "GET")] + bare),
         request(":scheme twice", "8.3.1", [(":scheme", "http")] + bare),
         request(":path twice", "8.3.1", [(":path", "/")] + bare),
-        request("no :authority", "8.3.1", [(":method", "GET"), (":scheme", "http"), (":path", "/")], .fine(answer)),
-        request("CONNECT", "8.5", [(":method", "CONNECT"), (":authority", "a:1")], .fine(answer)),
+        request("no :authority", "8.3.1", [(":method", "GET"), (":scheme", "http"), (":path", "/")], .fine(response)),
+        request("CONNECT", "8.5", [(":method", "CONNECT"), (":authority", "a:1")], .fine(response)),
         request("CONNECT with :path", "8.5", [(":method", "CONNECT"), (":path", "/"), (":authority", "a:1")]),
     ]
 
@@ -101,7 +101,7 @@ extension HTTP2SpecTests {
             .goAway(.compressionError)),
         Case(
             "7541, 6.3", "a table size within the limit", [Wire.headers(1, [0x3F, 0xE1, 0x1F] + Wire.request)],
-            .fine(answer)),
+            .fine(response)),
         Case(
             "4.3", "a block that ends within a field", [Wire.headers(1, Array(Wire.request.dropLast()))],
             .goAway(.compressionError)),

@@ -54,14 +54,14 @@ final class GeneratedTraffic {
             switch event {
             case .headers(let stream, _, let end):
                 step(stream, from: nil, to: end ? .ended : .open)
-                if end { answer(stream) }
+                if end { respond(stream) }
             case .data(let stream, let bytes, let end):
                 step(stream, from: .open, to: end ? .ended : .open)
                 connection.consumed(bytes.readableBytes, on: stream)
-                if end { answer(stream) }
+                if end { respond(stream) }
             case .trailers(let stream, _):
                 step(stream, from: .open, to: .ended)
-                answer(stream)
+                respond(stream)
             case .closed(let stream, _):
                 if lives[stream.id] == nil || lives[stream.id] == .closed { broken("closed \(stream.id) twice") }
                 lives[stream.id] = .closed
@@ -87,7 +87,7 @@ final class GeneratedTraffic {
         if fault == nil { fault = what }
     }
 
-    private func answer(_ stream: HTTP2Stream) {
+    private func respond(_ stream: HTTP2Stream) {
         connection.sendHeaders(adding: .response, on: stream)
         connection.sendMessage(ByteBuffer(repeating: 7, count: 20), on: stream)
         connection.sendTrailers(adding: .ok, on: stream)

@@ -29,7 +29,7 @@ struct HTTP2WindowTests {
 
     @Test func aStreamsWindowComesBackOnlyWhenItsBytesAreTaken() throws {
         let server = ScriptedSide(.server, Self.small(1_000))
-        server.answers = false
+        server.responds = false
         server.send(Wire.headers(1, end: false) + Wire.data(1, 400) + Wire.data(1, 600))
         #expect(server.takeLines() == [])
         let stream = HTTP2Stream(id: 1, slot: 0)
@@ -49,7 +49,7 @@ struct HTTP2WindowTests {
     @Test("6.9.2: until our settings are acknowledged, a stream has the window that RFC 9113 gives it")
     func windowBeforeTheAcknowledgement() {
         let server = ScriptedSide(.server, Self.small(1_000), greet: false)
-        server.answers = false
+        server.responds = false
         server.send(Wire.preface + Wire.settings() + Wire.headers(1, end: false) + Wire.data(1, 16_000))
         #expect(server.takeLines() == ["SETTINGS", "SETTINGS ack"])
         server.send(Wire.settingsAck)
@@ -80,7 +80,7 @@ struct HTTP2WindowTests {
 
     @Test func creditForPaddingIsReturnedImmediately() {
         let server = ScriptedSide(.server, Self.small(1_000))
-        server.answers = false
+        server.responds = false
         server.send(Wire.headers(1, end: false))
         for _ in 0..<20 { server.send(Wire.frame(0, flags: 8, 1, [99, 7] + [UInt8](repeating: 0, count: 99))) }
         #expect(server.takeLines() == Array(repeating: "WINDOW_UPDATE 1 500", count: 4))
@@ -89,7 +89,7 @@ struct HTTP2WindowTests {
     @Test func anUnreadStreamHoldsUpNoOther() {
         let configuration = Self.small(60_000)
         let server = ScriptedSide(.server, configuration)
-        server.answers = false
+        server.responds = false
         server.send(Wire.headers(1, end: false))
         for _ in 0..<6 { server.send(Wire.data(1, 10_000)) }
         // Stream 1 is never read, but the other streams can still use the connection's window.
@@ -109,7 +109,7 @@ struct HTTP2WindowTests {
     @Test func allUnreadBytesTogetherHaveABound() {
         let configuration = Self.small(60_000, unread: 100_000)
         let server = ScriptedSide(.server, configuration)
-        server.answers = false
+        server.responds = false
         var (granted, sent, id) = (65_535, 0, UInt32(1))
         while granted >= 10_000 {
             server.send(Wire.headers(id, end: false) + Wire.data(id, 10_000))
@@ -137,7 +137,7 @@ struct HTTP2WindowTests {
     @Test("6.9.1: the connection's window is the peer's limit too")
     func connectionWindowIsKept() {
         let server = ScriptedSide(.server, Self.small(1 << 20, unread: 65_535))
-        server.answers = false
+        server.responds = false
         server.send(Wire.headers(1, end: false))
         for _ in 0..<4 { server.send(Wire.data(1, 16_000)) }
         #expect(server.takeLines() == [])

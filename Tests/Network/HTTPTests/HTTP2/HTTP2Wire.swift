@@ -138,7 +138,7 @@ struct WireReader {
 final class ScriptedSide {
     let side: HTTP2Side
     private var reader = WireReader()
-    var answers = true
+    var responds = true
     private(set) var events: [String] = []
 
     init(_ role: HTTP2Role = .server, _ configuration: HTTP2Configuration = .init(), greet: Bool = true) {
@@ -159,7 +159,7 @@ final class ScriptedSide {
     func settle() {
         while let event = side.connection.nextEvent() {
             events.append(event.line)
-            guard answers, side.connection.role == .server else { continue }
+            guard responds, side.connection.role == .server else { continue }
             switch event {
             case .headers(let stream, _, true), .data(let stream, _, true), .trailers(let stream, _):
                 _ = side.respond(HTTP2Headers([(":status", "200")]), on: stream)

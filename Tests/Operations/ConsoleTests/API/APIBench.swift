@@ -61,7 +61,7 @@ struct APIBench {
         try await send("POST \(path)", ["Content-Type: application/x-protobuf"] + headers, body: body)
     }
 
-    /// What Prometheus's own client prints.
+    /// Runs `promtool query` against the console, and returns its output.
     func promtool(_ kind: String, _ words: String...) async throws -> String {
         try await ForeignProgram(["promtool", "query", kind, "http://127.0.0.1:\(port)"] + words).run()
     }

@@ -126,7 +126,7 @@ struct OTLPDataModelTests {
         }
     }
 
-    @Test func `what is dropped or cut is reported, counted and shown`() async throws {
+    @Test func `dropped and truncated data is reported, counted and shown`() async throws {
         try await APIBench.run { bench in
             let points: String = #"{NOW,"asInt":"1"},{NOW,"asInt":"2"},{"timeUnixNano":"5","asInt":"1"},{NOW}"#
             let response: String = try await post(#"{"name":"load","gauge":{"dataPoints":[\#(points)]}}"#, to: bench)

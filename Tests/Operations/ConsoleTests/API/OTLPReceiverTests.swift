@@ -23,31 +23,31 @@ struct OTLPReceiverTests {
                 {"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"\(APIBench.trace)","spanId":"0000000000000002",
                 "parentSpanId":"0000000000000001","name":"json","startTimeUnixNano":"\(now)","endTimeUnixNano":"\(now)"}]}]}]}
                 """
-            let answer = try await bench.send(
+            let response = try await bench.send(
                 "POST /v1/traces", ["Content-Type: application/json; charset=utf-8"], body: Array(json.utf8))
-            #expect(answer.bodyText == "{}" && answer.header("content-type") == "application/json")
+            #expect(response.bodyText == "{}" && response.header("content-type") == "application/json")
             let trace = try #require(try await bench.store.trace(APIBench.trace))
             #expect(trace.rows.map(\.span.name) == ["plain", "json"] && trace.logs.map(\.message) == ["zipped"])
         }
     }
 
-    @Test func `what is not OTLP is refused with its reason`() async throws {
+    @Test func `a request that is not OTLP is rejected with the reason`() async throws {
         try await APIBench.run { bench in
             let bomb = try Gzip.compress(ByteBuffer(repeating: 0, count: OTLPReceiver.maximumBytes + 1))
-            let answers = try await [
+            let responses = try await [
                 bench.post("/v1/traces", [0x0A, 0xFF]), bench.post("/v1/logs", [1, 2, 3], "Content-Encoding: gzip"),
                 bench.post("/v1/logs", Array(buffer: bomb), "Content-Encoding: gzip"),
                 bench.post("/v1/logs", [], "Content-Encoding: zstd"),
                 bench.send("POST /v1/metrics", ["Content-Type: text/plain"]),
             ]
-            #expect(answers.map(\.status) == [400, 400, 413, 415, 415])
-            #expect(answers[0].bodyText.contains("not OTLP"))
+            #expect(responses.map(\.status) == [400, 400, 413, 415, 415])
+            #expect(responses[0].bodyText.contains("not OTLP"))
         }
     }
 
-    @Test func `beyond its bound, work is refused with a time to try again`() async throws {
+    @Test func `work beyond the queue's bound is rejected with a retry delay`() async throws {
         let (work, gate) = (SerialWork("test", maximumWaiting: 1), DispatchSemaphore(value: 0))
-        let refusals = await withTaskGroup(of: (any Error)?.self) { group in
+        let rejections = await withTaskGroup(of: (any Error)?.self) { group in
             for _ in 0..<2 {
                 group.addTask {
                     do { try await work.perform { gate.wait() } } catch { return error }
@@ -58,10 +58,10 @@ struct OTLPReceiverTests {
             gate.signal()
             return await [first, group.next()].compactMap { $0 as? Problem }
         }
-        #expect(refusals.map(\.status) == [429] && refusals.first?.retryAfter == .seconds(1))
+        #expect(rejections.map(\.status) == [429] && rejections.first?.retryAfter == .seconds(1))
     }
 
-    @Test func `an open console asks for a token, and the one of senders reads nothing`() async throws {
+    @Test func `an open console requires a token, and the ingest token cannot read`() async throws {
         var settings = ConsoleSettings(hostNames: ["console.test"])
         (settings.token, settings.ingestToken) = ("everything", "sending")
         try await APIBench.run(settings) { bench in
@@ -78,15 +78,14 @@ struct OTLPReceiverTests {
         }
     }
 
-    @Test func `without a token, an open console admits nobody, and one on the loopback no foreign name`() async throws
-    {
+    @Test func `without a token, an open console admits nobody and a local one rejects other hosts`() async throws {
         try await APIBench.run(ConsoleSettings(hostNames: ["console.test"])) { bench in
-            let answers = try await [bench.post("/v1/logs", []), bench.send("GET /api/logs")]
-            #expect(answers.map(\.status) == [401, 401])
+            let responses = try await [bench.post("/v1/logs", []), bench.send("GET /api/logs")]
+            #expect(responses.map(\.status) == [401, 401])
         }
         try await APIBench.run { bench in
-            let answer = try await bench.send("GET /api/logs", host: "elsewhere.test")
-            #expect(answer.status == 403)
+            let response = try await bench.send("GET /api/logs", host: "elsewhere.test")
+            #expect(response.status == 403)
         }
     }
 

@@ -40,8 +40,9 @@ struct PrometheusAPITests {
     ])
     func `a wrong request is bad data, with the reason`(target: String, reason: String) async throws {
         try await APIBench.run { bench in
-            let answer = try await bench.send("GET /api/v1/\(target)")
-            #expect(answer.status == 400 && answer.bodyText.contains("bad_data") && answer.bodyText.contains(reason))
+            let response = try await bench.send("GET /api/v1/\(target)")
+            #expect(
+                response.status == 400 && response.bodyText.contains("bad_data") && response.bodyText.contains(reason))
         }
     }
 

@@ -68,7 +68,7 @@ struct TerminalTests {
     }
 
     @Test(arguments: OutputFormat.allCases)
-    func `what users wrote stays text`(format: OutputFormat) async throws {
+    func `control characters from users are escaped`(format: OutputFormat) async throws {
         let text = "=SUM(A1)\",\u{1B}[2J\r\n\u{9B}\u{202E}\u{0}"
         try await APIBench.run { bench in
             var (span, line) = (bench.span(text, service: text), bench.line(text))

@@ -52,7 +52,7 @@ final class AdmissionSimulation {
     private typealias Running = (request: Request, permit: ConcurrencyLimit.Permit)
 
     private static let timeout = Duration.seconds(10)
-    private static let visitorTimeout = Duration.seconds(2)
+    private static let clientTimeout = Duration.seconds(2)
     /// A host cancels a request this long after its client has closed the connection.
     private static let closeGrace = Duration.seconds(1)
 
@@ -134,7 +134,7 @@ final class AdmissionSimulation {
         }
         request.isWaiting = true
         counts.peakWaiting = max(counts.peakWaiting, queue.waiting)
-        let cancellation: MonotonicTime = request.start + (Self.visitorTimeout + Self.closeGrace)
+        let cancellation: MonotonicTime = request.start + (Self.clientTimeout + Self.closeGrace)
         let isAbandoned = settings.buyers == 0 && cancellation < place.expiry
         at(isAbandoned ? cancellation : place.expiry) {
             guard request.isWaiting else { return }
@@ -195,7 +195,7 @@ final class AdmissionSimulation {
 
     private func end(_ running: Running) {
         let elapsed: Duration = now - running.request.start
-        let isAbandoned = settings.buyers == 0 && elapsed > Self.visitorTimeout
+        let isAbandoned = settings.buyers == 0 && elapsed > Self.clientTimeout
         let isExpired = elapsed >= Self.timeout
         _ = queue.release(running.permit, isExpired ? .dropped : .completed, isAbandoned: isAbandoned, at: now)
         if isAbandoned || isExpired {

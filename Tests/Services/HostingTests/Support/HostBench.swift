@@ -16,7 +16,7 @@ struct HostBench: Sendable {
     let store: EmbeddedStore
     let directory: ServiceDirectory
     let port: Int
-    let log: LogBook
+    let log: LogCapture
     let hasEnded: Locked<Bool>
     private let group: ServiceGroup
 
@@ -40,7 +40,7 @@ struct HostBench: Sendable {
         settings.deregistrationDelay = .zero
         settings.requestsOnEventLoop = requestsOnEventLoop
         changing(&settings)
-        let log = LogBook()
+        let log = LogCapture()
         let store = EmbeddedStore()
         let directory = ServiceDirectory(store: store, logger: .silent)
         let host = ServiceHost(
@@ -106,7 +106,7 @@ struct HostBench: Sendable {
 }
 
 /// Collects log lines as the JSON that an operator would see.
-struct LogBook: Sendable {
+struct LogCapture: Sendable {
     private let text = Locked<[String]>([])
 
     var lines: [String] { text.withLock { $0 } }

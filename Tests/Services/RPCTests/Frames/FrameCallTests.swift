@@ -94,7 +94,7 @@ import Testing
     }
 
     @Test func `an unread stream blocks its sender and no other call`() async throws {
-        let (sent, window) = (Locked(0), FrameStream.window / FrameStream.leastCost)
+        let (sent, window) = (Locked(0), FrameStream.window / FrameStream.minCost)
         try await FrameBench.run { bench, client in
             async let total = client.call(FrameBench.sum) { numbers in
                 for number in 1...2_000 {

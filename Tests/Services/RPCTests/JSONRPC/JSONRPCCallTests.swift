@@ -38,7 +38,7 @@ import Testing
         ("an invalid request", 400, "Invalid Request"),
     ])
     func `errors of the examples are problems`(name: String, status: Int, detail: String) throws {
-        let answer = try #require(JSONRPCSpecificationTests.examples.first { $0.name == name }?.answer)
+        let answer = try #require(JSONRPCSpecificationTests.examples.first { $0.name == name }?.response)
         let problem = try #require(throws: Problem.self) { try result(answer, as: Int.self) }
         #expect(problem.status == status)
         #expect(problem.detail == detail)
@@ -60,7 +60,7 @@ import Testing
 
     @Test func `the retry delay comes with the problem`() throws {
         let busy = JSONRPCError(.tooManyRequests("Later.", retryAfter: .seconds(3)))
-        let answer = String(decoding: busy.answer(to: .null), as: UTF8.self)
+        let answer = String(decoding: busy.response(to: .null), as: UTF8.self)
         let problem = try #require(throws: Problem.self) { try result(answer, as: Int.self) }
         #expect(problem.retryAfter == .seconds(3))
     }
@@ -68,7 +68,7 @@ import Testing
     @Test(arguments: Search.seeds(4, of: 1...4_000))
     func `damaged responses do no harm`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
-        let texts = JSONRPCSpecificationTests.examples.compactMap(\.answer)
+        let texts = JSONRPCSpecificationTests.examples.compactMap(\.response)
         for _ in 0..<250 {
             let answer = String(decoding: JSONDamage.bytes(texts, using: &random), as: UTF8.self)
             do { _ = try result(answer, as: JSONValue.self) } catch is Problem {}

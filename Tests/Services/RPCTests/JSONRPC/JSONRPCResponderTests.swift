@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    private func answer(_ request: String) async throws -> String {
+    private func response(_ request: String) async throws -> String {
         try #require(await JSONRPCResponder([Self.service]).text(answering: request))
     }
 
@@ -40,7 +40,7 @@ import Testing
             let error: JSONRPCError.Received
             let id: JSONValue
         }
-        let answer = try JSONCoding.decode(Answer.self, from: Array(try await answer(request).utf8))
+        let answer = try JSONCoding.decode(Answer.self, from: Array(try await response(request).utf8))
         return (answer.error.code, answer.error.problem, answer.id)
     }
 
@@ -48,13 +48,13 @@ import Testing
         "1", "0", "-7", "1.50", "1e2", "123456789012345678901234567890", #""a""#, #""""#, #""\u00e9\n\"""#, "null",
     ])
     func `an id comes back exactly as it was`(id: String) async throws {
-        let answer = try await answer(#"{"id": \#(id) ,"method":"Geometry.Half","jsonrpc":"2.0","params":[8]}"#)
+        let answer = try await response(#"{"id": \#(id) ,"method":"Geometry.Half","jsonrpc":"2.0","params":[8]}"#)
         #expect(answer == #"{"jsonrpc":"2.0","result":4,"id":\#(id)}"#)
     }
 
     @Test func `parameters come by name or by position`() async throws {
         for params in [#"{"x":1,"label":"a"}"#, #"[1,null,"a"]"#, #"{"label":"a","x":1,"y":null}"#] {
-            let answer = try await answer(#"{"jsonrpc":"2.0","method":"Move","params":\#(params),"id":1}"#)
+            let answer = try await response(#"{"jsonrpc":"2.0","method":"Move","params":\#(params),"id":1}"#)
             #expect(answer == #"{"jsonrpc":"2.0","result":{"label":"a","x":2},"id":1}"#)
         }
     }

@@ -8,7 +8,7 @@ import Testing
     struct Example: Sendable, CustomTestStringConvertible {
         let name: String
         let request: String
-        var answer: String?
+        var response: String?
 
         var testDescription: String { name }
     }
@@ -17,33 +17,33 @@ import Testing
         Example(
             name: "positional parameters",
             request: #"{"jsonrpc": "2.0", "method": "subtract", "params": [42, 23], "id": 1}"#,
-            answer: #"{"jsonrpc": "2.0", "result": 19, "id": 1}"#),
+            response: #"{"jsonrpc": "2.0", "result": 19, "id": 1}"#),
         Example(
             name: "positional parameters, the other way round",
             request: #"{"jsonrpc": "2.0", "method": "subtract", "params": [23, 42], "id": 2}"#,
-            answer: #"{"jsonrpc": "2.0", "result": -19, "id": 2}"#),
+            response: #"{"jsonrpc": "2.0", "result": -19, "id": 2}"#),
         Example(
             name: "named parameters",
             request:
                 #"{"jsonrpc": "2.0", "method": "subtract", "params": {"subtrahend": 23, "minuend": 42}, "id": 3}"#,
-            answer: #"{"jsonrpc": "2.0", "result": 19, "id": 3}"#),
+            response: #"{"jsonrpc": "2.0", "result": 19, "id": 3}"#),
         Example(
             name: "named parameters in another order",
             request:
                 #"{"jsonrpc": "2.0", "method": "subtract", "params": {"minuend": 42, "subtrahend": 23}, "id": 4}"#,
-            answer: #"{"jsonrpc": "2.0", "result": 19, "id": 4}"#),
+            response: #"{"jsonrpc": "2.0", "result": 19, "id": 4}"#),
         Example(
             name: "a notification", request: #"{"jsonrpc": "2.0", "method": "update", "params": [1,2,3,4,5]}"#),
         Example(name: "a notification of no method", request: #"{"jsonrpc": "2.0", "method": "foobar"}"#),
         Example(
             name: "a method that does not exist", request: #"{"jsonrpc": "2.0", "method": "foobar", "id": "1"}"#,
-            answer: #"{"jsonrpc": "2.0", "error": {"code": -32601, "message": "Method not found"}, "id": "1"}"#),
+            response: #"{"jsonrpc": "2.0", "error": {"code": -32601, "message": "Method not found"}, "id": "1"}"#),
         Example(
             name: "invalid JSON", request: #"{"jsonrpc": "2.0", "method": "foobar, "params": "bar", "baz]"#,
-            answer: #"{"jsonrpc": "2.0", "error": {"code": -32700, "message": "Parse error"}, "id": null}"#),
+            response: #"{"jsonrpc": "2.0", "error": {"code": -32700, "message": "Parse error"}, "id": null}"#),
         Example(
             name: "an invalid request", request: #"{"jsonrpc": "2.0", "method": 1, "params": "bar"}"#,
-            answer: #"{"jsonrpc": "2.0", "error": {"code": -32600, "message": "Invalid Request"}, "id": null}"#),
+            response: #"{"jsonrpc": "2.0", "error": {"code": -32600, "message": "Invalid Request"}, "id": null}"#),
         Example(
             name: "a batch of invalid JSON",
             request: """
@@ -52,16 +52,16 @@ import Testing
                   {"jsonrpc": "2.0", "method"
                 ]
                 """,
-            answer: #"{"jsonrpc": "2.0", "error": {"code": -32700, "message": "Parse error"}, "id": null}"#),
+            response: #"{"jsonrpc": "2.0", "error": {"code": -32700, "message": "Parse error"}, "id": null}"#),
         Example(
             name: "an empty batch", request: "[]",
-            answer: #"{"jsonrpc": "2.0", "error": {"code": -32600, "message": "Invalid Request"}, "id": null}"#),
+            response: #"{"jsonrpc": "2.0", "error": {"code": -32600, "message": "Invalid Request"}, "id": null}"#),
         Example(
             name: "a batch that is invalid, but not empty", request: "[1]",
-            answer: #"[{"jsonrpc": "2.0", "error": {"code": -32600, "message": "Invalid Request"}, "id": null}]"#),
+            response: #"[{"jsonrpc": "2.0", "error": {"code": -32600, "message": "Invalid Request"}, "id": null}]"#),
         Example(
             name: "a batch of three that are invalid", request: "[1,2,3]",
-            answer: """
+            response: """
                 [
                   {"jsonrpc": "2.0", "error": {"code": -32600, "message": "Invalid Request"}, "id": null},
                   {"jsonrpc": "2.0", "error": {"code": -32600, "message": "Invalid Request"}, "id": null},
@@ -80,7 +80,7 @@ import Testing
                     {"jsonrpc": "2.0", "method": "get_data", "id": "9"}
                 ]
                 """,
-            answer: """
+            response: """
                 [
                     {"jsonrpc": "2.0", "result": 7, "id": "1"},
                     {"jsonrpc": "2.0", "result": 19, "id": "2"},
@@ -102,7 +102,7 @@ import Testing
     @Test(arguments: examples)
     func `the examples of the specification`(example: Example) async {
         let answer = await JSONRPCResponder([SpecificationService.service]).text(answering: example.request)
-        #expect(answer == example.answer.map(Self.compact))
+        #expect(answer == example.response.map(Self.compact))
     }
 
     /// Without the blanks between tokens.

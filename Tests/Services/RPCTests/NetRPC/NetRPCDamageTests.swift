@@ -43,7 +43,7 @@ import Testing
                     server.receive(part)
                     await server.serve()
                 }
-                #expect(server.callsUnderWay == 0)
+                #expect(server.callsInFlight == 0)
                 var client = NetRPCClientState(codec, path: path, maxBytes: 1 << 20)
                 do {
                     for part in Self.damaged(answers, &random) {

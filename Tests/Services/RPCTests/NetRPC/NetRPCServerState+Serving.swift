@@ -8,9 +8,9 @@ extension NetRPCServerState {
         while let call = next() {
             do {
                 if let error = call.error { throw error }
-                answer(call.ticket, .success(try await Self.methods.find(call.method)(call.payload)))
+                respond(call.ticket, .success(try await Self.methods.find(call.method)(call.payload)))
             } catch {
-                answer(call.ticket, .failure(NetRPCError(thrown: error)))
+                respond(call.ticket, .failure(NetRPCError(thrown: error)))
             }
         }
     }

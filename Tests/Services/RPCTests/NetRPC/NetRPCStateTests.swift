@@ -7,7 +7,7 @@ import Testing
 /// A client and a server of net/rpc without a network between them.
 @Suite struct NetRPCStateTests {
     /// Returns the server's output for these bytes, when it responds to one call at a time.
-    private static func answers(_ server: inout NetRPCServerState, to bytes: ByteBuffer) async -> ByteBuffer {
+    private static func responses(_ server: inout NetRPCServerState, to bytes: ByteBuffer) async -> ByteBuffer {
         server.receive(bytes)
         await server.serve()
         return server.takeOutput() ?? ByteBuffer()
@@ -15,7 +15,7 @@ import Testing
 
     private static func talk(_ request: String) async -> (answer: String, server: NetRPCServerState) {
         var server = NetRPCServerState(settings: NetRPCSettings())
-        let answer = await answers(&server, to: ByteBuffer(string: request))
+        let answer = await responses(&server, to: ByteBuffer(string: request))
         return (String(decoding: answer.readableBytesView, as: UTF8.self), server)
     }
 
@@ -36,7 +36,7 @@ import Testing
         while let output = client.takeOutput() {
             // Byte by byte, as a network may bring them.
             for byte in output.readableBytesView {
-                try client.receive(await Self.answers(&server, to: ByteBuffer(bytes: [byte])))
+                try client.receive(await Self.responses(&server, to: ByteBuffer(bytes: [byte])))
             }
             while let (sequence, result) = try client.next() { results[sequence] = result }
         }
@@ -144,7 +144,7 @@ import Testing
         server.receive(ByteBuffer(string: String(repeating: #"{"method":"A.B","params":[1],"id":1}"#, count: 3)))
         let calls = [server.next(), server.next(), server.next()]
         #expect(calls[1] != nil && calls[2] == nil && !server.takesCalls)
-        server.answer(try #require(calls[0]).ticket, .success(ByteBuffer(string: "1")))
+        server.respond(try #require(calls[0]).ticket, .success(ByteBuffer(string: "1")))
         let others = [server.next(), server.next()]
         #expect(others[0] != nil && others[1] == nil)
     }
@@ -155,7 +155,7 @@ import Testing
         var server = NetRPCServerState(settings: settings)
         server.receive(ByteBuffer(string: String(repeating: #"{"method":"A.B","params":[1],"id":1}"#, count: 100)))
         let long = ByteBuffer(string: "\"" + String(repeating: "x", count: 900) + "\"")
-        while let call = server.next() { server.answer(call.ticket, .success(long)) }
+        while let call = server.next() { server.respond(call.ticket, .success(long)) }
         #expect((2000..<20_000).contains(server.heldBytes))
     }
 }

@@ -11,7 +11,7 @@ import Testing
     private static let methods = RESTMethod.all(of: [Catalog.service, Catalog.notes])
 
     /// Handles a request as a host does: finds the route, and extracts the path parameters.
-    private func answer(_ method: String, _ target: String, _ body: [UInt8] = []) async throws -> [UInt8]? {
+    private func response(_ method: String, _ target: String, _ body: [UInt8] = []) async throws -> [UInt8]? {
         let parts = target.unicodeScalars.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
             .map(String.init)
         let segments = parts[0].split(separator: "/").map { $0.removingPercentEncoding ?? "" }
@@ -35,7 +35,7 @@ import Testing
     private func ask<Result: Decodable>(
         _ method: String, _ target: String, _ body: String = "", as type: Result.Type = Result.self
     ) async throws -> Result {
-        try JSONCoding.decode(from: try #require(await answer(method, target, Array(body.utf8))))
+        try JSONCoding.decode(from: try #require(await response(method, target, Array(body.utf8))))
     }
 
     @Test func `path and query parameters are converted to their types`() async throws {
@@ -72,10 +72,10 @@ import Testing
 
     @Test func `an input without members is the value itself`() async throws {
         #expect(try await ask("GET", "/products/5") == Catalog.Change(id: 5, name: "p5"))
-        #expect(try await answer("GET", "/products/0") == Array("null".utf8))
+        #expect(try await response("GET", "/products/0") == Array("null".utf8))
         #expect(try await ask("GET", "/count?value=1&value=2") == 2)
         #expect(try await ask("GET", "/count") == 0)
-        #expect(try await answer("DELETE", "/products/5") == nil)
+        #expect(try await response("DELETE", "/products/5") == nil)
     }
 
     @Test(arguments: [
@@ -93,14 +93,14 @@ import Testing
         ("GET", "/products/x", "", "id"), ("GET", "/count?value=1&value=x", "", "value[1]"),
     ])
     func `errors name the invalid field`(method: String, target: String, body: String, field: String) async throws {
-        let problem = try await #require(throws: Problem.self) { try await answer(method, target, Array(body.utf8)) }
+        let problem = try await #require(throws: Problem.self) { try await response(method, target, Array(body.utf8)) }
         #expect(problem.status == 422)
         #expect(problem.extensions["field"] == .string(field), "\(problem)")
     }
 
     @Test func `a body that is not JSON is a 400`() async throws {
         let problem = try await #require(throws: Problem.self) {
-            try await answer("PUT", "/products/1", Array("{".utf8))
+            try await response("PUT", "/products/1", Array("{".utf8))
         }
         #expect(problem.slug == "malformed-json")
     }
@@ -131,8 +131,9 @@ import Testing
 
     private func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         let request = try RESTCall.request(method.signature, input)
-        #expect(request.flaw == nil)
-        return try JSONCoding.decode(from: try #require(await answer(request.method, request.path, request.body ?? [])))
+        #expect(request.validationError == nil)
+        return try JSONCoding.decode(
+            from: try #require(await response(request.method, request.path, request.body ?? [])))
     }
 
     private static func search(_ random: inout SeededRandom) -> Catalog.Search {
@@ -177,7 +178,7 @@ import Testing
             let body = JSONDamage.bytes([#"{"name":"x","price":2}"#, #"{"name":"\u00e9"}"#], using: &random)
             for (method, target) in [("GET", "/shops/a/products?\(query)"), ("PUT", "/products/1")] {
                 do {
-                    _ = try await answer(method, target, body)
+                    _ = try await response(method, target, body)
                 } catch let problem as Problem {
                     #expect(problem.status == 422 || problem.status == 400, "\(target)")
                 }

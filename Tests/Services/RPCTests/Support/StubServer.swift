@@ -17,18 +17,18 @@ struct SeenCall: Sendable {
 
 /// The reaction of a stub to a request.
 enum StubReply: Sendable {
-    case answer(Int, headers: [(String, String)] = [], body: String = "")
+    case response(Int, headers: [(String, String)] = [], body: String = "")
     /// Accepts the request and never responds.
     case silence
     /// Takes the request and closes the connection.
     case hangUp
 
     static func json(_ body: String, status: Int = 200) -> StubReply {
-        .answer(status, headers: [("content-type", "application/json")], body: body)
+        .response(status, headers: [("content-type", "application/json")], body: body)
     }
 
     static func problem(_ status: Int, _ members: String = "", headers: [(String, String)] = []) -> StubReply {
-        .answer(
+        .response(
             status, headers: [("content-type", "application/problem+json")] + headers,
             body: #"{"status":\#(status),"title":"Stub"\#(members)}"#)
     }
@@ -121,7 +121,7 @@ private final class StubHandler: ChannelInboundHandler {
             switch respond(call) {
             case .silence: break
             case .hangUp: context.close(promise: nil)
-            case .answer(let status, let headers, let body):
+            case .response(let status, let headers, let body):
                 var fields = HTTPHeaders(headers)
                 fields.add(name: "content-length", value: String(body.utf8.count))
                 let head = HTTPResponseHead(version: .http1_1, status: .init(statusCode: status), headers: fields)

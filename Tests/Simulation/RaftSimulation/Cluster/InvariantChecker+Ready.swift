@@ -1,6 +1,6 @@
 import ApusRaft
 
-extension Judge {
+extension InvariantChecker {
     /// Checks a node and the `Ready` that it has just returned.
     mutating func examine(_ node: SimulatedNode, _ ready: Ready, nodes: [SimulatedNode]) throws(Broken) {
         guard let raft = node.raft else { return }

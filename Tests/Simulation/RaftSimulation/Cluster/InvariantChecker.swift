@@ -3,7 +3,7 @@ import ApusRaft
 
 /// Checks Raft's invariants across all nodes after each step. The cost does not grow with the logs, because the facts
 /// about earlier entries are stored once, and each node adds only its new entries.
-struct Judge {
+struct InvariantChecker {
     struct Leader {
         let id: NodeID
         /// The leader's log at its election, which the entries of its term follow.
@@ -17,7 +17,7 @@ struct Judge {
         let leaderTerm: Term
     }
 
-    private struct Place: Hashable {
+    private struct EntryID: Hashable {
         let index: LogIndex
         let term: Term
     }
@@ -28,7 +28,7 @@ struct Judge {
     }
 
     private(set) var leaders: [Term: Leader] = [:]
-    private var known: [Place: Known] = [:]
+    private var known: [EntryID: Known] = [:]
     /// The committed entries, from index 1.
     private(set) var committed: [Committed] = []
     /// The hash of the state machine after each index, from 1 on.
@@ -65,7 +65,7 @@ struct Judge {
     /// the same content and previous term, so by induction the logs are equal up to them.
     mutating func appended(_ entry: Entry, previousTerm: Term) throws(Broken) {
         let payload = Self.hash(entry.payload)
-        let place = Place(index: entry.index, term: entry.term)
+        let place = EntryID(index: entry.index, term: entry.term)
         guard let earlier = known[place] else {
             known[place] = Known(previousTerm: previousTerm, payload: payload)
             return

@@ -42,7 +42,7 @@ struct SimulatedNetwork {
 
     /// Returns the links of a random partition: one node or a group from the others, or a single link, in one direction
     /// or both. The leader is chosen more often than other nodes.
-    mutating func drawCut(nodes: Int, leader: Int?) -> [Int] {
+    mutating func drawPartition(nodes: Int, leader: Int?) -> [Int] {
         let isOneWay = random.oneIn(3)
         var inside = Set<Int>()
         switch random.below(6) {
@@ -63,7 +63,7 @@ struct SimulatedNetwork {
         return links
     }
 
-    mutating func cut(_ links: [Int]) {
+    mutating func partition(_ links: [Int]) {
         for link in links { cuts[link] += 1 }
     }
 

@@ -23,7 +23,7 @@ struct SimulatedStore {
     func value(of key: Int) -> UInt64 { registers[key] }
 
     /// Returns the output of the client's command `sequence`, if that was its last command.
-    func answer(to client: Int, _ sequence: UInt32) -> UInt64? {
+    func lastOutput(to client: Int, _ sequence: UInt32) -> UInt64? {
         sessions[client].sequence == UInt64(sequence) ? sessions[client].output : nil
     }
 

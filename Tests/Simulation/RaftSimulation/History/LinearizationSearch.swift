@@ -20,7 +20,7 @@ struct LinearizationSearch {
     private var next: [Int] = []
     private var previous: [Int] = []
     private var returnOf: [Int]
-    private var answeredLeft = 0
+    private var completedLeft = 0
 
     init(_ operations: [Operation]) {
         self.operations = operations
@@ -31,7 +31,7 @@ struct LinearizationSearch {
             // An operation without a response has no return, so it can always be ordered last, where no read sees it.
             guard operation.output != nil else { continue }
             moments.append((operation.returned, 1, index))
-            answeredLeft += 1
+            completedLeft += 1
         }
         // At equal times, calls come first, so the two operations overlap and no false violation is reported.
         moments.sort { ($0.time, $0.isReturn, $0.operation) < ($1.time, $1.isReturn, $1.operation) }
@@ -54,7 +54,7 @@ struct LinearizationSearch {
         var deepest = (depth: -1, operation: 0)
         var node = next[0]
         var steps = 0
-        while answeredLeft > 0 {
+        while completedLeft > 0 {
             steps += 1
             if steps > stepLimit { return .gaveUp }
             let index = operationOf[node]
@@ -91,7 +91,7 @@ struct LinearizationSearch {
         let back = returnOf[operationOf[call]]
         if back != 0 {
             unlink(back)
-            answeredLeft -= 1
+            completedLeft -= 1
         }
     }
 
@@ -99,7 +99,7 @@ struct LinearizationSearch {
         let back = returnOf[operationOf[call]]
         if back != 0 {
             relink(back)
-            answeredLeft += 1
+            completedLeft += 1
         }
         relink(call)
     }

@@ -7,7 +7,7 @@ import Testing
 
     private func svg(_ text: String) throws -> String { AnomalyPlot(try Export.report(text).analyses).svg }
 
-    /// Returns the data of the last path of a class, which is that of the last panel.
+    /// Returns the data of the last SVG path with this class, which belongs to the last panel.
     private func path(_ name: String, in svg: String) throws -> Substring {
         try #require(svg.split(separator: "<path class='\(name)' d='").last).prefix { $0 != "'" }
     }
@@ -36,7 +36,7 @@ import Testing
         #expect(heights.count { $0 < 60 } == 1)
     }
 
-    @Test func `of too many series, those with alarms are drawn`() throws {
+    @Test func `with too many series, those with alarms are drawn`() throws {
         let names: String = (0..<AnomalyPlot.maxPanels).map { "s\($0)," }.joined()
         let flat = String(repeating: "1,", count: AnomalyPlot.maxPanels)
         let svg: String = try svg(Export.text("time,\(names)spiky\n") { "\($0.time),\(flat)\($0.value)" })

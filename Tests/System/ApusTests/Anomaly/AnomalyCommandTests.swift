@@ -70,8 +70,8 @@ import Testing
         ("time,value\n9999-03-01,1\n", "line 2: '9999-03-01' is not between"),
         ("1\nNaN\n2\n", "the warm-up takes 30 samples, and there are only 2"),
     ])
-    func `what is wrong or open in a file is named`(text: String, complaint: String) async throws {
+    func `an error or an ambiguity in a file is reported`(text: String, message: String) async throws {
         let outcome = try await anomaly(text)
-        #expect(outcome.status == 1 && outcome.output.contains(complaint), "\(outcome.output)")
+        #expect(outcome.status == 1 && outcome.output.contains(message), "\(outcome.output)")
     }
 }

@@ -9,13 +9,13 @@ enum MetricExport {
     struct Row {
         let index: Int
 
-        /// With two digits.
+        /// The minute, with two digits.
         var minute: String { String(format: "%02d", index) }
         var time: String { "2026-03-14 14:\(minute):00" }
         var iso: String { "2026-03-14T14:\(minute):00Z" }
         var epoch: Int { 1_773_496_800 + 60 * index }
         var value: Int { index == 42 ? 2500 : 800 + index % 3 }
-        /// A second series, without a spike, that would hide that of the first.
+        /// The value of a second series. It has no spike, and would hide the spike of `value` if the two were mixed.
         var other: Int { 5000 + index % 5 }
     }
 

@@ -61,7 +61,7 @@ import Testing
         Export.expect(Export.text("name,tags,time,mean\n") { "cpu,,\($0.epoch)000000000,\($0.value)" })
     }
 
-    @Test func `series are told apart under any heading`() {
+    @Test func `series are separated under any heading`() {
         Export.expect(
             Export.text("time,status,count\n") { "\($0.time),200,\($0.value)\n\($0.time),500,\($0.index % 2)" },
             names: ["status=200", "status=500"])
@@ -109,7 +109,7 @@ import Testing
         #expect(try Export.series(alone, Double(name) == nil ? "" : "--header 1")[0].samples.count == 48)
     }
 
-    @Test func `titles, units, row numbers and totals are no samples`() throws {
+    @Test func `titles, units, row numbers and totals are not samples`() throws {
         let head = "Latency report\nExported,2026-03-15 09:00\nPeriod,60\n\n,Time,Latency\n,,ms\n"
         let text: String = Export.text(head) { "\($0.index),\($0.time),\($0.value)" } + ",Total,40000\n,,835\n48 rows\n"
         Export.expect(text, names: ["Latency"])

@@ -20,7 +20,7 @@ import Testing
     @Test(arguments: [
         "1,001.50", "10.1.12.13", "2026-02-30", "2026-03-14 14:61", "13:00 PM", "web-1", "2026-03-14 soon",
     ])
-    func `other text is no time`(text: String) {
+    func `other text is not a time`(text: String) {
         #expect(WrittenTime(text) == nil)
     }
 
@@ -37,7 +37,7 @@ import Testing
             Export.text("d,h,m,load\n") { "2026-03-14,14,\($0.index),\($0.value)" }, "--time d --time h --time m")
     }
 
-    @Test func `of several columns the time is taken, or the command asks`() throws {
+    @Test func `the time column is chosen among several, or the command asks`() throws {
         Export.expect(Export.text("exported,day,at,value\n") { "2026-04-01 08:00,2026-03-14,\($0.time),\($0.value)" })
         func late(_ row: Export.Row) -> String { "2026-03-14 16:0\(row.index % 7):00" }
         Export.expect(Export.text("ingested,timestamp,value\n") { "\(late($0)),\($0.epoch),\($0.value)" })
@@ -56,7 +56,7 @@ import Testing
         Export.expect(beside, "--time 3 --column b")
     }
 
-    @Test func `a year that may stand first is asked about`() {
+    @Test func `the command asks whether a two-digit year comes first`() {
         let text: String = Export.text("time,value\n") { "26-03-14 14:\($0.minute),\($0.value)" }
         Export.expect(text, error: "line 2: '26-03-14 14:00' can be read in two ways; give --dates ymd")
         Export.expect(text, "--dates ymd")

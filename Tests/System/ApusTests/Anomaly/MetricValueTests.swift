@@ -38,7 +38,7 @@ import Testing
         #expect(error?.message.hasPrefix("line 3: '\(cells[1])' has a unit that cannot be converted") == true)
     }
 
-    @Test func `each series has its own unit, which may stand in a column`() throws {
+    @Test func `each series has its own unit, which may be in a column`() throws {
         Export.expect(
             Export.text("metric,time,value,unit\n") {
                 "latency,\($0.time),\($0.index == 42 ? "2.5,Seconds" : "\($0.value),Milliseconds")\n"

@@ -8,7 +8,7 @@ import SwiftProtobuf
 import TestSupport
 import Testing
 
-/// A real `apus server` that one client uses as it should while others do not.
+/// A real `apus server` that one client uses correctly while others misbehave.
 struct AttackedServer {
     static let mebibyte = 1 << 20
 
@@ -17,8 +17,9 @@ struct AttackedServer {
     let peerPort: Int
     let metricsPort: Int
 
-    /// Starts a member, lets `attack` do its worst, and checks that the member lives, that the witness noticed nothing, and that the
-    /// resident memory grew by no more than `growthMebibytes`, at its highest and after a first use that fills pools and caches.
+    /// Starts a member and runs `attack`. Checks that the member survives, that the witness saw no failure, and that
+    /// the peak of resident memory exceeds the baseline by at most `growthMebibytes`. The baseline is taken after a
+    /// warm-up that fills pools and caches.
     @discardableResult
     static func with(
         _ name: String, flags: [String] = [], growthMebibytes bound: Int,
@@ -77,7 +78,7 @@ struct AttackedServer {
     }
 }
 
-/// How much memory a process takes at most while it is watched.
+/// Records the peak resident memory of a process.
 final class MemoryWatch: Sendable {
     private let processID: Int32
     private let state = Locked((highest: 0, isStopped: false))
@@ -99,7 +100,7 @@ final class MemoryWatch: Sendable {
     }
 }
 
-/// A client that writes a key and reads it again, over and over: every answer has to be right, and to come.
+/// A well-behaved client that repeatedly writes a key and reads it back. Every call must return the correct result.
 final class Witness: Sendable {
     struct Report: CustomStringConvertible {
         var calls = 0
@@ -115,8 +116,8 @@ final class Witness: Sendable {
         var isStopped = false
     }
 
-    /// Any call that takes longer fails the test: a member's own bound is shorter.
-    static let patience = Duration.seconds(20)
+    /// A call that takes longer fails the test. The member's own request timeout is shorter.
+    static let callTimeout = Duration.seconds(20)
 
     private let client: GRPCClient
     private let state = Locked(State())
@@ -138,7 +139,7 @@ final class Witness: Sendable {
 
     func run() async throws {
         var round = 0
-        // At least once: a short attack may be over before this task begins.
+        // Run at least once, because a short attack may be over before this task begins.
         while round == 0 || !state.withLock({ $0.isStopped }) {
             let began = ContinuousClock.now
             try await check(round)
@@ -154,7 +155,7 @@ final class Witness: Sendable {
 
     private func check(_ round: Int) async throws {
         let value = Data("\(round)".utf8)
-        let options = GRPCCallOptions(timeout: Self.patience)
+        let options = GRPCCallOptions(timeout: Self.callTimeout)
         let _: EtcdPutResponse = try await client.unary(
             "\(EtcdService.kv)/Put",
             EtcdPutRequest.with {

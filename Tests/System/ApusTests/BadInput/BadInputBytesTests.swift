@@ -6,7 +6,7 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// What strangers may send to the ports of a member, with a real process: their own connection ends, and nothing else happens.
+/// Sends invalid bytes to the ports of a real member. Only the sender's own connection may be affected.
 @Suite("Bad input: bytes and connections", .tags(.system, .heavy), .serialized, .timeLimit(.minutes(3)))
 struct BadInputBytesTests {
     private static let frameOfPeers = [UInt8]([0x40, 0, 0, 0, 0, 0, 0, 0]) + Array("ApusRaft".utf8)
@@ -15,9 +15,9 @@ struct BadInputBytesTests {
         RawFrames.preface + RawFrames.settings + RawFrames.headers("/etcdserverpb.KV/Txn", stream: 1),
         Array("POST /v3/kv/put HTTP/1.1\r\nHost: x\r\n".utf8), Array("GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n".utf8),
         Array("POST /v3/kv/put HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nFFFFFFFFFFFFFFFF\r\n".utf8),
-        // A handshake of TLS.
+        // The start of a TLS handshake.
         [0x16, 3, 1, 2, 0, 1, 0, 1, 0xFC, 3, 3],
-        // Peers: a frame of almost 4 GiB, one with a wrong checksum, a greeting that is cut off.
+        // For the peer port: a frame of almost 4 GiB, a frame with a wrong checksum, and a truncated greeting.
         [0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0], [4, 0, 0, 0, 1, 2, 3, 4, 1, 2, 3, 4], frameOfPeers,
     ]
 
@@ -49,7 +49,7 @@ struct BadInputBytesTests {
         }
     }
 
-    /// Those who say nothing are closed after ten seconds; those who speak HTTP/2 may stay. The peer port keeps 64 of them.
+    /// Silent connections are closed after ten seconds, and those that speak HTTP/2 may stay. The peer port keeps 64.
     @Test("Three thousand idle connections", .tags(.prove))
     func idle() async throws {
         raiseFileLimit()
@@ -108,7 +108,7 @@ struct BadInputBytesTests {
     }
 }
 
-/// Each connection is an open file, here as in the server.
+/// Raises the limit of open files, because each connection needs a descriptor here and in the server.
 func raiseFileLimit() {
     var limit = rlimit()
     guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }

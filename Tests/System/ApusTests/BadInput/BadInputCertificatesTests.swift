@@ -10,12 +10,12 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// Certificates that are wrong, end to end: who shows one is told so and gets nothing, and others are served.
+/// Tests invalid certificates end to end: their holder gets an error and no data, and other clients are served.
 @Suite("Bad input: certificates", .tags(.system), .serialized, .timeLimit(.minutes(3))) struct BadInputCertificatesTests
 {
     private static let folder = Result { try TemporaryDirectory() }
 
-    /// A PEM file.
+    /// Writes a PEM file and returns its path.
     private static func file(_ name: String, _ pem: String) throws -> String {
         let path = try folder.get().file(name)
         try Data((pem + "\n").utf8).write(to: URL(filePath: path))
@@ -59,7 +59,7 @@ import Testing
             options: GRPCCallOptions(timeout: .seconds(20)))
     }
 
-    private static func refusal(_ client: GRPCClient) async -> GRPCError? {
+    private static func putError(_ client: GRPCClient) async -> GRPCError? {
         defer { Task { await client.stop() } }
         do {
             try await put(client)
@@ -87,12 +87,12 @@ import Testing
             ("plain text", try AttackedServer.client(port: server.members[0].clientPort)),
         ]
         for (name, client) in wrong {
-            let refusal = await Self.refusal(client)
-            #expect(refusal?.code == .unavailable, "\(name): \(String(describing: refusal))")
-            if let refusal { print("\(name): \(refusal.message)") }
+            let rejection = await Self.putError(client)
+            #expect(rejection?.code == .unavailable, "\(name): \(String(describing: rejection))")
+            if let rejection { print("\(name): \(rejection.message)") }
             try await Self.put(good)
         }
-        // Plain HTTP is answered by nobody, as is TLS without HTTP behind it.
+        // Plain HTTP gets no response, and neither does a TLS connection that does not carry HTTP.
         let plain = try await RawConnection.connect(port: server.members[0].clientPort)
         try await plain.send("GET /health HTTP/1.1\r\nHost: x\r\n\r\n")
         try await plain.waitUntilClosed()
@@ -101,7 +101,7 @@ import Testing
         await good.stop()
     }
 
-    @Test("TLS at a plain port ends at once")
+    @Test("TLS on a plaintext port fails immediately")
     func tlsAtAPlainPort() async throws {
         try await AttackedServer.with("TLS at a plain port", growthMebibytes: 64) { attacked in
             let tls = try TestCertificates.forClient()
@@ -109,11 +109,11 @@ import Testing
                 $0.tls = tls
                 $0.authority = "localhost"
             }
-            #expect(await Self.refusal(client)?.code == .unavailable)
+            #expect(await Self.putError(client)?.code == .unavailable)
         }
     }
 
-    @Test("The common name is the user, and nobody else")
+    @Test("The common name of the certificate determines the user")
     func commonName() async throws {
         let flags = try Self.flags("", Self.node, authority: Self.nodeAuthority, name: "users")
         let server = try await EtcdServer(.apus(), clientScheme: "https", flags: flags + ["--bcrypt-cost", "4"])
@@ -153,21 +153,21 @@ import Testing
         let read: EtcdRangeResponse = try await node.unary(
             "\(EtcdService.kv)/Range", EtcdRangeRequest.with { $0.key = Data("k".utf8) })
         #expect(read.count == 1)
-        #expect(await Self.refusal(node)?.message == "etcdserver: permission denied")
-        // A certificate that is good, of somebody who is no user.
-        let other = await Self.refusal(try Self.client(server, own: Self.elsewhere))
+        #expect(await Self.putError(node)?.message == "etcdserver: permission denied")
+        // This certificate is valid, but its name is not that of a user.
+        let other = await Self.putError(try Self.client(server, own: Self.elsewhere))
         #expect(other?.message == "etcdserver: permission denied", "\(String(describing: other))")
         #expect(other?.code == .permissionDenied)
     }
 
-    @Test("Only the allowed name of clients")
+    @Test("Only clients with the allowed name are accepted")
     func allowedClient() async throws {
         let flags = try Self.flags("", Self.node, authority: Self.nodeAuthority, name: "allowed")
         let server = try await EtcdServer(
             .apus(), clientScheme: "https", flags: flags + ["--client-cert-allowed-hostname", "elsewhere"])
         let allowed = try Self.client(server, own: Self.elsewhere)
         try await Self.put(allowed)
-        #expect(await Self.refusal(try Self.client(server, own: Self.node))?.code == .unavailable)
+        #expect(await Self.putError(try Self.client(server, own: Self.node))?.code == .unavailable)
         await allowed.stop()
     }
 
@@ -191,7 +191,7 @@ import Testing
             $0.tls = try? TestCertificates.forClient(own: own, trusts: Self.nodeAuthority)
             $0.authority = "localhost"
         }
-        #expect(await Self.refusal(client)?.code == .unavailable)
+        #expect(await Self.putError(client)?.code == .unavailable)
         let honest = try AttackedServer.client(port: server.members[0].clientPort)
         try await Self.put(honest)
         await honest.stop()
@@ -205,7 +205,7 @@ import Testing
         try await eventually { server.members[0].log.contains(reason) }
     }
 
-    @Test("A cluster forms of those with the allowed name")
+    @Test("Peers with the allowed name form a cluster")
     func allowedPeers() async throws {
         let good = try Self.flags("peer-", Self.node, authority: Self.nodeAuthority, name: "allowed-peers")
         let server = try await EtcdServer(
@@ -217,14 +217,14 @@ import Testing
 
     // MARK: Renewal
 
-    @Test("A renewed certificate is shown to the next client, without a restart")
+    @Test("A renewed certificate is presented to the next client, without a restart")
     func renewed() async throws {
         let flags = try Self.flags("", Self.expired, authority: nil, name: "renewed")
         let server = try await EtcdServer(.apus(), clientScheme: "https", flags: flags)
-        #expect(await Self.refusal(try Self.client(server, own: nil))?.code == .unavailable)
-        // The key comes after its certificate: until both fit, the old pair goes on.
+        #expect(await Self.putError(try Self.client(server, own: nil))?.code == .unavailable)
+        // The certificate is replaced before its key. The old pair stays in use until the new files match.
         _ = try Self.file("renewed.pem", Self.node.certificate)
-        let early = await Self.refusal(try Self.client(server, own: nil))
+        let early = await Self.putError(try Self.client(server, own: nil))
         #expect(early?.code == .unavailable)
         _ = try Self.file("renewed-key.pem", Self.node.key)
         let client = try Self.client(server, own: nil)
@@ -236,12 +236,12 @@ import Testing
         #expect(server.members[0].log.contains("using the renewed certificate"))
     }
 
-    @Test("A cluster whose certificates had run out meets when they are renewed")
+    @Test("A cluster with expired certificates forms when they are renewed")
     func renewedPeers() async throws {
         let flags = try Self.flags("peer-", Self.expired, authority: Self.nodeAuthority, name: "renewed-peers")
-        // Nobody trusts anybody, so that there is no leader and no member is ready until the renewal.
+        // No member trusts another, so there is no leader and no member is ready until the renewal.
         let server = try await EtcdServer(.apus(), count: 3, peerScheme: "https", flags: flags, waits: false)
-        // A member that is still starting would end on a certificate without its key.
+        // A member that is still starting would exit if it read a certificate without its key.
         for member in server.members {
             try await eventually { member.log.contains("not valid now") || member.log.contains("does not accept") }
         }

@@ -10,15 +10,16 @@ import Testing
 
 @testable import ApusControlPlane
 
-/// Requests that are none, or too much: a clear status, and nothing else happens.
+/// Sends malformed and oversized requests. Each must get a clear status and have no other effect.
 @Suite("Bad input: requests", .tags(.system), .serialized, .timeLimit(.minutes(3))) struct BadInputRequestsTests {
-    /// What can be wrong with the bytes of a message.
-    private enum Flaw: CaseIterable {
-        case cutVarint, endlessVarint, tagOfZero, lengthBeyondTheEnd, hugeLength, openGroup, strayGroupEnd, badWireType
+    /// The ways in which the bytes of a message can be malformed.
+    private enum Defect: CaseIterable {
+        case truncatedVarint, endlessVarint, tagOfZero, lengthBeyondTheEnd, hugeLength, openGroup, strayGroupEnd,
+            badWireType
         case wrongWireTypes, deepNesting, manyFields, badText, random
 
-        /// Whether no reader could make sense of it.
-        var isHopeless: Bool {
+        /// Whether every protobuf decoder must reject the message.
+        var isUndecodable: Bool {
             switch self {
             case .wrongWireTypes, .deepNesting, .manyFields, .badText, .random: false
             default: true
@@ -28,7 +29,7 @@ import Testing
         func message(_ random: inout SeededRandom) -> [UInt8] {
             let field = UInt8.random(in: 1...15, using: &random)
             switch self {
-            case .cutVarint: return [field << 3, 0x80]
+            case .truncatedVarint: return [field << 3, 0x80]
             case .endlessVarint: return [field << 3] + [UInt8](repeating: 0xFF, count: 11)
             case .tagOfZero: return [0, 1]
             case .lengthBeyondTheEnd: return [field << 3 | 2, 0x7F, 1, 2, 3]
@@ -51,9 +52,9 @@ import Testing
 
         private static let deep: [UInt8] = nested(20_000)
 
-        /// Transactions in transactions; in messages of other kinds their fields mean something else.
+        /// Returns nested transactions. Other message types interpret the same fields differently.
         static func nested(_ depth: Int) -> [UInt8] {
-            // From within, backwards, so that each length is known.
+            // Encode backwards from the innermost message, so that each length is known when it is written.
             var reversed: [UInt8] = []
             for _ in 0..<depth {
                 for tag in [0x22, 0x12] as [UInt8] {
@@ -74,7 +75,7 @@ import Testing
         }
     }
 
-    /// All methods but those that change what the witness needs when they are asked well by chance.
+    /// The methods of the JSON gateway's routes, sorted by path.
     private static let methods = Set(
         JSONGatewayRoute.byPath.values.map { Method(path: $0.method, takesStream: $0.takesStream) }
     ).sorted { $0.path < $1.path }
@@ -83,7 +84,7 @@ import Testing
         let path: String
         let takesStream: Bool
 
-        /// Random bytes must not raise an alarm or begin a cluster of two.
+        /// False for methods at which random bytes could raise an alarm or add a second member.
         var isHarmlessByChance: Bool { !path.hasSuffix("/Alarm") && !path.hasSuffix("/MemberAdd") }
     }
 
@@ -96,7 +97,7 @@ import Testing
                 try await client.stream(raw: method.path, options: options) { call in
                     try await call.requests.send(ByteBuffer(bytes: bytes))
                     call.finishSending()
-                    // A watch of what was understood goes on: its first answer is enough.
+                    // A request that was decoded starts a watch that never ends, so read only the first response.
                     _ = try await call.replies.next()
                 }
             } else {
@@ -114,7 +115,7 @@ import Testing
         #expect(Self.methods.count >= 38)
         try await AttackedServer.with("malformed protobuf", growthMebibytes: 192) { attacked in
             let client = try attacked.client()
-            // Some methods wait for what never comes: eight are asked at the same time.
+            // Some methods block indefinitely, so eight are called concurrently.
             let calls = try await withThrowingTaskGroup(of: Int.self) { group in
                 var calls = 0
                 for (index, method) in Self.methods.enumerated() {
@@ -135,45 +136,46 @@ import Testing
         _ client: GRPCClient, _ method: Method, _ random: inout SeededRandom, _ seed: UInt64
     ) async -> Int {
         var calls = 0
-        let flaws = Flaw.allCases.shuffled(using: &random).prefix(Search.count(2, of: Flaw.allCases.count))
-        for flaw in flaws where flaw.isHopeless || method.isHarmlessByChance {
-            let bytes = flaw.message(&random)
-            // A refusal must come, however busy the member is; what it understood may wait for ever.
-            let code = await call(client, method, bytes, within: .seconds(flaw.isHopeless ? 60 : 6))
+        let defects = Defect.allCases.shuffled(using: &random).prefix(Search.count(2, of: Defect.allCases.count))
+        for defect in defects where defect.isUndecodable || method.isHarmlessByChance {
+            let bytes = defect.message(&random)
+            // A rejection must arrive however busy the member is. A request that was decoded may block for ever.
+            let code = await call(client, method, bytes, within: .seconds(defect.isUndecodable ? 60 : 6))
             calls += 1
-            if flaw.isHopeless {
-                #expect(code == .invalidArgument, "seed \(seed): \(flaw) at \(method.path)")
+            if defect.isUndecodable {
+                #expect(code == .invalidArgument, "seed \(seed): \(defect) at \(method.path)")
             } else {
                 let isClear = ![.unavailable, .internalError, .dataLoss].contains(code)
-                #expect(isClear, "seed \(seed): \(flaw) at \(method.path): \(code): \(bytes.prefix(200))")
+                #expect(isClear, "seed \(seed): \(defect) at \(method.path): \(code): \(bytes.prefix(200))")
             }
         }
         return calls
     }
 
-    // MARK: Beside etcd
+    // MARK: Comparison with etcd
 
-    private struct Answer: Equatable, CustomStringConvertible {
+    private struct CallStatus: Equatable, CustomStringConvertible {
         var code: GRPCCode
         var message: String
 
         var description: String { "\(code): \(message)" }
     }
 
-    private static func ask(_ client: GRPCClient, _ method: String, _ request: some Message) async throws -> Answer {
+    private static func ask(_ client: GRPCClient, _ method: String, _ request: some Message) async throws -> CallStatus
+    {
         let bytes: [UInt8] = try request.serializedBytes()
         return await ask(client, method, bytes)
     }
 
-    private static func ask(_ client: GRPCClient, _ method: String, _ bytes: [UInt8]) async -> Answer {
+    private static func ask(_ client: GRPCClient, _ method: String, _ bytes: [UInt8]) async -> CallStatus {
         do {
             _ = try await client.unary(
                 raw: method, ByteBuffer(bytes: bytes), options: GRPCCallOptions(timeout: .seconds(30)))
-            return Answer(code: .ok, message: "")
+            return CallStatus(code: .ok, message: "")
         } catch let error as GRPCError {
-            return Answer(code: error.code, message: error.message)
+            return CallStatus(code: error.code, message: error.message)
         } catch {
-            return Answer(code: .unknown, message: "\(error)")
+            return CallStatus(code: .unknown, message: "\(error)")
         }
     }
 
@@ -192,18 +194,19 @@ import Testing
         }
     }
 
-    private static func answers(of program: EtcdProgram, flags: [String]) async throws -> [String] {
+    private static func statuses(of program: EtcdProgram, flags: [String]) async throws -> [String] {
         let server = try await EtcdServer(program, flags: flags + ["--log-level", "error"])
         let client = try AttackedServer.client(port: server.members[0].clientPort)
-        var answers: [String] = []
+        var responses: [String] = []
         for size in [100, 9_900, 10_100, 400_000, 600_000, 1_572_800, 1_572_900, 2_097_000, 2_098_000, 9_000_000] {
-            answers.append("put of \(size): \(try await Self.ask(client, "\(EtcdService.kv)/Put", Self.put(size)))")
+            responses.append("put of \(size): \(try await Self.ask(client, "\(EtcdService.kv)/Put", Self.put(size)))")
         }
         for count in [1, 3, 4, 128, 129, 5_000] {
-            answers.append("txn of \(count): \(try await Self.ask(client, "\(EtcdService.kv)/Txn", Self.txn(count)))")
+            responses.append("txn of \(count): \(try await Self.ask(client, "\(EtcdService.kv)/Txn", Self.txn(count)))")
         }
         for depth in [2, 4, 49, 51, 128, 129, 130, 1_000, 20_000] {
-            answers.append("nested \(depth): \(await Self.ask(client, "\(EtcdService.kv)/Txn", Flaw.nested(depth)))")
+            responses.append(
+                "nested \(depth): \(await Self.ask(client, "\(EtcdService.kv)/Txn", Defect.nested(depth)))")
         }
         for (method, bytes) in [
             ("\(EtcdService.kv)/Txn", [0x12, 0]), ("\(EtcdService.kv)/Range", []), ("\(EtcdService.kv)/Put", []),
@@ -211,18 +214,18 @@ import Testing
             ("\(EtcdService.cluster)/MemberAdd", [0x0A, 0]), ("\(EtcdService.auth)/UserAdd", []),
             ("\(EtcdService.lease)/LeaseGrant", [0x08, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x7F]),
         ] as [(String, [UInt8])] {
-            answers.append("\(method) \(bytes): \(await Self.ask(client, method, bytes))")
+            responses.append("\(method) \(bytes): \(await Self.ask(client, method, bytes))")
         }
         await client.stop()
-        return answers
+        return responses
     }
 
     @Test(
-        "What is too large is refused as etcd 3.5.1 refuses it",
+        "Oversized requests are rejected as by etcd 3.5.1",
         arguments: [["--max-request-bytes", "10000", "--max-txn-ops", "3"], []].prefix(Search.count(1, of: 2)))
     func sizes(flags: [String]) async throws {
-        let theirs = try await Self.answers(of: .etcd(), flags: flags)
-        let ours = try await Self.answers(of: .apus(), flags: flags)
+        let theirs = try await Self.statuses(of: .etcd(), flags: flags)
+        let ours = try await Self.statuses(of: .apus(), flags: flags)
         for (own, other) in zip(ours, theirs) { #expect(own == other) }
         #expect(ours.contains { $0.contains("etcdserver: request is too large") })
         #expect(ours.contains { $0.contains("grpc: received message larger than max") })

@@ -8,10 +8,10 @@ import TestSupport
 import TestTiers
 import Testing
 
-/// Clients that ask for much and take nothing of it: what a member holds for all of them together is bounded.
+/// Tests clients that request much data and read none. The memory that a member holds for all of them is bounded.
 @Suite("Bad input: slow readers", .tags(.system, .heavy), .serialized, .timeLimit(.minutes(3)))
 struct BadInputSlowReadersTests {
-    /// Windows of gRPC's clients, which open theirs wide.
+    /// The start of an HTTP/2 connection with very large flow-control windows, as gRPC clients use them.
     private static let opening =
         RawFrames.preface + RawFrames.frame(4, [0, 4] + RawFrames.integer(0x7FFF_FFFF))
         + RawFrames.window(0, 0x7000_0000) + RawFrames.settingsAck
@@ -37,7 +37,7 @@ struct BadInputSlowReadersTests {
         $0.rangeEnd = Data("big0".utf8)
     }
 
-    /// Twenty connections ask sixteen times each for 8 MiB, which they do not read: 2.5 GiB of answers.
+    /// Twenty connections each request 8 MiB sixteen times and read nothing, which makes 2.5 GiB of responses.
     @Test("Ranges that nobody reads")
     func ranges() async throws {
         try await AttackedServer.with("ranges that nobody reads", growthMebibytes: 900) { attacked in
@@ -55,7 +55,7 @@ struct BadInputSlowReadersTests {
                 connections.append(connection)
             }
             try await settled(attacked)
-            // Somebody else gets what is small, and is told clearly that there is no room for what is large.
+            // Another client gets small responses, and a clear error if there is no room for a large one.
             do {
                 let reply: EtcdRangeResponse = try await client.unary("\(EtcdService.kv)/Range", Self.everything)
                 #expect(reply.kvs.count == 8)
@@ -64,7 +64,7 @@ struct BadInputSlowReadersTests {
                 print("an honest range meanwhile: \(error)")
             }
             for connection in connections { await connection.close() }
-            // Whatever was held is given back.
+            // The memory is released, so large responses succeed again.
             try await eventually {
                 let reply: EtcdRangeResponse? = try? await client.unary("\(EtcdService.kv)/Range", Self.everything)
                 return reply?.kvs.count == 8
@@ -73,8 +73,8 @@ struct BadInputSlowReadersTests {
         }
     }
 
-    /// Three hundred watches on fifteen connections, of which nothing is read, while 48 MiB are written and the history compacted. Each
-    /// has a response of 512 KiB in four hands: the hub's, the task's, the pipe's and the codec's.
+    /// Opens 300 watches on fifteen connections and reads nothing, while 48 MiB are written and the history is
+    /// compacted. Each watch holds four responses of 512 KiB: in the hub, the task, the pipe and the codec.
     @Test("Watchers that do not read")
     func watchers() async throws {
         try await AttackedServer.with("watchers that do not read", growthMebibytes: 750) { attacked in
@@ -110,12 +110,12 @@ struct BadInputSlowReadersTests {
         }
     }
 
-    /// Forty connections begin 1.9 MiB a hundred times each, and never finish: 7.6 GB of requests.
-    @Test("Requests that never come whole", .tags(.prove))
+    /// Forty connections each begin 100 requests of 1.9 MiB and never finish them, which makes 7.6 GB.
+    @Test("Requests that are never completed", .tags(.prove))
     func unfinished() async throws {
         try await AttackedServer.with("requests that never come whole", growthMebibytes: 1_000) { attacked in
             let start = [0] + RawFrames.integer(1_900_000)
-            let piece = [UInt8](repeating: 1, count: 16_000)
+            let chunk = [UInt8](repeating: 1, count: 16_000)
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for _ in 0..<40 {
                     group.addTask {
@@ -123,11 +123,11 @@ struct BadInputSlowReadersTests {
                         try await connection.send(Self.opening)
                         for stream in 0..<100 as Range<UInt32> where !connection.isClosed {
                             let id = 2 * stream + 1
-                            // As much as the window of a stream takes before it is given back.
+                            // Send as much as the stream's flow-control window allows without a window update.
                             try? await connection.send(
                                 RawFrames.headers("/etcdserverpb.KV/Put", stream: id)
                                     + RawFrames.frame(0, stream: id, start))
-                            for _ in 0..<14 { try? await connection.send(RawFrames.frame(0, stream: id, piece)) }
+                            for _ in 0..<14 { try? await connection.send(RawFrames.frame(0, stream: id, chunk)) }
                         }
                         try await settled(attacked)
                         await connection.close()
@@ -139,7 +139,7 @@ struct BadInputSlowReadersTests {
     }
 }
 
-/// Waits until the memory of a member has been about the same for half a second.
+/// Waits until the memory of the member has been stable for half a second.
 func settled(_ attacked: AttackedServer) async throws {
     var last = 0
     var since = ContinuousClock.now

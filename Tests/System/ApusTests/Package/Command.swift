@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// A process with an environment of its own; it ends with this value.
+/// A process with its own environment, which is stopped when this object is released.
 final class Command {
     struct Failure: Error, CustomStringConvertible {
         let description: String
@@ -32,15 +32,15 @@ final class Command {
     var output: String { (try? String(contentsOfFile: folder.file("output"), encoding: .utf8)) ?? "" }
     var errors: String { (try? String(contentsOfFile: folder.file("errors"), encoding: .utf8)) ?? "" }
 
-    /// `systemctl stop`.
+    /// Stops the process as `systemctl stop` does.
     func stop() async throws {
         kill(process.processIdentifier, SIGTERM)
         try await eventually { !self.process.isRunning }
     }
 
-    /// Waits for its end.
+    /// Waits until the process has exited.
     ///
-    /// - Throws: `Failure` for another status than `status`.
+    /// - Throws: `Failure` if the exit status differs from `status`.
     @discardableResult
     func end(_ status: Int32) async throws -> (output: String, errors: String) {
         try await eventually { !self.process.isRunning }

@@ -1,25 +1,25 @@
 import Foundation
 import TestSupport
 
-/// Debian's package `etcd-server` in a folder instead of the root of a machine, and its service as systemd would run it.
+/// Debian's package `etcd-server`, unpacked into a temporary directory. Its service runs as it would under systemd.
 final class InstalledPackage {
     struct Failure: Error, CustomStringConvertible {
         let description: String
     }
 
-    /// Other systems have no such packages.
+    /// Whether this system uses Debian packages.
     static let isPossible = FileManager.default.fileExists(atPath: "/usr/bin/apt-get")
 
     let folder: TemporaryDirectory
     let unit: ServiceUnit
     let endpoint: String
-    /// Where `/usr/bin/etcd` is in the folder.
+    /// The path of `/usr/bin/etcd` within the directory.
     let program: String
-    /// Where the package keeps its data.
+    /// The package's data directory.
     let data: String
     private let etcd: String
 
-    /// The environment file of the package gets free ports and a data folder in the tree, as an administrator writes them.
+    /// Unpacks the package, and adds free ports and a data directory to its environment file as an administrator would.
     init() async throws {
         folder = try TemporaryDirectory()
         let archive = try Self.archive()
@@ -44,7 +44,7 @@ final class InstalledPackage {
             toFile: file, atomically: true, encoding: .utf8)
     }
 
-    /// `ETCD_SERVER_DEB` of the environment, else what `scripts/prepare test` fetched.
+    /// Returns the path in `ETCD_SERVER_DEB`, or else that of the package that `scripts/prepare test` fetched.
     private static func archive() throws -> String {
         let environment = ProcessInfo.processInfo.environment
         let cache = environment["XDG_CACHE_HOME"] ?? "\(NSHomeDirectory())/.cache"
@@ -56,7 +56,7 @@ final class InstalledPackage {
         return path
     }
 
-    /// Puts Apus in the place of `/usr/bin/etcd`.
+    /// Replaces `/usr/bin/etcd` with Apus.
     func replaceProgram() throws {
         try FileManager.default.moveItem(atPath: program, toPath: etcd)
         try FileManager.default.createSymbolicLink(
@@ -68,14 +68,14 @@ final class InstalledPackage {
         try FileManager.default.moveItem(atPath: etcd, toPath: program)
     }
 
-    /// What the unit starts.
+    /// Starts the command of the unit.
     func command(_ more: [String: String] = [:]) throws -> Command {
         let environment = try unit.environment(in: folder.path).merging(more) { $1 }
         let words = unit.command(environment)
         return try Command(folder.path + words[0], Array(words.dropFirst()), environment: environment)
     }
 
-    /// `systemctl start etcd`: returns when the service says that it is ready.
+    /// Starts the service as `systemctl start etcd` does, and returns when it reports readiness.
     func start() async throws -> Command {
         let socket = try NoticeSocket(folder.file("notify"))
         defer { try? FileManager.default.removeItem(atPath: socket.name) }
@@ -90,7 +90,7 @@ final class InstalledPackage {
         return service
     }
 
-    /// A command line as an administrator types it, with the words of the service's tools.
+    /// Runs a command line as an administrator types it, with the service's tools on the path.
     func shell(_ line: String) async throws -> String {
         let apus = try BuiltProgram.url("apus").deletingLastPathComponent().path(percentEncoded: false)
         return try await Command(

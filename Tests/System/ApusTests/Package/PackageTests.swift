@@ -17,11 +17,11 @@ struct PackageTests {
         let before = try await package.shell("etcdctl get --prefix '' -w fields | grep -v -e ID -e Term")
         try await etcd.stop()
 
-        // There: the first start says what to type.
+        // Switch to Apus. The first start fails and prints the migration command.
         try package.replaceProgram()
-        let refused = try await package.command().end(1).errors
-        #expect(refused.hasPrefix("apus server: \(package.data) has the data of etcd"), "\(refused)")
-        let advice = try #require(refused.split(separator: "stopped: ").last)
+        let rejection = try await package.command().end(1).errors
+        #expect(rejection.hasPrefix("apus server: \(package.data) has the data of etcd"), "\(rejection)")
+        let advice = try #require(rejection.split(separator: "stopped: ").last)
         _ = try await package.shell(String(advice))
         let apus = try await package.start()
         let here = try await package.shell("etcdctl get --prefix '' -w fields | grep -v -e ID -e Term")
@@ -30,7 +30,7 @@ struct PackageTests {
         _ = try await package.shell("etcdctl put c of-apus; etcdctl snapshot save \(package.folder.file("back.db"))")
         try await apus.stop()
 
-        // And back: etcd begins no empty store either.
+        // Switch back. Etcd does not start with an empty store either.
         try package.bringProgramBack()
         let stopped = try package.command()
         try await eventually { !stopped.isRunning }
@@ -48,13 +48,13 @@ struct PackageTests {
         try await again.stop()
     }
 
-    @Test("What the unit asks of a service is kept")
+    @Test("The service meets the expectations of the unit")
     func unit() async throws {
         let package = try await InstalledPackage()
         #expect(package.unit["Type"] == "notify")
         #expect(package.unit["ExecStart"] == "/usr/bin/etcd $DAEMON_ARGS")
         try package.replaceProgram()
-        // Systemd has its socket in the abstract namespace when it cannot have it in a folder.
+        // Systemd uses a socket in the abstract namespace when it cannot create one in a directory.
         let socket = try NoticeSocket("@apus-\(UUID().uuidString)")
         let service = try package.command([
             "NOTIFY_SOCKET": socket.name, "DAEMON_ARGS": "--snapshot-count 5000", "ETCD_PORT": "tcp://10.96.0.12:2379",
@@ -64,7 +64,7 @@ struct PackageTests {
             try #require(service.isRunning, "\(service.errors)")
             return socket.next() == "READY=1"
         }
-        // It is called after the machine, by `ETCD_NAME=%H`.
+        // The unit sets `ETCD_NAME=%H`, so the member is named after the machine.
         #expect(try await package.shell("etcdctl member list").contains(", \(ProcessInfo.processInfo.hostName), "))
         #expect(!service.errors.contains("ETCD_PORT"))
         #expect(service.errors.contains("--snapshot-count (a snapshot is taken"))
@@ -74,13 +74,13 @@ struct PackageTests {
         #expect(socket.next() == nil)
     }
 
-    /// Those of the API v2, and the traffic of connections.
+    /// The metrics that Apus lacks: those of the v2 API, and the byte counts of connections.
     private static let missing: Set = [
         "etcd_http_failed_total", "etcd_http_received_total", "etcd_http_successful_duration_seconds_bucket",
         "etcd_network_client_grpc_received_bytes_total", "etcd_network_client_grpc_sent_bytes_total",
     ]
 
-    @Test("The package's alerts and dashboard find their numbers")
+    @Test("The package's alerts and dashboard find their metrics")
     func monitoring() async throws {
         let package = try await InstalledPackage()
         let guide = package.folder.file("usr/share/doc/etcd-server/op-guide")

@@ -1,10 +1,10 @@
 import Foundation
 
-/// How systemd starts the program of a unit: systemd.exec(5) and systemd.service(5), as far as etcd's unit goes.
+/// Emulates the parts of systemd.exec(5) and systemd.service(5) that etcd's unit needs to start its program.
 struct ServiceUnit {
-    /// Of the section `[Service]`, in their order.
+    /// The settings of the section `[Service]`, in order.
     private let settings: [(name: String, value: String)]
-    /// `etcd` for etcd.service.
+    /// The unit's name without its suffix, such as `etcd` for etcd.service.
     private let prefix: String
 
     init(_ path: String) throws {
@@ -23,7 +23,7 @@ struct ServiceUnit {
 
     subscript(name: String) -> String? { settings.last { $0.name == name }?.value }
 
-    /// What its files say wins over the unit itself. All paths are in `tree`.
+    /// Returns the unit's variables, which its environment files override. All paths are within `tree`.
     func environment(in tree: String) throws -> [String: String] {
         var environment: [String: String] = [:]
         for assignment in settings where assignment.name == "Environment" { assign(assignment.value, in: &environment) }
@@ -47,7 +47,7 @@ struct ServiceUnit {
         text.replacing("%p", with: prefix).replacing("%H", with: ProcessInfo.processInfo.hostName)
     }
 
-    /// The program and its arguments: `$NAME` alone becomes as many words as it has, none when it is empty.
+    /// Returns the program and its arguments. An argument `$NAME` expands to the words of that variable, if it has any.
     func command(_ environment: [String: String]) -> [String] {
         (self["ExecStart"] ?? "").split(separator: " ").flatMap { word in
             word.hasPrefix("$")

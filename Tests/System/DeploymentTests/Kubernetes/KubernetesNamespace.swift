@@ -25,7 +25,7 @@ struct KubernetesNamespace {
         server = try #require(KubernetesCluster.server)
         var access = try KubernetesAccess.kubeconfig(server.kubeconfig)
         access.namespace = name
-        admin = KubernetesAPI(access: access, timeout: RunningStack.patience)
+        admin = KubernetesAPI(access: access, timeout: RunningStack.waitTimeout)
         try folder.write(TestCertificates.authority, to: "ca.crt")
     }
 
@@ -79,7 +79,7 @@ struct KubernetesNamespace {
         server url: String? = nil, cluster: String = "certificate-authority: ca.crt", user: String = certificateUser
     ) throws -> KubernetesDeployment {
         KubernetesDeployment(
-            try .kubeconfig(kubeconfig(server: url, cluster: cluster, user: user)), timeout: RunningStack.patience)
+            try .kubeconfig(kubeconfig(server: url, cluster: cluster, user: user)), timeout: RunningStack.waitTimeout)
     }
 
     /// Returns a new token of the service account `apus`.

@@ -10,21 +10,21 @@ extension ConformanceTests.KubernetesTests {
     @Test func `a plugin runs again only when its token has expired or is rejected`() async throws {
         try await Space.run { space in
             let token = try await space.token()
-            // Its first run prints a token that the server rejects.
+            // The plugin's first run prints a token that the server rejects.
             let user = try space.plugin(
                 #"[ -e "$0.ran" ] && exec cat "$0.json"; touch "$0.ran"; sed 's/"token":"/&x/' "$0.json""#)
-            try space.answer(#""token":"\#(token)""#)
+            try space.writeCredential(#""token":"\#(token)""#)
             let deployment = try space.deployment(user: user)
             _ = try await deployment.services()
             #expect(space.pluginRuns == 2)
             _ = try await deployment.services()
             #expect(space.pluginRuns == 2)
 
-            try space.answer(#""token":"\#(token)", "expirationTimestamp": "2001-01-01T00:00:00.5+02:00""#)
+            try space.writeCredential(#""token":"\#(token)", "expirationTimestamp": "2001-01-01T00:00:00.5+02:00""#)
             let expiring = try space.deployment(user: user)
             _ = try await expiring.services()
             let runs = space.pluginRuns
-            try space.answer(#""token":"\#(token)", "expirationTimestamp": "2200-01-01T00:00:00Z""#)
+            try space.writeCredential(#""token":"\#(token)", "expirationTimestamp": "2200-01-01T00:00:00Z""#)
             try await withThrowingDiscardingTaskGroup { group in
                 for _ in 0..<5 { group.addTask { _ = try await expiring.services() } }
             }
@@ -32,7 +32,7 @@ extension ConformanceTests.KubernetesTests {
 
             _ = try await space.deployment(user: "token: \(token), \(user)").services()
             #expect(space.pluginRuns == runs + 1)
-            try space.answer(#""token":"wrong""#)
+            try space.writeCredential(#""token":"wrong""#)
             await expectFailure(.permissionDenied, "401") { _ = try await space.deployment(user: user).services() }
             #expect(space.pluginRuns == runs + 3)
         }
@@ -48,7 +48,8 @@ extension ConformanceTests.KubernetesTests {
             let (certificate, key) = (
                 TestCertificates.client.debugDescription, TestCertificates.clientKey.debugDescription
             )
-            try space.answer(#""clientCertificateData": \#(certificate), "clientKeyData": \#(key)"#, version: version)
+            try space.writeCredential(
+                #""clientCertificateData": \#(certificate), "clientKeyData": \#(key)"#, version: version)
             let cluster = """
                 certificate-authority: ca.crt, tls-server-name: localhost, extensions: \
                 [{name: client.authentication.k8s.io/exec, extension: {audience: a, size: 2, all: [true, "1"]}}]
@@ -66,7 +67,7 @@ extension ConformanceTests.KubernetesTests {
     @Test func `a plugin can prompt at the terminal, and says so if there is none`() async throws {
         try await Space.run { space in
             let user = try space.plugin(#"read -r code; sed "s/CODE/$code/" "$0.json""#, mode: "Always")
-            try space.answer(#""token": "CODE""#)
+            try space.writeCredential(#""token": "CODE""#)
             let ps = [try BuiltProgram.url("apus").path, "ps", "--kubeconfig", try space.kubeconfig(user: user)]
             #expect(try await ForeignProgram(ps).outcome().output.contains("not a terminal"))
             let terminal = ["timeout", "120", "python3", "-c", "import pty, sys; pty.spawn(sys.argv[1:])"]
@@ -93,15 +94,15 @@ extension ConformanceTests.KubernetesTests {
                 (#""token": "hunter2", "expirationTimestamp": "soon""#, "RFC 3339"),
             ]
             for (status, text) in statuses {
-                try space.answer(status)
+                try space.writeCredential(status)
                 await expect(.invalid, text, from: user)
             }
-            try space.answer(#""token": "hunter2""#, version: "v1beta1")
+            try space.writeCredential(#""token": "hunter2""#, version: "v1beta1")
             await expect(.invalid, "v1beta1, but the kubeconfig has", from: user)
             await expect(.invalid, "was not found\nsee the wiki", from: user.replacing("./login", with: "./missing"))
 
             let hanging = try space.kubeconfig(user: space.plugin("exec sleep 600"))
-            // At a terminal, the time limit is that for a person.
+            // At a terminal the time limit is much longer, because the plugin may prompt the user.
             guard isatty(STDIN_FILENO) == 0 else { return }
             await expectFailure(.timedOut, "credential plugin") {
                 _ = try await KubernetesDeployment(.kubeconfig(hanging), timeout: .milliseconds(100)).services()
@@ -123,7 +124,7 @@ extension KubernetesNamespace {
     }
 
     /// Writes the `ExecCredential` with these members of its status to `login.json`.
-    fileprivate func answer(_ status: String, version: String = "v1") throws {
+    fileprivate func writeCredential(_ status: String, version: String = "v1") throws {
         try folder.write(
             #"{"apiVersion": "client.authentication.k8s.io/\#(version)", "kind": "ExecCredential", "status": {\#(status)}}"#,
             to: "login.json")

@@ -7,7 +7,7 @@ import Testing
 @testable import ApusKubernetes
 
 extension ConformanceTests {
-    /// It is nested so that both suites share one API server.
+    /// This suite is nested so that both suites share one API server.
     struct KubernetesTests {
         typealias Space = KubernetesNamespace
 
@@ -114,7 +114,7 @@ extension ConformanceTests {
             }
         }
 
-        @Test func `a pod that fails its probe is unready, and one that was evicted is no instance`() async throws {
+        @Test func `a pod that fails its probe is unready, and an evicted pod is not an instance`() async throws {
             try await Space.run(Self.web, Space.workload("Deployment", "db")) { space in
                 let deployment = try space.deployment()
                 let web = try await deployment.settled("web").instances[0]

@@ -30,7 +30,7 @@ extension DialectBench {
             "config_clients.py", name, "\(port)", protectTeam(), folder.path)
     }
 
-    /// The answer to a long poll, which is held while `action` runs.
+    /// Returns the response to a long poll that is held while `action` runs.
     func held(
         _ method: String, _ target: String, headers: [String: String] = [:], during action: () async throws -> Void
     ) async throws -> RawResponse {

@@ -21,7 +21,7 @@ struct SpringDialectTests {
         }
     }
 
-    @Test func `a later profile wins, then the application, then what all share`() async throws {
+    @Test func `a later profile wins, then the application, then the shared settings`() async throws {
         try await DialectBench.run { bench in
             try await bench.publish("default/application/default/a.yml", "{a: 0, b: 0, c: 0, d: 0, e: '${d}'}")
             try await bench.publish(

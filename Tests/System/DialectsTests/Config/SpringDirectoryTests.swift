@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusDialects
 
-/// An imported repository, requested as Spring Cloud Config's server would be.
+/// Requests an imported repository as a client of Spring Cloud Config would.
 struct SpringDirectoryTests {
     private func serve(_ files: [String: [UInt8]], _ body: (DialectBench) async throws -> Void) async throws {
         let directory = try TemporaryDirectory()
@@ -23,7 +23,7 @@ struct SpringDirectoryTests {
         }
     }
 
-    /// Each file sets `from` to its own name.
+    /// Returns files that each set `from` to their own name.
     private func marked(_ names: String...) -> [String: [UInt8]] {
         Dictionary(uniqueKeysWithValues: names.map { ($0, Array("from: \($0)".utf8)) })
     }

@@ -28,7 +28,7 @@ struct NacosConnectionTests {
         }
     }
 
-    @Test func `an instance waits for its client to reconnect, which can deregister it at once`() async throws {
+    @Test func `an instance waits for its client to reconnect, which can deregister it immediately`() async throws {
         try await DialectBench.run(time: ManualTime()) { bench in
             _ = try await connect(to: bench).changeEphemeral(LooseFields(registration))
             try await eventually { bench.catalog.registrations(of: "order").first?.checks.map(\.ttl) == [.seconds(60)] }

@@ -29,9 +29,9 @@ struct NacosDialectTests {
     @Test func `native services see an instance until its heartbeats stop`() async throws {
         let time = ManualTime()
         try await DialectBench.run(time: time, configure: { $0.selfPreservation = nil }) { bench in
-            let answer = try await bench.send(
+            let reply = try await bench.send(
                 "POST", "/nacos/v2/ns/instance", body: Self.instance + "&weight=0.001&metadata=v%3D1")
-            #expect(try JSONValue(parsing: answer.body) == ["code": 0, "message": "success", "data": "ok"])
+            #expect(try JSONValue(parsing: reply.body) == ["code": 0, "message": "success", "data": "ok"])
             try await eventually { bench.directory.instances(of: "order").map(\.weight) == [1] }
             #expect(try await bench.json("/nacos/v1/ns/instance?\(Self.instance)")["metadata"] == ["v": "1"])
             #expect(try await bench.json("/nacos/v1/ns/service/list") == ["count": 1, "doms": ["order"]])
@@ -45,7 +45,7 @@ struct NacosDialectTests {
         }
     }
 
-    @Test func `a listener is answered at a change for it, or just before its timeout`() async throws {
+    @Test func `a listener gets its response at a relevant change, or just before its timeout`() async throws {
         try await DialectBench.run { bench in
             let poll = "/nacos/v1/cs/configs/listener?Listening-Configs=motd%02order:prod%02%01"
             let publish = "/nacos/v1/cs/configs?dataId=motd&group=order:prod&content=hello"

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ApusDialects
 
-/// On a clock that stands still, so that nothing expires however slow the machine is.
+/// Uses a clock that stands still, so that nothing expires however slow the machine is.
 @Suite(.tags(.system)) struct NacosSDKTests {
     @Test func `the current SDK registers, finds, publishes and listens over gRPC`() async throws {
         let (port, folder) = try await (portWithFreePartner(), TemporaryDirectory())
@@ -27,7 +27,8 @@ import Testing
         try await DialectBench.run(time: ManualTime()) { try await $0.runConfigClient("nacos") }
     }
 
-    /// Reserves the partner as `freePorts` does, by its twin in UDP.
+    /// Returns a free port whose gRPC port is also free. Reserves the gRPC port as `freePorts` does, by binding it for
+    /// UDP.
     private func portWithFreePartner() async throws -> Int {
         let loops = MultiThreadedEventLoopGroup.singleton
         while true {

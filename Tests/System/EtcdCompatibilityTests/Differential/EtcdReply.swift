@@ -3,19 +3,19 @@ import ApusPrimitives
 import Foundation
 import SwiftProtobuf
 
-/// What etcd answers with: every answer has a header.
+/// A response message of etcd. Every such message has a header.
 protocol EtcdReply: Message {
     var header: EtcdResponseHeader { get set }
     var hasHeader: Bool { get }
 
-    /// Takes away what etcd does not define, so that two servers that are both right give the same.
+    /// Removes details that etcd leaves undefined, so that the responses of two correct servers are equal.
     mutating func normalise(for request: any Message)
 }
 
 extension EtcdReply {
     mutating func normalise(for request: any Message) {}
 
-    /// The identities of the server and its term are its own.
+    /// Clears the server's IDs and its term, which differ between servers.
     mutating func anonymise() {
         guard hasHeader else { return }
         header.clusterID = 0
@@ -29,8 +29,8 @@ extension EtcdRangeResponse: EtcdReply {
         if let request = request as? EtcdRangeRequest { orderTies(request) }
     }
 
-    /// Etcd sorts with an unstable algorithm: keys that compare equal come in any order, and where a limit cuts through
-    /// such a run any of them may be there.
+    /// Normalises runs of keys that compare equal. Etcd's sort is unstable, so such keys come in any order, and any of
+    /// them may be returned when the limit falls within the run.
     mutating func orderTies(_ request: EtcdRangeRequest) {
         guard request.sortTarget != .key else { return }
         func isTie(_ first: EtcdKeyValue, _ second: EtcdKeyValue) -> Bool {
@@ -38,7 +38,7 @@ extension EtcdRangeResponse: EtcdReply {
             case .version: first.version == second.version
             case .create: first.createRevision == second.createRevision
             case .mod: first.modRevision == second.modRevision
-            // Keys alone have lost what they were sorted by.
+            // A keys-only response lacks the values by which it was sorted.
             case .value: request.keysOnly || first.value == second.value
             default: false
             }
@@ -73,9 +73,9 @@ extension EtcdTxnResponse: EtcdReply {
 
 extension EtcdLeaseTimeToLiveResponse: EtcdReply {
     mutating func normalise(for request: any Message) {
-        // Etcd keeps a lease's keys in a map.
+        // Etcd keeps a lease's keys in a map, so their order is undefined.
         keys.sort { $0.lexicographicallyPrecedes($1) }
-        // A trace takes a minute or two, no lease of it less than sixteen.
+        // Ignore the time that has elapsed: a trace takes a minute or two, and its leases last at least sixteen.
         if (0...900).contains(grantedTtl - ttl) { ttl = grantedTtl }
     }
 }

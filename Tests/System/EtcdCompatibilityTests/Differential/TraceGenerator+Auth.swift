@@ -3,7 +3,7 @@ import Foundation
 import SwiftProtobuf
 
 extension TraceGenerator {
-    /// Users and roles to begin with, so that random steps meet them.
+    /// The steps that create the first users and roles, so that random steps find some.
     static var prologue: [TraceStep] {
         let additions = zip(users, roles).flatMap { addition($0, $1) }
         let logins = users.map { authenticate($0, password: $0) }
@@ -31,11 +31,11 @@ extension TraceGenerator {
     }
 
     mutating func authStep(_ view: TraceView) -> TraceStep {
-        // Much of a trace is to be about what is denied.
+        // Enable authentication often, so that much of a trace tests denied requests.
         if !view.isAuthEnabled, chance(50) {
             return .call(pick(Self.addition("root", "root") + [Self.enabling]), user: nil)
         }
-        // Mostly root, so that something comes of it.
+        // Act mostly as root, so that most changes succeed.
         let actor: String? = view.isAuthEnabled ? (chance(70) ? "root" : anyUser()) : nil
         let user = chance(3) ? pick(["", "nobody"]) : pick(Self.users)
         let role = chance(3) ? pick(["", "nothing"]) : pick(Self.roles)
@@ -71,7 +71,7 @@ extension TraceGenerator {
     private mutating func userCall(_ user: String, _ role: String) -> UnaryCall {
         switch percent() {
         case ..<40:
-            // Without a password nobody could be root again.
+            // Root always gets a password, or nobody could authenticate as root again.
             let isPlain = user == "root" || !chance(10)
             return Self.auth(
                 "UserAdd",

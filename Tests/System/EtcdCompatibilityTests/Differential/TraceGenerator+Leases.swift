@@ -2,7 +2,7 @@ import ApusEtcdAPI
 import Foundation
 import SwiftProtobuf
 
-/// Leases never end by themselves within a trace: when that happens is each server's own.
+/// Leases never expire within a trace, because the exact moment would differ between the servers.
 extension TraceGenerator {
     mutating func leaseStep(_ user: String?) -> TraceStep {
         let service = EtcdService.lease
@@ -38,7 +38,7 @@ extension TraceGenerator {
         return .call(call, user: user)
     }
 
-    /// Locks and elections, of few names and leases.
+    /// Returns a step for a lock or an election. It uses few names and leases, so that steps contend.
     mutating func claimStep(_ view: TraceView, _ user: String?) -> TraceStep {
         let name = Data(pick(["lock", "vote", ""]).utf8)
         let id = lease()

@@ -25,13 +25,14 @@ extension TraceGenerator {
         var request = EtcdWatchCreateRequest()
         request.key = chance(8) ? Data() : pick(Self.keys)
         request.rangeEnd = rangeEnd(request.key)
-        // Etcd 3.5.1 lets whoever may read a key watch all keys from there on; ours asks for all of them.
+        // For a range without an end, etcd 3.5.1 checks only the permission for the first key. Apus checks the whole
+        // range.
         if view.isAuthEnabled, request.rangeEnd == Data([0]) { request.rangeEnd = Data() }
         switch percent() {
         case ..<40: break
         case ..<85: request.startRevision = max(1, revision(view))
         case ..<95: request.startRevision = view.revision + Int64.random(in: 1...5, using: &random)
-        // Etcd 3.5.1 accepts a negative revision; ours rejects it, as etcd since 3.5.24.
+        // Etcd 3.5.1 accepts a negative revision. Apus rejects it, as etcd does since 3.5.24.
         default: request.startRevision = 1
         }
         if chance(20) { request.filters.append(pick([.noput, .nodelete])) }

@@ -3,10 +3,10 @@ import ApusPrimitives
 import Foundation
 import SwiftProtobuf
 
-/// Random requests from a seed over a few keys, leases and watches, so that they meet; sane ones, and some that contradict
-/// themselves.
+/// Generates valid and self-contradictory requests from a seed. They use few keys, leases and watches, so that they
+/// interact.
 struct TraceGenerator {
-    /// What requests are about; `APUS_PARTS=keys,watches` leaves the others out, to look at one.
+    /// The kinds of requests. `APUS_PARTS=keys,watches` restricts a trace to those parts, for debugging.
     enum Part: String, CaseIterable { case keys, compaction, hashes, leases, claims, watches, users }
 
     static let streams = 3
@@ -15,9 +15,11 @@ struct TraceGenerator {
 
     var random: SeededRandom
     private let parts: Set<Part>
-    /// The one range that a role has from a key on: of two, etcd 3.5.1 replaces the permission on one, and adds to the other.
+    /// The end of the only range that a role gets for a start key. With two such ranges, etcd 3.5.1 replaces the
+    /// permission of one and adds to that of the other.
     var permissionEnds: [String: Data] = [:]
-    /// No ranges that end before they begin: who may read nothing at all depends in etcd on the shape of a tree.
+    /// Whether to avoid ranges that end before they begin. In etcd, the permission check for such an empty range
+    /// depends on the shape of a tree.
     private var isOrderly = false
 
     init(seed: UInt64, parts: Set<Part>) {
@@ -63,7 +65,7 @@ struct TraceGenerator {
 
     mutating func key() -> Data { chance(2) ? Data() : pick(Self.keys) }
 
-    /// One key, a prefix, all from a key on, or any other key, so that it may be before the first.
+    /// Returns the end for a single key, a prefix or an open range, or a random key, which may sort before `key`.
     mutating func rangeEnd(_ key: Data) -> Data {
         switch percent() {
         case ..<45: Data()
@@ -83,7 +85,7 @@ struct TraceGenerator {
 
     mutating func value() -> Data { Data(pick(["", "1", "2", "x", "yy", "z"]).utf8) }
 
-    /// Around what is there: compacted, past, now, future.
+    /// Returns a revision near the existing ones: compacted, past, current or future.
     mutating func revision(_ view: TraceView) -> Int64 {
         chance(2) ? -1 : Int64.random(in: max(0, view.compacted - 2)...view.revision + 2, using: &random)
     }
@@ -146,14 +148,14 @@ struct TraceGenerator {
         for _ in 0..<Int.random(in: 0...2, using: &random) {
             request.failure.append(operation(view, user, depth: depth))
         }
-        if depth == 0, request.endsEtcd { return txn(view, user, depth: 0) }
+        if depth == 0, request.crashesEtcd { return txn(view, user, depth: 0) }
         return request
     }
 
     private mutating func operation(_ view: TraceView, _ user: String?, depth: Int) -> EtcdRequestOp {
         var operation = EtcdRequestOp()
-        // In a transaction etcd 3.5.1 does not ask whether a user may do what is nested, nor what a put reads or adds to a
-        // lease (CVE-2026-33343); ours does.
+        // In a transaction, etcd 3.5.1 does not check the permissions for nested operations, or for the keys that a put
+        // reads or adds to a lease (CVE-2026-33343). Apus does.
         let mayAll = !view.isAuthEnabled || user == "root"
         switch percent() {
         case ..<1: break
@@ -196,16 +198,16 @@ struct TraceGenerator {
             "Compact",
             EtcdCompactionRequest.with {
                 $0.revision = chance(20) ? revision(view) : max(view.compacted + 1, view.revision - 20)
-                // Otherwise it is not defined when etcd forgets.
+                // Without this, it is undefined when etcd removes the old revisions.
                 $0.physical = true
             }, EtcdCompactionResponse.self)
     }
 }
 
 extension EtcdTxnRequest {
-    /// Etcd 3.5.1 does not see that a deletion of all keys from one on deletes a key that is put in the same transaction; when
-    /// the put is to keep the value or the lease of that key, the server panics.
-    fileprivate var endsEtcd: Bool {
+    /// Whether the request could crash etcd 3.5.1. It does not notice that the deletion of an open range covers a key
+    /// that the same transaction puts, and panics if that put keeps the key's value or lease.
+    fileprivate var crashesEtcd: Bool {
         func any(_ request: EtcdTxnRequest, _ predicate: (EtcdRequestOp) -> Bool) -> Bool {
             (request.success + request.failure).contains { operation in
                 if case .requestTxn(let nested) = operation.request { return any(nested, predicate) }

@@ -4,9 +4,9 @@ import Foundation
 import SwiftProtobuf
 import TestSupport
 
-/// Sends a trace to etcd and to ours, step by step, and compares what both say.
+/// Sends a trace to etcd and to Apus step by step, and compares their responses.
 struct TraceRunner {
-    /// Where the two disagree.
+    /// A step at which the two servers differ.
     struct Disagreement: Error, CustomStringConvertible {
         let seed: UInt64
         let index: Int
@@ -25,18 +25,19 @@ struct TraceRunner {
         }
     }
 
-    /// A watch that is there, and up to where its events are counted.
+    /// An active watch, and how far its expected events have been counted.
     private struct Watch {
         var key, end: Data
         var start: Int64
         var filters: [EtcdWatchCreateRequest.FilterType]
-        /// Whether an event has come. Until then etcd may not have looked at the past, and a compaction would end the watch.
+        /// Whether an event has arrived. Until then etcd may not have replayed the history, and a compaction would end
+        /// the watch.
         var isSynced: Bool
-        /// Of what the observer has seen.
+        /// The number of the observer's items that have been counted for this watch.
         var counted = 0
 
         func sees(_ event: EtcdEvent, compacted: Int64) -> Bool {
-            // A deletion at the compaction's own revision is forgotten; a put there is not.
+            // A compaction removes a deletion at its own revision, but keeps a put.
             guard event.kv.modRevision > compacted || event.type == .put else { return false }
             guard event.kv.modRevision >= start, !filters.contains(event.type == .put ? .noput : .nodelete) else {
                 return false
@@ -48,14 +49,14 @@ struct TraceRunner {
     }
 
     private struct Stream {
-        /// It came with a token, which may have become invalid.
+        /// Whether the stream was opened with a token, which may have become invalid since.
         var hasToken = false
         var watches: [Int64: Watch] = [:]
-        /// Events, and ends by compaction, that must come in all.
+        /// The total number of events and compaction notices that each watch must receive.
         var expected: [Int64: Int] = [:]
     }
 
-    /// `APUS_TRACE=1` shows every step and its answer.
+    /// `APUS_TRACE=1` prints every step and its response.
     private static let prints = ProcessInfo.processInfo.environment["APUS_TRACE"] != nil
 
     let seed: UInt64
@@ -63,13 +64,13 @@ struct TraceRunner {
     private(set) var view = TraceView()
     private var streams = [Stream](repeating: Stream(), count: TraceGenerator.streams)
     private var index = 0
-    /// For each user, since the last login that succeeded.
+    /// The number of failed logins of each user since the last successful one.
     private var failedLogins: [String: Int] = [:]
-    /// How much of each of etcd's streams, by watch, was compared.
+    /// The number of items that have been compared, by etcd's stream and by watch.
     private var agreed: [ObjectIdentifier: [Int64: Int]] = [:]
-    /// Requests whose answers were compared.
+    /// The number of requests whose responses were compared.
     private(set) var operations = 0
-    /// By how each method was answered: "OK" or the name of a code, for a look at what a trace reaches.
+    /// The number of calls by method and result ("OK" or the name of a code), which shows the coverage of a trace.
     private(set) var outcomes: [String: Int] = [:]
 
     init(seed: UInt64, etcd: GRPCClient, ours: GRPCClient, watches: Bool) async throws {
@@ -89,7 +90,8 @@ struct TraceRunner {
         switch step {
         case .call(let call, let user):
             if hasChangedSinceReference(call) { return }
-            // What a watch saw before must not depend on when it was sent.
+            // Settle first, so that the events of a watch do not depend on whether they were sent before the
+            // compaction.
             if call.request is EtcdCompactionRequest {
                 try await settle(step)
                 try await cancelUnsynced(step)
@@ -101,10 +103,10 @@ struct TraceRunner {
                 $0.key = prefix
                 $0.rangeEnd = TraceGenerator.prefixEnd(prefix)
             }
-            let look = UnaryCall(EtcdService.kv, "Range", range, EtcdRangeResponse.self)
-            let holders = view.isAuthEnabled ? await etcd.askAsRoot(look) : await look.ask(etcd.client, token: nil)
+            let query = UnaryCall(EtcdService.kv, "Range", range, EtcdRangeResponse.self)
+            let holders = view.isAuthEnabled ? await etcd.askAsRoot(query) : await query.ask(etcd.client, token: nil)
             guard let holders = holders.raw as? EtcdRangeResponse else {
-                throw disagreement(step, holders.answer.description, "")
+                throw disagreement(step, holders.result.description, "")
             }
             guard holders.kvs.allSatisfy({ $0.lease == lease }), await mayBind(lease, user) else { return }
             try await compare(call, user, step)
@@ -117,15 +119,16 @@ struct TraceRunner {
         case .watch(let stream, var request):
             switch request.requestUnion {
             case .progressRequest:
-                // Etcd 3.5.1 says at once how far everything is, though a watch is to begin later; ours, as etcd since 3.5.8,
-                // says it when all have.
+                // Etcd 3.5.1 reports progress immediately even if a watch starts at a future revision. Apus waits until
+                // all watches have started, as etcd does since 3.5.8.
                 guard !streams[stream].watches.values.contains(where: { $0.start > view.revision }) else { return }
-            // While nobody is asked, etcd 3.5.1 refuses a token that is none any more; ours, as etcd since 3.5.10, passes it over.
+            // While authentication is off, etcd 3.5.1 rejects a stale token. Apus ignores it, as etcd does since
+            // 3.5.10.
             case .createRequest where !view.isAuthEnabled && streams[stream].hasToken: return
             case .createRequest(let creation)
             where view.isAuthEnabled && streams[stream].watches[creation.watchID] != nil:
-                // A refusal has in etcd 3.5.1 the ID that was asked for, 0 for any, and from then on etcd keeps back what
-                // a watch of that ID sees.
+                // Etcd 3.5.1 rejects a watch under the requested ID (0 for any), and from then on withholds the events
+                // of an existing watch with that ID.
                 request.createRequest.watchID = (10...).first { streams[stream].watches[$0] == nil }!
             default: break
             }
@@ -143,18 +146,18 @@ struct TraceRunner {
 
     private mutating func compare(_ call: UnaryCall, _ user: String?, _ step: TraceStep) async throws {
         operations += 1
-        // As for watches: no token while nobody is asked.
+        // As for watches, send no token while authentication is off.
         let user = view.isAuthEnabled ? user : nil
-        let (answer, raw) = await etcd.ask(call, user: user)
-        if let login = call.request as? EtcdAuthenticateRequest, !mayTry(login, answer) { return }
+        let (result, raw) = await etcd.ask(call, user: user)
+        if let login = call.request as? EtcdAuthenticateRequest, !mayTry(login, result) { return }
         var (other, otherRaw) = await ours.ask(call, user: user)
-        if isGuarded(call), case .status(let code, _) = other, Self.refusals.contains(code) {
+        if isGuarded(call), case .status(let code, _) = other, Self.rejectionCodes.contains(code) {
             (other, otherRaw) = await ours.askAsRoot(call)
         }
-        if Self.prints { print("#\(index) \(step)\n  => \(answer)") }
-        guard answer == other else { throw disagreement(step, answer.description, other.description) }
+        if Self.prints { print("#\(index) \(step)\n  => \(result)") }
+        guard result == other else { throw disagreement(step, result.description, other.description) }
         let method = call.path.split(separator: "/").last.map(String.init) ?? ""
-        if case .status(let code, _) = answer {
+        if case .status(let code, _) = result {
             outcomes["\(method) \(code.name)", default: 0] += 1
         } else {
             outcomes["\(method) OK", default: 0] += 1
@@ -172,9 +175,10 @@ struct TraceRunner {
         }
     }
 
-    /// Unlike etcd, ours backs off after five wrong passwords in a row, so it is spared the fifth. That changes no state.
-    private mutating func mayTry(_ login: EtcdAuthenticateRequest, _ answer: Answer) -> Bool {
-        guard case .status(let code, _) = answer else {
+    /// Returns whether to send the login to Apus too. Unlike etcd, Apus backs off after five wrong passwords in a row,
+    /// so the fifth is skipped. A failed login changes no state.
+    private mutating func mayTry(_ login: EtcdAuthenticateRequest, _ result: CallResult) -> Bool {
+        guard case .status(let code, _) = result else {
             failedLogins[login.name] = nil
             return true
         }
@@ -194,21 +198,23 @@ struct TraceRunner {
         }
     }
 
-    /// A claim is a transaction, in which etcd 3.5.1 does not ask whether a user may write the other keys of the lease.
+    /// Returns whether the user can claim with this lease on both servers. A claim is a transaction, in which etcd
+    /// 3.5.1 does not check that the user may write the other keys of the lease.
     private func mayBind(_ lease: Int64, _ user: String?) async -> Bool {
         guard view.isAuthEnabled, user != nil, user != "root" else { return true }
-        let look = EtcdLeaseTimeToLiveRequest.with {
+        let query = EtcdLeaseTimeToLiveRequest.with {
             $0.id = lease
             $0.keys = true
         }
         let found = await etcd.askAsRoot(
-            UnaryCall(EtcdService.lease, "LeaseTimeToLive", look, EtcdLeaseTimeToLiveResponse.self))
+            UnaryCall(EtcdService.lease, "LeaseTimeToLive", query, EtcdLeaseTimeToLiveResponse.self))
         return (found.raw as? EtcdLeaseTimeToLiveResponse)?.keys.isEmpty ?? false
     }
 
-    private static let refusals: Set<GRPCCode> = [.permissionDenied, .unauthenticated, .invalidArgument]
+    private static let rejectionCodes: Set<GRPCCode> = [.permissionDenied, .unauthenticated, .invalidArgument]
 
-    /// What etcd 3.5.1 tells anybody about leases, and ours, as etcd does now, whoever may read their keys.
+    /// Returns whether the call inspects leases. Etcd 3.5.1 allows that to anybody. Apus and later releases of etcd
+    /// require permission to read the keys.
     private func isGuarded(_ call: UnaryCall) -> Bool {
         view.isAuthEnabled && (call.request is EtcdLeaseTimeToLiveRequest || call.request is EtcdLeaseLeasesRequest)
     }
@@ -248,7 +254,7 @@ struct TraceRunner {
         }
     }
 
-    /// Waits until every watch has on both sides what it must have, and compares all that came.
+    /// Waits until every watch has received its expected items from both servers, and compares them.
     private mutating func settle(_ step: TraceStep) async throws {
         let revision = view.revision
         guard let observer = etcd.observer, let otherObserver = ours.observer else { return }
@@ -275,7 +281,7 @@ struct TraceRunner {
             }
             let reference = etcd.streams[index]
             for id in streams[index].expected.keys.sorted() {
-                let count = reference.answers(to: id) + streams[index].expected[id]!
+                let count = reference.responses(to: id) + streams[index].expected[id]!
                 for side in [etcd, ours] {
                     let stream = side.streams[index]
                     try await wait(step, "stream \(index): watch \(id) has \(count)") {

@@ -4,11 +4,11 @@ import Foundation
 import SwiftProtobuf
 import TestSupport
 
-/// One of the two servers of a trace, and what the trace holds open there.
+/// One of the two servers of a trace, with the tokens and streams that the trace has there.
 final class TraceSide {
     let client: GRPCClient
     var tokens: [String: String] = [:]
-    /// Sees every event from the first revision on.
+    /// A watch that receives every event from the first revision on.
     private(set) var observer: WatchStream?
     private(set) var streams: [WatchStream] = []
     private var tasks: [Task<Void, Never>] = []
@@ -32,12 +32,12 @@ final class TraceSide {
         for index in 0..<TraceGenerator.streams { try await openStream(index, user: nil) }
     }
 
-    func ask(_ call: UnaryCall, user: String?) async -> (answer: Answer, raw: (any EtcdReply)?) {
-        // Who has not authenticated comes with a token that is none.
+    func ask(_ call: UnaryCall, user: String?) async -> (result: CallResult, raw: (any EtcdReply)?) {
+        // A user who has not authenticated sends an invalid token.
         await call.ask(client, token: user.map { tokens[$0] ?? "none.1" })
     }
 
-    func askAsRoot(_ call: UnaryCall) async -> (answer: Answer, raw: (any EtcdReply)?) {
+    func askAsRoot(_ call: UnaryCall) async -> (result: CallResult, raw: (any EtcdReply)?) {
         let login = await TraceGenerator.authenticate("root", password: "root").ask(client, token: nil)
         return await call.ask(client, token: (login.raw as? EtcdAuthenticateResponse)?.token)
     }

@@ -2,14 +2,14 @@ import ApusEtcdAPI
 import Foundation
 import SwiftProtobuf
 
-/// One step of a trace. Users are those of `TraceGenerator.users`; nil asks without a token.
+/// One step of a trace. A user is one of `TraceGenerator.users`, or nil for a request without a token.
 enum TraceStep: CustomStringConvertible {
     case call(UnaryCall, user: String?)
-    /// A lock or a campaign, which waits while another lease holds the name: it is made only when none does.
+    /// A lock or a campaign. It would block while another lease holds the name, so it is sent only if none does.
     case claim(UnaryCall, user: String?, name: Data, lease: Int64)
     case openStream(Int, user: String?)
     case watch(stream: Int, EtcdWatchRequest)
-    /// Waits until all watches have what they must have, and compares it.
+    /// Waits until all watches have received their expected items, and compares them.
     case settle
 
     var description: String {
@@ -23,11 +23,11 @@ enum TraceStep: CustomStringConvertible {
     }
 }
 
-/// What a generator knows of the reference while it makes the next step.
+/// The state of the reference server, from which the generator derives the next step.
 struct TraceView {
     var revision: Int64 = 1
     var compacted: Int64 = 0
     var isAuthEnabled = false
-    /// By stream: the ids of watches that are there.
+    /// The IDs of the active watches of each stream.
     var watches: [[Int64]] = []
 }

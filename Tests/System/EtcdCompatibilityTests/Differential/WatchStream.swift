@@ -5,11 +5,11 @@ import Foundation
 import SwiftProtobuf
 import TestSupport
 
-/// A watch stream to one server: what came on it, taken apart.
+/// A watch stream to one server, which records the responses by watch.
 final class WatchStream: Sendable {
-    /// What came for one watch id, in order.
+    /// An item that was received for one watch ID.
     enum Item: Equatable, CustomStringConvertible {
-        /// Without its events.
+        /// A response without events.
         case control(EtcdWatchResponse)
         case event(EtcdEvent)
 
@@ -23,23 +23,24 @@ final class WatchStream: Sendable {
 
     struct Received {
         var items: [Int64: [Item]] = [:]
-        /// Answers to requests, by watch; not those that the server makes by itself when it has forgotten.
-        var answers: [Int64: Int] = [:]
+        /// The number of responses to requests, by watch. It excludes the cancellations caused by a compaction.
+        var responseCounts: [Int64: Int] = [:]
         var created: EtcdWatchResponse?
         var progress = 0
-        /// Answers to creations.
+        /// The number of responses to create requests.
         var creations = 0
-        /// The creation that is nothing but a mark: what was asked before it has been answered when this is.
+        /// The value that `creations` will have when the marker request, and so every request before it, has its
+        /// response.
         var mark: Int?
-        /// The revision whose events came last, by watch: those of one revision never come in two responses.
+        /// The revision of the last events, by watch. The events of one revision must not be split over two responses.
         var lastRevision: [Int64: Int64] = [:]
         var breaches: [String] = []
-        /// How the stream ended.
-        var end: Answer?
+        /// The status with which the stream ended.
+        var end: CallResult?
         var writer: GRPCMessageWriter<EtcdWatchRequest>?
     }
 
-    /// No watch has it.
+    /// The watch ID of the marker request, which no real watch has.
     private static let markID: Int64 = 1 << 40
 
     private let received = Locked(Received())
@@ -84,14 +85,16 @@ final class WatchStream: Sendable {
                 if received.creations == received.mark { return received.mark = nil }
             }
             if response.created, response.canceled, control.cancelReason.hasPrefix("rpc error") {
-                // Why nobody may watch that etcd says since 3.5.6; until then it was "permission denied" whatever it was.
-                if Self.refusals.contains(control.cancelReason) { control.cancelReason = Self.refusals[0] }
+                // Etcd gives the specific reason since 3.5.6. Earlier releases always say "permission denied".
+                if Self.rejectionReasons.contains(control.cancelReason) {
+                    control.cancelReason = Self.rejectionReasons[0]
+                }
             }
             if response.events.isEmpty {
                 if response.compactRevision != 0, !response.created {
-                    // Counted by whoever knows that it must come.
+                    // A compaction notice is counted by the runner, which knows when to expect it.
                 } else if response.created || response.canceled {
-                    received.answers[id, default: 0] += 1
+                    received.responseCounts[id, default: 0] += 1
                     if response.created { received.created = response }
                 } else {
                     received.progress += 1
@@ -100,7 +103,7 @@ final class WatchStream: Sendable {
                 if response.created { received.lastRevision[id] = nil }
                 return
             }
-            // Etcd says in the header how far it was when it sent; with several writers that is not defined.
+            // The header has etcd's revision at the time of sending, which is undefined with several writers.
             let revisions = response.events.map(\.kv.modRevision)
             if let first = revisions.first, received.lastRevision[id] == first, !response.fragment {
                 received.breaches.append("watch \(id): revision \(first) came in two responses")
@@ -116,17 +119,18 @@ final class WatchStream: Sendable {
     var state: Received { received.withLock { $0 } }
     var isOpen: Bool { received.withLock { $0.writer != nil || $0.end != nil } }
 
-    func answers(to id: Int64) -> Int { received.withLock { $0.answers[id] ?? 0 } }
+    func responses(to id: Int64) -> Int { received.withLock { $0.responseCounts[id] ?? 0 } }
     func count(_ id: Int64) -> Int { received.withLock { $0.items[id]?.count ?? 0 } }
 
-    private static let refusals = [
+    private static let rejectionReasons = [
         "PermissionDenied desc = etcdserver: permission denied",
         "InvalidArgument desc = etcdserver: user name is empty",
         "InvalidArgument desc = etcdserver: revision of auth store is old",
         "Unauthenticated desc = etcdserver: invalid auth token",
     ].map { "rpc error: code = \($0)" }
 
-    /// Sends a request, and behind it one that is refused at once. Waits for that, and for the progress if it was asked for.
+    /// Sends a request, followed by a marker request that is rejected immediately. Waits for the marker's response, and
+    /// for the progress notification if one was requested.
     func ask(_ request: EtcdWatchRequest) async throws {
         guard let writer = received.withLock({ $0.end == nil ? $0.writer : nil }) else { return }
         var progress = 0
@@ -151,7 +155,7 @@ final class WatchStream: Sendable {
                     }
                 })
         } catch {
-            // Its end is compared.
+            // The stream has ended, and the runner compares its status.
         }
         try await eventually(within: .seconds(20)) {
             received.withLock { $0.mark == nil && $0.progress >= wanted || $0.end != nil }

@@ -1,21 +1,21 @@
 import Foundation
 import TestSupport
 
-/// What is held against etcd: `apus server`. With `APUS_COMPAT_SELF` set it is another etcd, which shows that a test asks for
-/// nothing that etcd does not do.
+/// The server that is compared with etcd, normally `apus server`. With `APUS_COMPAT_SELF` it is a second etcd, which
+/// shows that the tests expect only behaviour that etcd has.
 enum Contender {
     static let isEtcd = ProcessInfo.processInfo.environment["APUS_COMPAT_SELF"] != nil
 
     static func program() throws -> EtcdProgram { try isEtcd ? .etcd() : .apus() }
 
-    /// Passwords are not what is measured here. Ours steps down when a sync takes ten heartbeats, which begins all leases
-    /// anew and so changes their order.
+    /// Password hashing is cheap because it is not under test. The heartbeat interval is long because Apus steps down
+    /// when a sync takes ten heartbeats, which restarts all leases and so changes their order.
     static let flags = ["--bcrypt-cost", "4", "--log-level", "error", "--heartbeat-interval", "200"]
 
-    /// How many members a cluster has where a test takes one of each.
+    /// The cluster sizes for tests that run once for each size.
     static let nodes = [1]
 
-    /// What the clients do; nothing for everything.
+    /// The cases that the clients run. An empty list means all.
     static let goCases: [String] = []
     static let pythonCases: [String] = []
 

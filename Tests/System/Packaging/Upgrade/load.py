@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from support import check, eventually
 
-# The first of these may have been sent before the wait began.
+# The number of acknowledgements to wait for. The first of them may be for a request from before the wait began.
 PROGRESS: int = 2
 
 

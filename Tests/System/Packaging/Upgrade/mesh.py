@@ -79,10 +79,10 @@ class Mesh(Machine):
         self.pairs.clear()
         eventually(lambda: len(self.pairs) == len(CALLERS) * len(CALLEES), lambda: f"every caller reaches every callee: {sorted(self.pairs)}")
         for name in CALLEES:
-            answer = request(HOST, "GET", "/who", port=SIDECARS["stranger-1"] + 1)
-            check(answer.status == 403, f"a caller that the policy does not allow got {answer}")
-            answer = request(HOST, "GET", "/who", port=SIDECARS[name] + 2)
-            check(answer.status in (0, 403), f"a request to {name} in plaintext got {answer}")
+            response = request(HOST, "GET", "/who", port=SIDECARS["stranger-1"] + 1)
+            check(response.status == 403, f"a caller that the policy does not allow got {response}")
+            response = request(HOST, "GET", "/who", port=SIDECARS[name] + 2)
+            check(response.status in (0, 403), f"a request to {name} in plaintext got {response}")
 
     def await_renewals(self) -> None:
         def saved(name: str) -> bytes:

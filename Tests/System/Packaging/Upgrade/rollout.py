@@ -18,7 +18,8 @@ class Release:
         self.programs: Path = programs_of(package)
         self.apus: Path = self.programs / "apus"
         self.shop: Path = self.programs / "shop"
-        # That of a package includes the commit, which distinguishes two with the same version number. Other builds have none.
+        # A package's version includes the commit, which distinguishes packages with the same number. Other builds have
+        # no commit.
         self.version: str = run(self.apus, "--version").strip().replace("(development)", f"({self.programs.name})")
         # Version 0.1.0, which --old can still name, needs steps of its own in docs/operations/upgrading.md.
         self.is_0_1_0: bool = "0.1.0" in self.version.split()

@@ -83,5 +83,5 @@ def main() -> int:
 if __name__ == "__main__":
     status = main()
     sys.stdout.flush()
-    # Without waiting for threads.
+    # Exit without waiting for threads.
     os._exit(status)

@@ -52,10 +52,10 @@ class Shoppers:
     def sign_up(self, number: int) -> bool:
         customer = Customer(f"newcomer-{number}", self.diary)
         # Only one gateway is tried, because a sign-up has no key that would make a repetition safe.
-        answer = customer.ask(lambda: self.route(number)()[:1], "POST", "/users", customer.account | {"name": customer.name})
-        if answer.status == 201:
+        response = customer.ask(lambda: self.route(number)()[:1], "POST", "/users", customer.account | {"name": customer.name})
+        if response.status == 201:
             self.accounts.append(customer)
-        return answer.status == 201
+        return response.status == 201
 
     def collect(self, number: int) -> bool:
         """Repeats an addition with its key until it is acknowledged, so the cart's content is known exactly."""
@@ -84,5 +84,5 @@ class Shoppers:
         check(accepted <= orders.keys(), f"acknowledged orders are lost: {sorted(accepted - orders.keys())}")
         ends = collections.Counter(order.get("reason") or order["status"] for order in orders.values())
         say(f"all {len(accepted)} acknowledged orders have ended: {dict(ends)}")
-        failures = collections.Counter(f"{answer.status} {answer.body.get('detail')}" for _, answer in self.diary.troubles)
+        failures = collections.Counter(f"{response.status} {response.body.get('detail')}" for _, response in self.diary.troubles)
         say(f"the attempts that failed: {dict(failures)}")

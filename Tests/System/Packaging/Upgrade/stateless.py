@@ -147,7 +147,7 @@ def survive(rollout: Rollout, directory: Path, network: Network) -> None:
         replicas.await_readiness()
         replicas.work(f"PostgreSQL has restarted after a shutdown in mode {mode}")
 
-    # The server is not told that the connections of a lost host have ended, so their locks and slots remain.
+    # The server does not learn that the connections of a lost host have ended, so their locks and slots remain.
     network.cut(NAMES[0], [CUSTOMERS, *NAMES[1:]])
     replicas.kill(NAMES[0])
     replicas.work(f"the host of {NAMES[0]} is lost")

@@ -24,8 +24,8 @@ def encoded(text: str) -> str:
 
 def call(port: int, path: str, body: JSON) -> JSON:
     """Returns an empty dictionary unless the member acknowledges the call."""
-    answer = request(HOST, "POST", f"/v3/{path}", body, port=port)
-    return answer.body.get("result", answer.body) if answer.status == 200 and "error" not in answer.body else {}
+    response = request(HOST, "POST", f"/v3/{path}", body, port=port)
+    return response.body.get("result", response.body) if response.status == 200 and "error" not in response.body else {}
 
 
 class Watcher(threading.Thread):

@@ -31,9 +31,9 @@ def sql(database: str, statement: str, *values: str) -> list[Any]:
 
 
 def wait_for(saga: str, condition: str) -> None:
-    def look() -> None:
+    def check_condition() -> None:
         assert sql("order", f"SELECT 1 FROM apus_sagas WHERE id = ? AND {condition}", saga), condition
-    eventually(look)
+    eventually(check_condition)
 
 
 def place_orders() -> tuple[str, str]:
@@ -92,7 +92,7 @@ def repair(window: Window, stuck: str) -> None:
     window.browser.sees(f"retry order saga {stuck}", REASON)
 
 
-def look_at_the_declined_order(window: Window, declined: str) -> None:
+def inspect_declined_order(window: Window, declined: str) -> None:
     window.open("/sagas/runs?status=compensated")
     window.browser.click(declined)
     picture(window, "compensated", "Status compensated", "was declined")
@@ -117,7 +117,7 @@ def main() -> None:
     declined, stuck = place_orders()
     with open_window(f"http://127.0.0.1:{PORT}", int(PORT)) as window:
         repair(window, stuck)
-        look_at_the_declined_order(window, declined)
+        inspect_declined_order(window, declined)
         assert not window.findings, "\n".join(window.findings)
 
 

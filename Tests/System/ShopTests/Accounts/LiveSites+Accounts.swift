@@ -15,7 +15,7 @@ extension LiveSites {
         try await other.logInAgain()
         let path: String = "/users/\(try await kept.profile().decode(UserAPI.UserResponse.self).id)"
         #expect(try await a.command(["merchants", "add", customer.email]).status == 0)
-        let changed: Customer.Answer = try await Customer.call(
+        let changed: Customer.Response = try await Customer.call(
             .shared, .POST, c.url + path + "/password", token: kept.tokens.access,
             body: ["current_password": Customer.password, "new_password": "another horse"])
         #expect(changed.status == 204, "\(changed.text)")

@@ -20,15 +20,15 @@ struct LiveAuditorTests {
         self.database = database
         let peer = PeerStub()
             .on(InventoryRPC.audit) { try await stock.findings(settledBefore: $0) }
-            .on(InventoryRPC.reservations) { try await Books.reservations(of: $0, in: database) }
-            .on(PaymentRPC.ledger) { try await Books.ledger(of: $0, in: database) }
+            .on(InventoryRPC.reservations) { try await AuditExcerpt.reservations(of: $0, in: database) }
+            .on(PaymentRPC.ledger) { try await AuditExcerpt.ledger(of: $0, in: database) }
             .peer
         auditor = LiveAuditor(
             stores: [OrderStore(database: database)], inventory: peer, payments: peer, clock: clock.clock,
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     }
 
-    /// With a round after each step, which must find nothing.
+    /// Sells an order step by step, with an audit round after each step that must find nothing.
     private func sell(_ id: String) async throws {
         let (inventory, token) = (InventoryService(database: database), ClaimToken(1))
         let payment = PaymentService(database: database, vault: Fixtures.vault)

@@ -7,7 +7,7 @@ import Testing
 
 @testable import shop
 
-/// The batched bodies of the cart and the inventory, against their inputs run one by one.
+/// Compares the batched operations of the cart and the inventory with running their inputs one by one.
 @Suite struct BatchedStoresTests {
     /// Two databases with equal contents: one for the batches, and one for the oracle.
     private struct Twins {
@@ -94,7 +94,9 @@ import Testing
                         try CartOracle(connection: $1).remove($0.productID, from: $0.userID)
                     })
             case 4...5:
-                let versions = try await twins.batched.read { try CartBook(of: chosen, $0).entries.map(\.version) }
+                let versions = try await twins.batched.read {
+                    try CartRepository(of: chosen, $0).entries.map(\.version)
+                }
                 let checkouts = chosen.indices.map {
                     CartStore.Checkout(
                         orderID: orders[$0], userID: chosen[$0], version: versions[$0] + dice.pick([0, 0, 0, -1]),
@@ -136,9 +138,9 @@ import Testing
         for round in 0..<80 {
             let now = Int64(round * 10)
             if round % 8 == 0 {
-                let (pieces, lost) = (dice.number(3...9), dice.number(0...8))
+                let (units, lost) = (dice.number(3...9), dice.number(0...8))
                 try await twins.prepare { connection in
-                    for product in products { try Self.restock(product, pieces, lost: lost, connection) }
+                    for product in products { try Self.restock(product, units, lost: lost, connection) }
                 }
             }
             // A window of orders moves on, so that most of them get several steps.
@@ -190,11 +192,11 @@ import Testing
         #expect(try await store.products(ids: ["first-light-print", "unknown"]).map(\.available) == [0])
     }
 
-    /// Makes `pieces` available. The share of site "a" is `lost` pieces smaller, as after a restore.
-    private static func restock(_ product: String, _ pieces: Int64, lost: Int64, _ connection: any SQLConnection) throws
+    /// Makes `units` available. The share of site "a" is smaller by `lost` units, as after a restore.
+    private static func restock(_ product: String, _ units: Int64, lost: Int64, _ connection: any SQLConnection) throws
     {
         try connection.execute(
-            "UPDATE products SET available = \(pieces), initial = \(pieces) + reserved + sold WHERE id = \(product)")
+            "UPDATE products SET available = \(units), initial = \(units) + reserved + sold WHERE id = \(product)")
         try connection.execute("DELETE FROM stock_ledger WHERE product_id = \(product)")
         try connection.execute(
             "INSERT INTO stock_ledger SELECT id, 'a', initial - \(lost) FROM products WHERE id = \(product)")

@@ -7,27 +7,27 @@ struct CartOracle {
     let connection: any SQLConnection
 
     func add(_ quantity: Int64, of productID: String, to userID: String) throws -> CartStore.AddOutcome {
-        let book = OracleCart(connection: connection, userID: userID)
-        let cart = try book.load()
+        let stored = OracleCart(connection: connection, userID: userID)
+        let cart = try stored.load()
         var lines = cart.lines
         if let index = lines.firstIndex(where: { $0.productID == productID }) {
             let (sum, overflow) = lines[index].quantity.addingReportingOverflow(quantity)
             guard !overflow, sum <= Cart.maxQuantity else { return .tooMany(overflow ? .max : sum) }
-            try book.put(productID, quantity: sum)
+            try stored.put(productID, quantity: sum)
             lines[index] = Cart.Line(productID: productID, quantity: sum)
         } else {
             guard cart.lines.count < Cart.maxLines else { return .full }
-            try book.put(productID, quantity: quantity)
+            try stored.put(productID, quantity: quantity)
             lines.append(Cart.Line(productID: productID, quantity: quantity))
         }
-        try book.advance()
+        try stored.advance()
         return .changed(Cart(version: cart.version + 1, lines: lines))
     }
 
     func remove(_ productID: String, from userID: String) throws -> Bool {
-        let book = OracleCart(connection: connection, userID: userID)
-        guard try book.remove(productID) else { return false }
-        try book.advance()
+        let stored = OracleCart(connection: connection, userID: userID)
+        guard try stored.remove(productID) else { return false }
+        try stored.advance()
         return true
     }
 
@@ -38,8 +38,8 @@ struct CartOracle {
             guard found.userID == userID else { return .foreign }
             return found.isRestored ? .restored : .taken(try Self.lines(of: orderID, connection))
         }
-        let book = OracleCart(connection: connection, userID: userID)
-        let cart = try book.load()
+        let stored = OracleCart(connection: connection, userID: userID)
+        let cart = try stored.load()
         guard cart.version == version else { return .changed(version: cart.version) }
         guard !cart.lines.isEmpty else { return .empty }
         try Self.insert(orderID, userID: userID, state: "taken", now: now, connection)
@@ -48,33 +48,33 @@ struct CartOracle {
             INSERT INTO checkout_lines (order_id, product_id, quantity, position)
             SELECT \(orderID), product_id, quantity, position FROM cart_lines WHERE user_id = \(userID)
             """)
-        try book.clear()
-        try book.advance()
+        try stored.clear()
+        try stored.advance()
         return .taken(cart.lines)
     }
 
     func restore(orderID: String, userID: String, now: Int64) throws -> CartStore.RestoreOutcome {
-        let book = OracleCart(connection: connection, userID: userID)
+        let stored = OracleCart(connection: connection, userID: userID)
         guard let found = try Self.find(orderID, connection) else {
             try Self.insert(orderID, userID: userID, state: "restored", now: now, connection)
-            return .done(try book.load())
+            return .done(try stored.load())
         }
         guard found.userID == userID else { return .foreign }
-        guard !found.isRestored else { return .done(try book.load()) }
+        guard !found.isRestored else { return .done(try stored.load()) }
         try connection.execute("UPDATE checkouts SET state = 'restored' WHERE order_id = \(orderID)")
-        try Self.merge(try Self.lines(of: orderID, connection), into: book)
-        try book.advance()
-        return .done(try book.load())
+        try Self.merge(try Self.lines(of: orderID, connection), into: stored)
+        try stored.advance()
+        return .done(try stored.load())
     }
 
-    private static func merge(_ lines: [Cart.Line], into book: OracleCart) throws {
-        let cart = try book.load()
+    private static func merge(_ lines: [Cart.Line], into stored: OracleCart) throws {
+        let cart = try stored.load()
         var count = cart.lines.count
         for line in lines {
             if let present = cart.lines.first(where: { $0.productID == line.productID }) {
-                try book.put(line.productID, quantity: min(Cart.maxQuantity, present.quantity + line.quantity))
+                try stored.put(line.productID, quantity: min(Cart.maxQuantity, present.quantity + line.quantity))
             } else if count < Cart.maxLines {
-                try book.put(line.productID, quantity: line.quantity)
+                try stored.put(line.productID, quantity: line.quantity)
                 count += 1
             }
         }

@@ -64,7 +64,7 @@ import Testing
     func `a shared call has neither the deadline nor the cancellation of its first request`(isShown: Bool) async throws
     {
         let inventory = Inventory()
-        // Only set, not enforced: a call that inherited it would fail.
+        // The expired deadline is set but not enforced, so only a call that inherits it fails.
         let passed = Deadline(after: .zero, from: TimeSource.continuous.now())
         let first = Task {
             try await Deadline.$current.withValue(passed) { try await inventory.ids(of: "mug", isShown: isShown) }

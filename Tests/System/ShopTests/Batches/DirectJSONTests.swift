@@ -5,7 +5,7 @@ import Testing
 
 @testable import shop
 
-/// The JSON that the shop writes without `Codable`, against what `Codable` writes.
+/// Compares the JSON that the shop writes by hand with the output of `Codable`.
 @Suite struct DirectJSONTests {
     private static let names = ["Mug", "", "Print “First light” 8×42 🐦", "a \"b\" \\ /c\n\t\u{1}"]
     private static let lines = names.enumerated().map { number, name in

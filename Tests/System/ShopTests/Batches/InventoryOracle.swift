@@ -14,63 +14,63 @@ struct InventoryOracle {
         waiting: StockQueue.Settings? = nil
     ) throws -> ReservationOutcome {
         let lines = lines.sorted { $0.productID < $1.productID }
-        let book = OracleBook(connection: connection, now: now, site: site)
-        let found = try book.find(orderID)
+        let repository = OracleRepository(connection: connection, now: now, site: site)
+        let found = try repository.find(orderID)
         if let found {
             if found.token > token { return .superseded(by: found.token) }
             guard found.state != .released else { return .released }
             guard found.lines == lines else { return .differs }
         }
         let state = found?.state
-        if state == nil || state == .expired, let obstacle = try book.take(lines, for: orderID, to: .reserved) {
+        if state == nil || state == .expired, let obstacle = try repository.take(lines, for: orderID, to: .reserved) {
             guard let waiting, case .outOfStock(var shortage) = obstacle, shortage.mayPass else { return obstacle }
-            shortage.position = try book.line.join(orderID, for: shortage, on: waiting)
+            shortage.position = try repository.line.join(orderID, for: shortage, on: waiting)
             return .outOfStock(shortage)
         }
         let held = state != .committed
         let reservation = Reservation(
             orderID: orderID, state: held ? .held : .committed, lines: lines, expiresAt: held ? expiresAt : nil)
-        try book.save(reservation, token: token, isNew: found == nil)
+        try repository.save(reservation, token: token, isNew: found == nil)
         return .done(reservation)
     }
 
     func commit(orderID: String, token: Int64, now: Int64) throws -> ReservationOutcome {
-        let book = OracleBook(connection: connection, now: now, site: site)
-        guard let found = try book.find(orderID) else { return .noReservation }
+        let repository = OracleRepository(connection: connection, now: now, site: site)
+        guard let found = try repository.find(orderID) else { return .noReservation }
         if found.token > token { return .superseded(by: found.token) }
         switch found.state {
         case .held:
-            try book.move(found.lines, from: .reserved, to: .sold)
+            try repository.move(found.lines, from: .reserved, to: .sold)
         case .expired:
-            if let obstacle = try book.take(found.lines, for: nil, to: .sold) { return obstacle }
+            if let obstacle = try repository.take(found.lines, for: nil, to: .sold) { return obstacle }
         case .committed: break
         case .released: return .released
         }
         let reservation = Reservation(orderID: orderID, state: .committed, lines: found.lines, expiresAt: nil)
-        try book.save(reservation, token: token, isNew: false)
+        try repository.save(reservation, token: token, isNew: false)
         return .done(reservation)
     }
 
     func release(orderID: String, token: Int64, now: Int64) throws -> ReservationOutcome {
-        let book = OracleBook(connection: connection, now: now, site: site)
-        let found = try book.find(orderID)
+        let repository = OracleRepository(connection: connection, now: now, site: site)
+        let found = try repository.find(orderID)
         if let found {
             if found.token > token { return .superseded(by: found.token) }
             switch found.state {
-            case .held: try book.move(found.lines, from: .reserved, to: .available)
-            case .committed: try book.move(found.lines, from: .sold, to: .available)
+            case .held: try repository.move(found.lines, from: .reserved, to: .available)
+            case .committed: try repository.move(found.lines, from: .sold, to: .available)
             case .expired, .released: break
             }
         }
-        try book.line.leave(orderID)
+        try repository.line.leave(orderID)
         let reservation = Reservation(
             orderID: orderID, state: .released, lines: found?.lines ?? [], expiresAt: nil)
-        try book.save(reservation, token: token, isNew: found == nil)
+        try repository.save(reservation, token: token, isNew: found == nil)
         return .done(reservation)
     }
 
     func expireReservations(now: Int64, limit: Int) throws -> Int {
-        let book = OracleBook(connection: connection, now: now, site: site)
+        let repository = OracleRepository(connection: connection, now: now, site: site)
         let due = try connection.query(
             """
             SELECT order_id, fencing_token FROM reservations
@@ -78,9 +78,9 @@ struct InventoryOracle {
             """)
         for row in due {
             let orderID: String = try row.decode("order_id")
-            let lines = try book.find(orderID)?.lines ?? []
-            try book.move(lines, from: .reserved, to: .available)
-            try book.save(
+            let lines = try repository.find(orderID)?.lines ?? []
+            try repository.move(lines, from: .reserved, to: .available)
+            try repository.save(
                 Reservation(orderID: orderID, state: .expired, lines: lines, expiresAt: nil),
                 token: try row.decode("fencing_token"), isNew: false)
         }
@@ -88,8 +88,8 @@ struct InventoryOracle {
     }
 }
 
-private struct OracleBook {
-    typealias Place = StockBatch.Counter
+private struct OracleRepository {
+    typealias Counter = StockBatch.Counter
 
     struct Found {
         let state: Reservation.State
@@ -120,7 +120,7 @@ private struct OracleBook {
             })
     }
 
-    func take(_ lines: [Reservation.Line], for orderID: String?, to target: Place) throws -> ReservationOutcome? {
+    func take(_ lines: [Reservation.Line], for orderID: String?, to target: Counter) throws -> ReservationOutcome? {
         var (passing, hasLine) = (ReservationOutcome?.none, false)
         for wanted in lines {
             let row = try connection.queryOne(
@@ -131,15 +131,15 @@ private struct OracleBook {
             guard let row else { return .unknownProduct(wanted.productID) }
             let (available, reserved): (Int64, Int64) = try (row.decode("available"), row.decode("reserved"))
             let mayPass = available + reserved >= wanted.quantity
-            var ahead: (orders: Int64, pieces: Int64) = (0, 0)
+            var ahead: (orders: Int64, units: Int64) = (0, 0)
             if mayPass, row["head"] != .null {
                 (hasLine, ahead) = (true, try line.ahead(of: orderID, for: wanted.productID))
             }
-            guard available - ahead.pieces < wanted.quantity else { continue }
+            guard available - ahead.units < wanted.quantity else { continue }
             let shortage = ReservationOutcome.outOfStock(
                 .init(
                     productID: wanted.productID, requested: wanted.quantity,
-                    available: max(0, available - ahead.pieces), mayPass: mayPass, claimsAhead: ahead.orders))
+                    available: max(0, available - ahead.units), mayPass: mayPass, claimsAhead: ahead.orders))
             guard mayPass else { return shortage }
             passing = passing ?? shortage
         }
@@ -149,10 +149,10 @@ private struct OracleBook {
         return nil
     }
 
-    func move(_ lines: [Reservation.Line], from source: Place, to target: Place) throws {
+    func move(_ lines: [Reservation.Line], from source: Counter, to target: Counter) throws {
         for line in lines {
-            func change(_ place: Place) -> Int64 {
-                place == target ? line.quantity : place == source ? -line.quantity : 0
+            func change(_ counter: Counter) -> Int64 {
+                counter == target ? line.quantity : counter == source ? -line.quantity : 0
             }
             let moved = try connection.execute(
                 """
@@ -196,7 +196,7 @@ private struct OracleLine {
     let connection: any SQLConnection
     let now: Int64
 
-    func ahead(of orderID: String?, for productID: String) throws -> (orders: Int64, pieces: Int64) {
+    func ahead(of orderID: String?, for productID: String) throws -> (orders: Int64, units: Int64) {
         let before: SQLQuery = orderID.map { "AND order_id < \($0)" } ?? ""
         let row = try connection.query(
             """
@@ -208,7 +208,7 @@ private struct OracleLine {
 
     func join(_ orderID: String, for shortage: StockError.Shortage, on terms: StockQueue.Settings) throws -> Int64? {
         guard shortage.claimsAhead < terms.maxLength else { return nil }
-        // Its time runs from its first wait, for whichever product.
+        // An order's queue timeout starts at its first wait for any product.
         let known: Int64?? = try connection.queryValue(
             "SELECT MIN(expires_at) FROM stock_line WHERE order_id = \(orderID)")
         let end = known.flatMap(\.self) ?? now + terms.timeout

@@ -24,7 +24,7 @@ import Testing
         _ = try CartStore.remove(ids.map { .init(userID: $0, productID: "sky-notebook") }, connection)
     }
 
-    /// Makes all orders but the first wait in a product's line, and then releases them.
+    /// Makes all orders but the first wait in a product's queue, and then releases them.
     private static func queue(_ ids: [String], _ connection: any SQLConnection) throws {
         let all = [Reservation.Line(productID: "first-light-print", quantity: 10)]
         try run(.reserve(all, expiresAt: nil, waiting: .init(maxLength: 100, timeout: 1)), ids, connection)
@@ -74,7 +74,7 @@ import Testing
         #expect(steps.filter { $0.hasPrefix("SCAN") || $0.contains("TEMP B-TREE") } == [])
     }
 
-    /// It keeps a statement's plan, so a plan that was made for an empty table must suit a large one.
+    /// PostgreSQL caches a statement's plan, so a plan that was made for an empty table must suit a large one.
     @Test(.tags(.system)) func `PostgreSQL scans no table that grows, whether it is new or large`() async throws {
         let database = try await StoreEngine.postgres.database(Self.migrations)
         func scannedTables(_ name: String) async throws -> [String] {

@@ -30,7 +30,7 @@ extension LiveTests {
             func admin(_ method: HTTPMethod, _ path: String, _ body: (any Encodable & Sendable)? = nil) async throws
                 -> Int
             {
-                try await Customer.untilAnswered {
+                try await Customer.retrying {
                     try await Customer.call(
                         .shared, method, shop.url + "/admin/products" + path, token: ada.tokens.access, body: body)
                 }.status

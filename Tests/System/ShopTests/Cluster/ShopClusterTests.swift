@@ -22,7 +22,7 @@ struct ShopClusterTests {
         return try await LocalCluster(plan, as: .shop, apus: "/bin/sh", token: nil)
     }
 
-    /// Returns what a process of the cluster makes of its command.
+    /// Returns the plan that a process of the cluster derives from its command line.
     private func plan(of role: LocalCluster.Role, in cluster: LocalCluster) async throws -> RunPlan {
         let command = cluster.command(of: role, 2)
         return try await AppVariables(command.environment).apply {

@@ -59,19 +59,19 @@ struct DashboardPageTests {
         #expect(page(orders: [order(steps: [step])]).contains(text))
     }
 
-    @Test func whatOthersWroteStaysText() {
+    @Test func `product names are escaped`() {
         let html = page(orders: [order(name: "<script>alert(1)</script>{{id}}")])
         #expect(!html.contains("<script>alert"))
         #expect(html.contains("&#60;script&#62;alert(1)&#60;/script&#62;{{id}}"))
     }
 
-    @Test func withoutOrdersOrServicesItSaysSo() {
+    @Test func `an empty shop shows placeholders`() {
         let html = page()
         #expect(html.contains("No service has registered yet."))
         #expect(html.contains("No orders yet."))
     }
 
-    @Test func anOrderServiceThatIsAwayDoesNotTakeThePageWithIt() {
+    @Test func `the page is shown while the order service is unavailable`() {
         let snapshot = DashboardSnapshot(takenAt: 0, services: [], orders: .init(problem: "no instance"))
         let html = snapshot.page.content.text
         #expect(html.contains("The order service is not responding: no instance"))

@@ -8,20 +8,20 @@ import Testing
 @testable import ApusApp
 @testable import shop
 
-/// Which order databases have the formats that earlier releases cannot read.
+/// Tests when order databases get the formats that earlier releases cannot read.
 @Suite(.tags(.system)) struct DataUpgradeTests {
-    private let folder: TemporaryDirectory
+    private let directory: TemporaryDirectory
 
-    init() throws { folder = try TemporaryDirectory() }
+    init() throws { directory = try TemporaryDirectory() }
 
     /// Opens the data as a start does, and returns for each shard whether it has the current formats.
     private func start(_ name: String, shards: Int? = nil, upgrading: Bool = false) async throws -> [Bool] {
-        var settings = ShopStart(data: URL(filePath: folder.file(name), directoryHint: .isDirectory))
+        var settings = ShopStart(data: URL(filePath: directory.file(name), directoryHint: .isDirectory))
         settings.orderShards = shards
         settings.upgradesData = upgrading
         try DataDirectory(.shop, at: settings.data)
         try await settings.migrate()
-        return try await formats(at: folder.file(name))
+        return try await formats(at: directory.file(name))
     }
 
     private func formats(at place: String) async throws -> [Bool] {
@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test func `a released shop keeps its formats until it is upgraded, also on new shards`() async throws {
-        try await LiveShop.unpackFirstRelease(to: folder.file("old"))
+        try await LiveShop.unpackFirstRelease(to: directory.file("old"))
         #expect(try await start("old") == [false])
         #expect(try await start("old", shards: 2) == [false, false])
         #expect(try await start("old", upgrading: true) == [true, true])
@@ -48,11 +48,11 @@ import Testing
     }
 
     @Test func `a backup and a move keep the formats of their source`() async throws {
-        let (data, url) = (folder.file("old"), try await PostgresServer.shared.newDatabase())
+        let (data, url) = (directory.file("old"), try await PostgresServer.shared.newDatabase())
         try await LiveShop.unpackFirstRelease(to: data)
         for isUpgraded in [false, true] {
             _ = try await start("old", upgrading: isUpgraded)
-            let (backup, restored) = (folder.file("backup-\(isUpgraded)"), folder.file("restored-\(isUpgraded)"))
+            let (backup, restored) = (directory.file("backup-\(isUpgraded)"), directory.file("restored-\(isUpgraded)"))
             try await LiveShop.expect(0, "verified", "backup", "--data", data, "--to", backup)
             try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", restored)
             #expect(try await formats(at: restored) == [isUpgraded])

@@ -33,7 +33,7 @@ struct Format3Shop {
     /// Checks the accounts, carts, orders and products, which every site has.
     func checkBuyersAndProducts(at shop: LiveShop) async throws {
         for (buyer, customer) in sessions { try await buyer.check(as: customer.at(shop)) }
-        let deleted = try await Customer.untilAnswered {
+        let deleted = try await Customer.retrying {
             try await Customer.call(
                 .shared, .POST, shop.url + "/auth/login",
                 body: ["email": "gone@example.com", "password": Customer.password])

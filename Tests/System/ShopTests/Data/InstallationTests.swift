@@ -8,11 +8,11 @@ import Testing
 
 @testable import shop
 
-/// What an operator may do to the data of a shop by mistake.
+/// Tests the mistakes that an operator can make with the data of a shop.
 @Suite(.tags(.system)) struct InstallationTests {
-    private let folder: TemporaryDirectory
+    private let directory: TemporaryDirectory
 
-    init() throws { folder = try TemporaryDirectory() }
+    init() throws { directory = try TemporaryDirectory() }
 
     private func shell(_ script: String, in directory: String) async throws {
         try await ForeignProgram(["sh", "-ec", script], in: URL(filePath: directory)).run()
@@ -43,11 +43,11 @@ import Testing
             ("rm -r coordination; cp -R '\(other.data)/coordination' .", "coordination belongs to another"),
             ("rm installation", "installation is missing"),
         ]
-        let copy = folder.file("copy")
+        let copy = directory.file("copy")
         for (act, words) in acts {
             try await shell("rm -rf '\(copy)'; cp -R . '\(copy)'; cd '\(copy)'; \(act)", in: shop.data)
-            try await expectRejected(words, ["backup", "--data", copy, "--to", folder.file("backup")], by: act)
-            // The first start must not leave anything that lets the second through.
+            try await expectRejected(words, ["backup", "--data", copy, "--to", directory.file("backup")], by: act)
+            // The first start must not leave anything behind that lets the second succeed.
             for _ in 1...2 { try await expectRejected(words, ["run", "--port", "0", "--data", copy], by: act) }
         }
 
@@ -60,9 +60,9 @@ import Testing
 
     @Test(arguments: ["inventory.db", "order.db", "user.db", "payment.key"])
     func `released data that has lost a part does not start`(part: String) async throws {
-        try await LiveShop.unpackFirstRelease(to: folder.path)
-        try await shell("rm \(part)*", in: folder.path)
-        try await expectRejected("\(part).afresh", ["run", "--port", "0", "--data", folder.path], by: part)
+        try await LiveShop.unpackFirstRelease(to: directory.path)
+        try await shell("rm \(part)*", in: directory.path)
+        try await expectRejected("\(part).afresh", ["run", "--port", "0", "--data", directory.path], by: part)
     }
 
     @Test(.timeLimit(.minutes(5)))
@@ -91,8 +91,8 @@ import Testing
         try await expectRejected(
             "shop_user", ["run", "--port", "0", "--data", shop.data, "--database", empty], by: "new")
         try await server.sql("DROP SCHEMA shop_inventory CASCADE", at: url)
-        // The second folder is new, like that of a pod.
-        for data in [shop.data, folder.file("pod")] {
+        // The second directory is new, like that of a pod.
+        for data in [shop.data, directory.file("pod")] {
             try await expectRejected(
                 "shop_inventory is missing", ["run", "--only", "inventory", "--data", data, "--database", url],
                 by: data)
@@ -122,7 +122,7 @@ import Testing
 
     @Test(.timeLimit(.minutes(5)))
     func `a restore ends all sessions, and only the owner can read the data`() async throws {
-        let (shop, backup) = (try await LiveShop(), folder.file("backup"))
+        let (shop, backup) = (try await LiveShop(), directory.file("backup"))
         try await LiveShop.unpackFirstRelease(to: shop.data)
         try await shell("chmod a+rX . *.db* *.key", in: shop.data)
         try await shop.start()
@@ -141,7 +141,7 @@ import Testing
         try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", shop.data)
         try await shop.start()
         for customer in [bo, zoe, late] {
-            #expect(try await Customer.untilAnswered { try await customer.get("/cart") }.status == 401)
+            #expect(try await Customer.retrying { try await customer.get("/cart") }.status == 401)
             #expect(try await customer.refresh().status == 401)
         }
         var again = bo

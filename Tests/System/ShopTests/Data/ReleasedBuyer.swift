@@ -29,7 +29,7 @@ struct ReleasedBuyer {
         #expect(try cart.decode(Customer.Cart.self).lines.map(\.product) == (name == "ada" ? [] : ["enamel-mug"]))
         #expect(name == "ada" || cart.text.contains(#""quantity":3"#))
         guard hasKey else { return found }
-        let repeated = try await Customer.untilAnswered {
+        let repeated = try await Customer.retrying {
             try await customer.order(card: TestCard.approves.rawValue, key: "first")
         }
         #expect(try repeated.status == 200 && repeated.decode(Customer.Placed.self).id == found.last?.id, "\(name)")
@@ -39,7 +39,7 @@ struct ReleasedBuyer {
 
 extension Customer {
     /// Repeats a request while a partition is still starting, or a site lacks the signing keys of another.
-    func getWhenReady(_ path: String, token: String? = nil) async throws -> Answer {
-        try await Self.untilAnswered(also: [401]) { try await get(path, token: token) }
+    func getWhenReady(_ path: String, token: String? = nil) async throws -> Response {
+        try await Self.retrying(also: [401]) { try await get(path, token: token) }
     }
 }

@@ -23,7 +23,7 @@ final class SimulatedSale: Sendable {
         let buyers: [Buyer]
     }
 
-    /// What the responses have said about a buyer's order.
+    /// The state of a buyer's order according to the responses so far.
     private struct Promise: Sendable {
         let id: String
         /// Nil while it is pending.
@@ -31,7 +31,7 @@ final class SimulatedSale: Sendable {
         var isRefunded: Bool = false
     }
 
-    /// Every cart has one unit of it, and it does not run out.
+    /// A product that is in every cart and never runs out.
     static let plentiful: String = "nest-box"
     private static let scarce: String = "first-light-print"
     private static let total: Int64 = 28_900
@@ -40,7 +40,7 @@ final class SimulatedSale: Sendable {
     private let cast: Locked<Cast?> = Locked(nil)
     /// By the buyer's ID.
     private let promises: Locked<[String: Promise]> = Locked([:])
-    private let isCutShort: Locked<Bool> = Locked(false)
+    private let isAborted: Locked<Bool> = Locked(false)
 
     /// - Parameter plant: changes the shop before the runs.
     @discardableResult
@@ -152,7 +152,7 @@ final class SimulatedSale: Sendable {
         } catch let problem as Problem
             where problem.status == 401 && shop.app.world.processes.contains(where: { $0.clockShift != 0 })
         {
-            isCutShort.withLock { $0 = true }
+            isAborted.withLock { $0 = true }
         }
     }
 
@@ -162,32 +162,32 @@ final class SimulatedSale: Sendable {
 
     private func check() async throws {
         let cast: Cast = try #require(cast.withLock { $0 })
-        let books: Books = try await cast.shop.withSnapshot { snapshot in
+        let excerpt: AuditExcerpt = try await cast.shop.withSnapshot { snapshot in
             let audit: ShopAudit = try await ShopAudit([snapshot], pageSize: 1_000)
             if let finding = audit.reports[0].findings.listed.first { Issue.record("the audit finds: \(finding)") }
             return try await snapshot.records(in: AuditRange())
         }
-        let isCutShort: Bool = isCutShort.withLock { $0 }
+        let isAborted: Bool = isAborted.withLock { $0 }
         var mails: [String] = []
         for buyer in cast.buyers {
-            let orders: [Books.Order] = books.orders.filter { $0.userID == buyer.account.id }
+            let orders: [AuditExcerpt.Order] = excerpt.orders.filter { $0.userID == buyer.account.id }
             let promise: Promise? = promises.withLock { $0[buyer.account.id] }
             try #require(orders.count <= 1, "one checkout has made two orders")
-            if promise != nil || !isCutShort {
+            if promise != nil || !isAborted {
                 #expect(orders.first?.id == promise?.id, "an accepted order is missing")
             }
             guard let order = orders.first else { continue }
             #expect(order.quantities == [Self.plentiful: 1, Self.scarce: 1], "the order is not what the buyer chose")
             // The audit checks only the balance, which a refund of a wrong charge restores.
-            let charges: [Int64] = books.ledger.filter { $0.orderID == order.id && $0.amount > 0 }.map(\.amount)
+            let charges: [Int64] = excerpt.ledger.filter { $0.orderID == order.id && $0.amount > 0 }.map(\.amount)
             #expect(charges.isEmpty || charges == [Self.total], "the buyer was charged another amount")
-            let isRefunded: Bool = books.isRefunded(order)
+            let isRefunded: Bool = excerpt.isRefunded(order)
             let outcome: String = isRefunded ? Order.Status.confirmed.rawValue : order.status
-            if let status = promise?.status { #expect(outcome == status.rawValue, "the buyer was told otherwise") }
-            if promise?.isRefunded == true || !isCutShort { #expect(isRefunded == promise?.isRefunded) }
+            if let status = promise?.status { #expect(outcome == status.rawValue, "the buyer saw another status") }
+            if promise?.isRefunded == true || !isAborted { #expect(isRefunded == promise?.isRefunded) }
             if buyer.card == .declines {
                 #expect(outcome == Order.Status.cancelled.rawValue)
-                let isDeclined: Bool = books.charges.contains { $0.orderID == order.id && $0.state == "declined" }
+                let isDeclined: Bool = excerpt.charges.contains { $0.orderID == order.id && $0.state == "declined" }
                 if !cast.shop.app.world.faults.hasHappened {
                     #expect(isDeclined, "the order has ended before its charge")
                 }

@@ -14,14 +14,14 @@ extension LiveTests {
             try await shop.start()
             try await Operator(of: shop, client: .shared).makeSignUpCheap()
             let ada = try await Customer("ada", client: .shared, url: shop.url)
-            func post(_ query: String) async throws -> Customer.Answer {
+            func post(_ query: String) async throws -> Customer.Response {
                 var request = HTTPClientRequest(url: shop.url + "/admin/products/import" + query)
                 request.method = .POST
                 request.headers = ["authorization": "Bearer \(ada.tokens.access)", "content-type": "text/csv"]
                 request.body = .bytes(Array("name;price\nSofa;1.200\n".utf8))
                 let response = try await HTTPClient.shared.execute(request, timeout: .seconds(20))
                 let body = try await response.body.collect(upTo: 1 << 20)
-                return Customer.Answer(status: Int(response.status.code), body: Array(buffer: body))
+                return Customer.Response(status: Int(response.status.code), body: Array(buffer: body))
             }
 
             #expect(try await post("").status == 403)

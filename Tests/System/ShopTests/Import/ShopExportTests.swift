@@ -68,7 +68,7 @@ import Testing
         #expect(try productFile(text).outline == ["s|Cap - S|700|4|withdrawn", "3|Map|200|0"])
     }
 
-    @Test func `flaws that WooCommerce allows need no flag`() throws {
+    @Test func `irregularities that WooCommerce allows need no flag`() throws {
         let file = try productFile(
             """
             ID,Type,SKU,Name,Description,Regular price,Slug,Meta: _sale_price

@@ -26,7 +26,7 @@ import Testing
         #expect(plan.runtime.instances[0].port == owner.readinessProbe.port)
     }
 
-    /// The slice has the overlay for one node; `make prove` that for production, with all that can happen to it.
+    /// By default this uses the overlay for one node. `make prove` uses the production overlay, with all faults.
     @Test(.tags(.prove, .heavy), .timeLimit(.minutes(20)))
     func `no accepted order is lost on the journey of the manifests`() async throws {
         try await journey(of: Search.isWhole ? "production" : "one-node", mailIn: "shop-mail") { cluster, record in
@@ -44,7 +44,7 @@ import Testing
             record.disturb()
             try await cluster.pods(of: "shop-owner")[0].execute(["shop", "reshard", "--to", "2"])
             try await cluster.roll("shop-owner")
-            try await cluster.kill(node: 0) { try await record.waitForAnswers(60) }
+            try await cluster.kill(node: 0) { try await record.waitForResponses(60) }
         }
     }
 
@@ -59,14 +59,14 @@ import Testing
                 try await cluster.apply()
                 let page = try #require(cluster.pods(of: "shop-dashboard").first).address
                 try await Shopper.crowd(
-                    of: 3, at: cluster.doors, settings: "http://\(page):8080/internal/settings",
+                    of: 3, at: cluster.gatewayPool, settings: "http://\(page):8080/internal/settings",
                     seed: Search.seed(0x8E75)
                 ) { record, _ in
-                    try await record.waitForAnswers(30)
+                    try await record.waitForResponses(30)
                     try await disturbance(cluster, record)
-                    try await record.waitForAnswers(30)
+                    try await record.waitForResponses(30)
                 }
-                // Not all of them: a lost node takes its volumes along.
+                // Some mails may be missing, because a lost node loses its volumes.
                 let volumes = cluster.pods(of: workload).map { cluster.volume("data", of: $0.name) }
                 try await eventually { try volumes.contains { try !Mails.names(in: $0).isEmpty } }
                 try await cluster.delete(
@@ -78,7 +78,7 @@ import Testing
         }
     }
 
-    /// `APUS_BEFORE`: a folder with an earlier `apus`, from which the control plane is upgraded, and to which it goes back.
+    /// `APUS_BEFORE`: a directory with an earlier `apus`, for the upgrade and the rollback of the control plane.
     private static let earlierRelease = ProcessInfo.processInfo.environment["APUS_BEFORE"]
 
     private func disturb(_ cluster: PodCluster, _ record: Record) async throws {
@@ -89,10 +89,10 @@ import Testing
         for image in Self.earlierRelease == nil ? [nil] : [nil, Self.earlierRelease, nil] {
             cluster.images["control-plane"] = image
             try await cluster.roll("control-plane")
-            try await record.waitForAnswers(30)
+            try await record.waitForResponses(30)
         }
-        try await cluster.kill(node: 0) { try await record.waitForAnswers(60) }
-        // The fourth comes back to the volume that it has left.
+        try await cluster.kill(node: 0) { try await record.waitForResponses(60) }
+        // The fourth member rejoins with its old volume.
         for count in [3, 5, 3, 4] {
             try await cluster.scale("control-plane", to: count)
             let list = [

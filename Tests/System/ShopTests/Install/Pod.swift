@@ -19,14 +19,14 @@ final class Pod: Sendable {
     let workload: Workload
     private let sandbox: Namespace
     private let launcher: [String]
-    private let keeper: LocalSupervisor
+    private let kubelet: LocalSupervisor
     private let supervisor: ServiceGroup
     private let state = Locked(
         (readySince: ContinuousClock.Instant?.none, isTerminating: false, hasEnded: false, restarts: 0))
 
     /// - Parameters:
-    ///   - image: the folder of the programs.
-    ///   - disk: holds the logs, a folder for each secret, and the volumes by the name of their pod.
+    ///   - image: the directory of the programs.
+    ///   - disk: holds the logs, a directory for each secret, and the volumes by the name of their pod.
     ///   - secrets: by `name/key`.
     init(
         _ name: String, of workload: Workload, at address: String, image: String, disk: String,
@@ -48,10 +48,10 @@ final class Pod: Sendable {
         let command = ["sh", "-c", #"[ -e /run/terminating ] || exec "$@""#, "sh"] + workload.command
         let process = ProcessPlan(ProcessCommand("/usr/bin/env", launcher + command, environment: [:]))
         var container = ServicePlan("container") { _ in process }
-        // `terminate` fails before that.
+        // The grace period is long enough that `terminate` times out first.
         container.grace = .seconds(2 * workload.graceSeconds)
-        keeper = try LocalSupervisor([container], folder: "\(disk)/\(name).kubelet")
-        supervisor = ServiceGroup(services: [keeper], logger: Logger(label: name))
+        kubelet = try LocalSupervisor([container], folder: "\(disk)/\(name).kubelet")
+        supervisor = ServiceGroup(services: [kubelet], logger: Logger(label: name))
     }
 
     private static func mounts(of workload: Workload, pod: String, image: String, disk: String) throws -> String {
@@ -73,21 +73,21 @@ final class Pod: Sendable {
         return (lines + ["mount -o remount,bind,ro /"]).joined(separator: "\n")
     }
 
-    /// Ready for as long as a rollout asks.
+    /// Whether the pod has been ready for the `minReadySeconds` that a rollout requires.
     var isAvailable: Bool {
         state.withLock { $0.readySince.map { .now - $0 >= .seconds(workload.minReadySeconds) } ?? false }
     }
 
     var hasStarted: Bool { container.map { $0.process != nil || $0.restarts > 0 } ?? true }
 
-    var log: String { (try? String(contentsOfFile: keeper.log(of: "container-1"), encoding: .utf8)) ?? "" }
+    var log: String { (try? String(contentsOfFile: kubelet.log(of: "container-1"), encoding: .utf8)) ?? "" }
 
-    private var container: DeployedInstance? { keeper.services()[0].instances.first }
+    private var container: DeployedInstance? { kubelet.services()[0].instances.first }
 
-    /// How often its container has ended by itself, until it was terminated.
+    /// The number of times that the container exited by itself before the pod was terminated.
     var restarts: Int { max(container?.restarts ?? 0, state.withLock { $0.restarts }) }
 
-    /// Cancelling it kills the container.
+    /// Runs the container. Cancelling the task kills it.
     func run() async throws {
         defer { state.withLock { $0.hasEnded = true } }
         async let _ = probe()
@@ -111,7 +111,7 @@ final class Pod: Sendable {
         }
     }
 
-    /// As when its node loses power: nobody is told, not even by a reset.
+    /// Simulates a power failure of the node: peers get no notification, not even a TCP reset.
     func unplug() async throws {
         state.withLock { $0.isTerminating = true }
         try await sandbox.run("ip link set eth0 down")
@@ -133,8 +133,8 @@ final class Pod: Sendable {
         repeat {
             _ = try await period.ticks.receive()
             let request = HTTPClientRequest(url: "http://\(address):\(probe.port)\(probe.path)")
-            let answer = try? await HTTPClient.shared.execute(request, timeout: .seconds(probe.timeoutSeconds))
-            failures = answer?.status == .ok || state.withLock { $0.isTerminating } ? 0 : failures + 1
+            let response = try? await HTTPClient.shared.execute(request, timeout: .seconds(probe.timeoutSeconds))
+            failures = response?.status == .ok || state.withLock { $0.isTerminating } ? 0 : failures + 1
             try #require(!isFatal || failures < probe.failureThreshold, "\(name) would be killed for \(probe.path)")
         } while goesOn(failures)
     }

@@ -4,15 +4,15 @@ import Testing
 
 @testable import shop
 
-/// Does with an overlay what the controllers of Kubernetes do. It changes the network and `/etc/hosts`: see `isolated`.
+/// Runs an overlay as the controllers of Kubernetes would. It changes the network and `/etc/hosts`: see `isolated`.
 ///
 /// Each new pod has a new address. The pods with the same ordinal count as one node.
 final class PodCluster {
     let workloads: [Workload]
     let database: PostgresServer
     /// The gateways' Service.
-    let doors = Doors([""])
-    /// The folder of the programs, by workload; by default those that were built with the tests.
+    let gatewayPool = GatewayPool([""])
+    /// The directory of the programs, by workload; by default those that were built with the tests.
     var images: [String: String] = [:]
     private let disk: TemporaryDirectory
     private var slots: [(pod: Pod, ordinal: Int, task: Task<Void, any Error>)] = []
@@ -22,14 +22,15 @@ final class PodCluster {
     static func isolated(_ body: () async throws -> Void) async throws {
         guard ProcessInfo.processInfo.environment["APUS_ISOLATED"] == nil else { return try await body() }
         let program = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        let (test, folder) = (try #require(Test.current?.displayName), try TemporaryDirectory())
+        let (test, directory) = (try #require(Test.current?.displayName), try TemporaryDirectory())
         let output = try await ForeignProgram([
-            "APUS_ISOLATED=1", "TMPDIR=\(folder.path)", "unshare", "--net", "--mount", "--ipc", "--pid", "--kill-child",
+            "APUS_ISOLATED=1", "TMPDIR=\(directory.path)", "unshare", "--net", "--mount", "--ipc", "--pid",
+            "--kill-child",
             "--mount-proc",
             "sh", "-c", #"ip link set lo up && "$@"; exit"#, "sh", program, "--testing-library", "swift-testing",
             "--filter", test,
         ]).run()
-        withExtendedLifetime(folder) { print(output) }
+        withExtendedLifetime(directory) { print(output) }
         #expect(output.contains("Test run with 1 test"))
     }
 
@@ -66,7 +67,7 @@ final class PodCluster {
         try await settle()
     }
 
-    /// A Deployment's new pod comes before the old one goes; a StatefulSet's after.
+    /// Replaces the pods. A Deployment starts the new pod before it stops the old one, and a StatefulSet afterwards.
     func roll(_ workload: String) async throws {
         for (pod, ordinal, _) in slots.filter({ $0.pod.workload.name == workload }).sorted(by: {
             $0.ordinal > $1.ordinal
@@ -85,7 +86,7 @@ final class PodCluster {
         try await settle()
     }
 
-    /// Its volumes are lost with it; its pods are made anew after `meanwhile`.
+    /// Kills a node with its volumes, and recreates its pods after `meanwhile` has run.
     func kill(node: Int, meanwhile: () async throws -> Void) async throws {
         let victims = slots.filter { $0.ordinal == node }
         for victim in victims { try await victim.pod.unplug() }
@@ -119,7 +120,7 @@ final class PodCluster {
             secrets: ["shop-database/url": database.url()])
         slots.append((pod, ordinal, Task { try await pod.run() }))
         try publish()
-        // One at a time, for the reason given at `Process.start`.
+        // Pods start one at a time, for the reason given at `Process.start`.
         try await eventually { pod.hasStarted }
     }
 
@@ -132,10 +133,10 @@ final class PodCluster {
         let names = slots.map(\.pod).compactMap { pod in
             pod.workload.serviceName.map { "\(pod.address) \(pod.name).\($0) \($0)\n" }
         }
-        // In place and without truncating, so that the mount stays and no reader finds it empty.
+        // The file is overwritten without truncating, so that the mount stays and no reader finds it empty.
         let text = ("127.0.0.1 localhost\n" + names.joined()).padding(toLength: 1_000, withPad: " ", startingAt: 0)
         try FileHandle(forWritingTo: disk.url.appending(path: "hosts")).write(contentsOf: Data(text.utf8))
         let gateways = pods(of: "shop-gateway").filter(\.isAvailable)
-        if !gateways.isEmpty { doors.replace(gateways.map { "http://\($0.address):8080" }) }
+        if !gateways.isEmpty { gatewayPool.replace(gateways.map { "http://\($0.address):8080" }) }
     }
 }

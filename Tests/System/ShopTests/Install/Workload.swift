@@ -23,7 +23,7 @@ struct Workload: Decodable, Sendable {
 
     let name: String
     let replicas: Int
-    /// Of a StatefulSet.
+    /// The headless Service of a StatefulSet.
     let serviceName: String?
     let minReadySeconds: Int
     let graceSeconds: Int

@@ -5,18 +5,18 @@ import Foundation
 
 @testable import shop
 
-/// One request as bytes, and what its client does while sending it.
+/// The bytes of a request, and the behavior of the client that sends it.
 struct BadRequest: Sendable {
     enum Manner: Sendable, CaseIterable {
-        /// Sends all of it and reads the answer.
+        /// Sends the whole request and reads the response.
         case whole
-        /// Sends all of it in small pieces.
-        case inPieces
-        /// Sends the beginning, ends its sending direction, and reads what comes.
+        /// Sends the whole request in small chunks.
+        case inChunks
+        /// Sends the beginning, half-closes the connection, and reads the response.
         case truncated
-        /// Sends the beginning and goes away.
+        /// Sends the beginning and disconnects.
         case disconnecting
-        /// Sends all of it and goes away without reading.
+        /// Sends the whole request and disconnects without reading.
         case unread
     }
 
@@ -27,7 +27,7 @@ struct BadRequest: Sendable {
     var text: String { String(decoding: bytes.prefix(400), as: UTF8.self) }
 }
 
-/// Makes bad requests out of good ones, the same for the same seed.
+/// Mutates valid requests into invalid ones, deterministically for a seed.
 struct BadRequestMaker {
     private struct Draft {
         var method: String
@@ -37,7 +37,7 @@ struct BadRequestMaker {
         var version = "HTTP/1.1"
     }
 
-    /// A token that is accepted, and whatever must not be.
+    /// A token that is accepted, unlike `badTokens`.
     let goodToken: String
     let badTokens: [String]
     let orderID: String
@@ -81,7 +81,7 @@ struct BadRequestMaker {
         ]
         let (method, target, body) = routes.randomElement(using: &random) ?? routes[0]
         var headers = [("host", "localhost")]
-        // Logging out for real would leave nothing to be let in with.
+        // A real logout would invalidate the only valid token.
         if target != "/auth/logout" { headers.append(("authorization", "Bearer \(goodToken)")) }
         if let body {
             headers.append(("content-type", "application/json"))
@@ -105,7 +105,7 @@ struct BadRequestMaker {
         }
     }
 
-    /// Bytes that are no UTF-8 somewhere in a body: a lone continuation, an overlong slash, a surrogate, a cut sequence.
+    /// Inserts invalid UTF-8 into a body: a lone continuation, an overlong slash, a surrogate or a truncated sequence.
     private func badText(in body: [UInt8], using random: inout SeededRandom) -> [UInt8] {
         let sequences: [[UInt8]] = [
             [0x80], [0xC0, 0xAF], [0xED, 0xA0, 0x80], [0xE2, 0x82], [0xF8, 0x88, 0x80], [0xFF],
@@ -206,7 +206,7 @@ struct BadRequestMaker {
 }
 
 extension BadRequestMaker {
-    /// Tokens that look like `good` and are not: expired, of another key, unsigned, altered.
+    /// Returns invalid tokens that resemble `good`: expired, signed with another key, unsigned or altered.
     static func badTokens(like good: String, userID: String) throws -> [String] {
         let parts = good.split(separator: ".").map(String.init)
         let foreign = P256.Signing.PrivateKey()

@@ -9,11 +9,11 @@ import Testing
 @testable import shop
 
 extension LiveTests {
-    /// Thousands of bad requests at the gateway and at every service: refused, without a crash, a leak or a wrong entry.
+    /// The gateway and every service must reject thousands of bad requests without a crash, a leak or wrong data.
     @Suite(.tags(.prove)) struct BadRequestTests {
         static let requests = Search.count(2_000, of: 6_000)
         static let clients = 16
-        /// How much more memory the process may hold afterwards than after the first thousand.
+        /// The allowed growth of memory, in bytes, after the first thousand requests.
         static let allowedGrowth = 96 << 20
 
         @Test(.timeLimit(.minutes(5)))
@@ -41,7 +41,7 @@ extension LiveTests {
                 orderID: order, userID: userID)
             let instances = shop.instances
             #expect(instances.count == ShopPart.allCases.count)
-            // The gateway as often as all services together.
+            // The gateway gets as many requests as all services together.
             let ports = instances.map(\.port) + [Int](repeating: shop.port, count: instances.count)
             let found = Findings()
 
@@ -53,7 +53,7 @@ extension LiveTests {
 
             #expect(found.faults == [], "seed \(seed)")
             #expect(shop.isRunning, "\(shop.log)")
-            print("bad requests: \(found.counts) answers by status, \(found.unanswered) closed without one")
+            print("bad requests: \(found.counts) responses by status, \(found.unanswered) closed without one")
             var after = 0
             do {
                 try await eventually(within: .seconds(20)) {
@@ -74,7 +74,7 @@ extension LiveTests {
             #expect(audit.status == 0, "\(audit.output)")
         }
 
-        /// A good order goes through before and after.
+        /// Places a valid order, which must succeed before and after the bad requests.
         private func buy(_ customer: Customer) async throws -> String {
             let added = try await customer.add("field-guide", quantity: 1)
             #expect(added.status == 200, "\(added.text)")
@@ -111,17 +111,17 @@ extension LiveTests {
             let connection = try await RawConnection.connect(port: port, reads: request.manner != .unread)
             do {
                 switch request.manner {
-                case .inPieces:
+                case .inChunks:
                     for start in stride(from: 0, to: request.bytes.count, by: max(1, request.bytes.count / 5)) {
-                        let piece = request.bytes[
+                        let chunk = request.bytes[
                             start..<min(request.bytes.count, start + max(1, request.bytes.count / 5))]
-                        try await connection.send(Array(piece))
+                        try await connection.send(Array(chunk))
                     }
                 default: try await connection.send(request.bytes)
                 }
                 if request.manner == .truncated { try await connection.finishSending() }
             } catch {
-                // Refused before it was sent whole: the answer, if any, is there already.
+                // The request was rejected before it was sent completely, so any response has already arrived.
             }
             if request.manner != .disconnecting, request.manner != .unread {
                 do {
@@ -129,14 +129,14 @@ extension LiveTests {
                         connection.isClosed || !found.statuses(in: connection.received).isEmpty
                     }
                 } catch is NeverHeld {
-                    // It still waits for the rest of the request, as it should; its own timeout is tried by `slowClients`.
+                    // The server rightly waits for the rest of the request. `slowClients` tests its timeout.
                 }
                 found.note(connection.received, of: request)
             }
             await connection.close()
         }
 
-        /// Clients that never finish their request are told so, or closed, well before a minute.
+        /// Checks that clients that never finish their request get a 408 or are disconnected, well within a minute.
         private func slowClients(ports: [Int], _ found: Findings) async throws {
             let beginnings = [
                 "GET / HT", "POST /users HTTP/1.1\r\nhost: a\r\ncontent-length: 100\r\n\r\n{", "G",
@@ -175,7 +175,7 @@ extension LiveTests {
     }
 }
 
-/// What came back, counted, and what must not have come.
+/// Counts the responses, and records the unacceptable ones.
 private final class Findings: Sendable {
     private struct State {
         var counts: [Int: Int] = [:]
@@ -215,7 +215,7 @@ private final class Findings: Sendable {
         }
     }
 
-    /// The status of every response in `received`.
+    /// Returns the status of every response in `received`.
     func statuses(in received: [UInt8]) -> [Int] {
         String(decoding: received, as: UTF8.self).split(separator: "\r\n").compactMap { line in
             guard line.hasPrefix("HTTP/1.1 ") || line.hasPrefix("HTTP/1.0 ") else { return nil }

@@ -33,18 +33,18 @@ extension LiveTests {
                     ["\($0)-1", "\($0)-2"].prefix(Search.count(1, of: 2))
                 }
                 for name in names where name != "dashboard-2" {
-                    // So few that they are fought over during each kill.
-                    _ = try await Customer.untilAnswered {
+                    // The stock is so low that orders compete for it during each kill.
+                    _ = try await Customer.retrying {
                         try await Customer.call(
                             .shared, .PUT, "\(page)/internal/stock/first-light-print", body: ["available": 3])
                     }
-                    try await record.waitForAnswers(10)
+                    try await record.waitForResponses(10)
                     try await cluster.kill(name)
                 }
                 try await cluster.kill("dashboard-2")
             }
             try await eventually {
-                try await Customer.call(.shared, .GET, "\(cluster.doors[0])/sale").text.contains(
+                try await Customer.call(.shared, .GET, "\(cluster.gatewayURLs[0])/sale").text.contains(
                     "Reconciliation passed")
             }
             for name in ["order-1", "order-2"] {
@@ -56,7 +56,7 @@ extension LiveTests {
             try await checkEnd(of: cluster)
         }
 
-        /// The same with servers that are there already; and nothing is left when the starter itself is killed.
+        /// Uses external servers, and also checks that no process is left when the supervisor itself is killed.
         @Test(.timeLimit(.minutes(5)))
         func `it runs on etcd and PostgreSQL, and a sale outlasts the death of orders, stock and database`()
             async throws
@@ -71,14 +71,14 @@ extension LiveTests {
                 let leader = etcd.members[try await Self.leader(of: etcd.endpoints)]
                 try await Self.disturbing(record) {
                     try await leader.kill()
-                    try await record.waitForAnswers(10)
+                    try await record.waitForResponses(10)
                     try leader.start()
                     try await leader.waitUntilReady()
                 }
                 try await server.kill()
                 try await server.start()
                 for member in ["payment-2", "gateway-1"] {
-                    try await record.waitForAnswers(10)
+                    try await record.waitForResponses(10)
                     try await cluster.kill(member)
                 }
                 try await Self.killDuringSale(cluster, server, record)
@@ -89,27 +89,27 @@ extension LiveTests {
         }
 
         @Test(.timeLimit(.minutes(5)))
-        func `it is scaled, restarted and cut off from outside while customers order`() async throws {
+        func `it is scaled, restarted and partitioned while customers order`() async throws {
             let cluster = try await LiveCluster(arguments: ["--chaos"])
-            let (supervisor, patience) = (SupervisorClient(folder: cluster.data), Duration.seconds(120))
+            let (supervisor, timeout) = (SupervisorClient(folder: cluster.data), Duration.seconds(120))
             try await load(cluster, "cluster under an operator") { record in
                 for count in [3, 1] {
                     try await supervisor.scale("order", to: count)
-                    #expect(try await supervisor.settled("order", within: patience).instances.count == count)
-                    try await record.waitForAnswers(10)
+                    #expect(try await supervisor.settled("order", within: timeout).instances.count == count)
+                    try await record.waitForResponses(10)
                 }
                 for name in ["payment", "gateway"] {
                     let paused = try cluster.process(of: "\(name)-1")
                     kill(paused, SIGSTOP)
                     try await supervisor.restart(instance: "\(name)-1", force: name == "gateway")
-                    #expect(try await supervisor.settled(name, within: patience).instances[0].process != paused)
+                    #expect(try await supervisor.settled(name, within: timeout).instances[0].process != paused)
                 }
                 let probe = Probe.http(try #require(cluster.url(of: "inventory-1")) + "/livez")
                 for fault in [ChaosFault.cut(.inbound), .cut(.outbound), .delay(.seconds(1))] {
-                    try await supervisor.withFault(fault, on: ["inventory-1"], for: patience) {
+                    try await supervisor.withFault(fault, on: ["inventory-1"], for: timeout) {
                         #expect(await probe.failure(within: .milliseconds(500)) != nil, "\(fault)")
                     }
-                    #expect(await probe.failure(within: patience) == nil, "\(fault)")
+                    #expect(await probe.failure(within: timeout) == nil, "\(fault)")
                 }
             }
             #expect(try await supervisor.service("inventory").instances.map(\.restarts) == [0, 0])
@@ -117,17 +117,17 @@ extension LiveTests {
             try await checkEnd(of: cluster)
         }
 
-        /// While a few pieces are fought over, an order service and an inventory die together, and then PostgreSQL.
+        /// Kills an order service and an inventory together, and then PostgreSQL, while orders compete for a few units.
         private static func killDuringSale(_ cluster: LiveCluster, _ server: PostgresServer, _ record: Record)
             async throws
         {
             let page = try #require(cluster.url(of: "dashboard-1"))
             for round in 0..<Search.count(1, of: 4) {
-                _ = try await Customer.untilAnswered {
+                _ = try await Customer.retrying {
                     try await Customer.call(
                         .shared, .PUT, "\(page)/internal/stock/first-light-print", body: ["available": 3])
                 }
-                // Stock is between its try and its end.
+                // Wait until a reservation is between its try and its confirm or cancel.
                 try await eventually {
                     try await server.sql(
                         "SELECT COUNT(*) FROM shop_inventory.reservations WHERE state = 'held' AND expires_at IS NULL")
@@ -138,11 +138,11 @@ extension LiveTests {
                 try await server.kill()
                 try await server.start()
                 _ = try await (order, inventory)
-                try await record.waitForAnswers(10)
+                try await record.waitForResponses(10)
             }
         }
 
-        /// Customers at both gateways order while `body` runs; then what they were promised is checked.
+        /// Runs `body` while customers order at both gateways, and then checks every acknowledged order.
         private func load(
             _ cluster: LiveCluster, _ title: String, _ body: @escaping @Sendable (Record) async throws -> Void
         ) async throws {
@@ -155,8 +155,8 @@ extension LiveTests {
                 try await Operator(client: client, url: "\(page)/internal/settings").makeSignUpCheap()
                 let customers = try await withThrowingTaskGroup(of: Customer.self) { group in
                     for number in 0..<Self.customers {
-                        let doors = Doors(cluster.doors, first: number)
-                        group.addTask { try await Customer("\(number)", client: client, doors: doors) }
+                        let gateways = GatewayPool(cluster.gatewayURLs, first: number)
+                        group.addTask { try await Customer("\(number)", client: client, gateways: gateways) }
                     }
                     return try await group.reduce(into: []) { $0.append($1) }
                 }
@@ -165,54 +165,55 @@ extension LiveTests {
                         let shopper = Shopper(customer: customer, record: record, random: random.split())
                         group.addTask { try await shopper.shop() }
                     }
-                    try await record.waitForAnswers(30)
+                    try await record.waitForResponses(30)
                     try await body(record)
-                    try await record.waitForAnswers(30)
+                    try await record.waitForResponses(30)
                     record.finish()
                     try await group.waitForAll()
                 }
                 let outcomes = try await record.check(customers, title)
                 #expect(outcomes["approves confirmed", default: 0] > 10)
-                #expect(customers.contains { $0.doors.turns > 0 }, "nobody had to use the other gateway")
+                #expect(customers.contains { $0.gateways.failovers > 0 }, "nobody had to use the other gateway")
             } catch {
                 Issue.record("seed \(seed): \(error)\n\(cluster.output)\n\(cluster.log)")
             }
             try await client.shutdown()
         }
 
-        /// What is set at the one page holds in the processes of a service, which are others.
+        /// Checks that a setting changed on the dashboard takes effect in the other processes.
         private func theOperatorReachesEveryProcess(_ cluster: LiveCluster) async throws {
             let page = try #require(try cluster.log(of: "dashboard-2").matches(of: /dashboard-2 +(http\S+)/).last?.1)
-            let keeper = Operator(client: HTTPClient.shared, url: "\(page)/internal/settings")
-            let customer = try await Customer("late", client: HTTPClient.shared, doors: Doors(cluster.doors))
-            #expect(try await keeper.set("order", "accepting", to: .bool(false)).status == 200)
-            // By both: chance decides whom the gateway asks.
+            let admin = Operator(client: HTTPClient.shared, url: "\(page)/internal/settings")
+            let customer = try await Customer(
+                "late", client: HTTPClient.shared, gateways: GatewayPool(cluster.gatewayURLs))
+            #expect(try await admin.set("order", "accepting", to: .bool(false)).status == 200)
+            // Several requests are needed to reach both order services, because the gateway picks one at random.
             for _ in 0..<6 {
                 try await eventually {
                     try await customer.order(card: TestCard.approves.rawValue, key: "late").text.contains(
                         "order.accepting")
                 }
             }
-            #expect(try await keeper.reset("order", "accepting").status == 200)
+            #expect(try await admin.reset("order", "accepting").status == 200)
         }
 
-        /// No process is left, and the books are right.
+        /// Checks that no process is left and that the audit passes.
         private func checkEnd(of cluster: LiveCluster, _ flags: String...) async throws {
             try await eventually { cluster.processes.allSatisfy { kill($0, 0) != 0 } }
             let audit = try await LiveShop.run(["audit", "--data", cluster.data] + flags)
             #expect(audit.status == 0, "\(audit.output)")
         }
 
-        /// While members of the control plane die, a logout is known only to who has heard of it.
+        /// Runs `body` as an outage of the control plane, during which a logout may not reach every service.
         private static func disturbing(_ record: Record, _ body: () async throws -> Void) async throws {
-            try await record.waitForAnswers(10)
+            try await record.waitForResponses(10)
             record.disturb()
             try await body()
-            try await record.waitForAnswers(10)
+            try await record.waitForResponses(10)
             record.disturb()
         }
 
-        /// The index of the member that leads.
+        /// Returns the index of the leader.
         private static func leader(of urls: [String]) async throws -> Int {
             struct Status: Decodable {
                 struct Header: Decodable {
@@ -229,9 +230,9 @@ extension LiveTests {
             var found: Int?
             try await eventually {
                 for (index, url) in urls.enumerated() {
-                    let answer = try await Customer.call(
+                    let response = try await Customer.call(
                         HTTPClient.shared, .POST, "\(url)/v3/maintenance/status", body: [String: String]())
-                    let status = try answer.decode(Status.self)
+                    let status = try response.decode(Status.self)
                     if status.leader == status.header.member { found = index }
                 }
                 return found != nil
@@ -242,9 +243,9 @@ extension LiveTests {
 }
 
 extension Record {
-    /// Returns when so many more requests were answered: the load goes on.
-    func waitForAnswers(_ count: Int) async throws {
-        let goal = answers + count
-        try await eventually { self.answers >= goal }
+    /// Waits for `count` more responses, which shows that the load continues.
+    func waitForResponses(_ count: Int) async throws {
+        let goal = responses + count
+        try await eventually { self.responses >= goal }
     }
 }

@@ -7,10 +7,10 @@ import Testing
 @testable import shop
 
 extension LiveTests {
-    /// What an operator sees when something is not as it should be: a line that names it, and the right exit status.
+    /// Tests that commands report each error with one line that names it, and with the right exit status.
     @Suite(.tags(.system)) struct CommandTests {
         @Test(.timeLimit(.minutes(2)))
-        func aFolderInUseIsRefusedToShopsAndAudits() async throws {
+        func `shops and audits reject a data directory that is in use`() async throws {
             let shop = try await LiveShop()
             try await shop.start()
             let second = try await LiveShop.run(["run", "--port", "0", "--data", shop.data])
@@ -39,12 +39,12 @@ extension LiveTests {
             let damaged = try await shop.audit()
             #expect(damaged.status == 2)
             #expect(damaged.output.contains("cannot open the database \(shop.data)/order.db"), "\(damaged.output)")
-            let refused = try await LiveShop.run(["run", "--port", "0", "--data", shop.data])
-            #expect(refused.status == 1)
-            #expect(refused.output.contains("cannot open the database \(shop.data)/order.db"), "\(refused.output)")
+            let rejected = try await LiveShop.run(["run", "--port", "0", "--data", shop.data])
+            #expect(rejected.status == 1)
+            #expect(rejected.output.contains("cannot open the database \(shop.data)/order.db"), "\(rejected.output)")
         }
 
-        /// Two rows whose sum 64 bits do not hold, as somebody with a database shell could write them.
+        /// Writes two ledger rows whose sum overflows 64 bits, as somebody with a database shell could.
         private func spoilLedger(_ data: String) async throws {
             let database = try SQLiteDatabase(path: data + "/payment.db")
             try await database.transaction { connection in
@@ -82,8 +82,8 @@ extension LiveTests {
                 (["audit", "--bogus"], 64, "Unknown option '--bogus'"),
             ] as [([String], Int32, String)])
         func mistakesAreNamed(_ arguments: [String], _ status: Int32, _ message: String) async throws {
-            let folder = try TemporaryDirectory()
-            let file = folder.file("file")
+            let directory = try TemporaryDirectory()
+            let file = directory.file("file")
             try Data().write(to: URL(filePath: file))
             let result = try await LiveShop.run(arguments.map { $0.replacing("FILE", with: file) })
             #expect(result.status == status)

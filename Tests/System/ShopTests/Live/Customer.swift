@@ -4,9 +4,9 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 
-/// Somebody who uses the shop over HTTP.
+/// An HTTP client with an account and a session in the shop.
 struct Customer: Sendable {
-    struct Answer: Sendable {
+    struct Response: Sendable {
         let status: Int
         let body: [UInt8]
 
@@ -26,57 +26,57 @@ struct Customer: Sendable {
     }
 
     let client: HTTPClient
-    var doors: Doors
+    var gateways: GatewayPool
     let email: String
     var tokens: Tokens
 
     static let password = "swifts sleep aloft"
 
-    /// Signs up and logs in. Hashing passwords takes its time without optimisation, so this tries again.
+    /// Signs up and logs in, with retries because password hashing is slow in a debug build.
     init(_ name: String, client: HTTPClient, url: String) async throws {
-        try await self.init(name, client: client, doors: Doors([url]))
+        try await self.init(name, client: client, gateways: GatewayPool([url]))
     }
 
-    init(_ name: String, client: HTTPClient, doors: Doors) async throws {
+    init(_ name: String, client: HTTPClient, gateways: GatewayPool) async throws {
         self.client = client
-        self.doors = doors
+        self.gateways = gateways
         email = "\(name)@example.com"
         let person = ["name": name, "email": email, "password": Self.password]
-        let created = try await Self.untilAnswered {
-            try await Self.call(client, .POST, "/users", at: doors, body: person)
+        let created = try await Self.retrying {
+            try await Self.call(client, .POST, "/users", at: gateways, body: person)
         }
-        // 409: the account was made by a try whose answer was lost.
+        // A 409 means that an earlier attempt created the account and its response was lost.
         guard created.status == 201 || created.status == 409 else {
             throw Unexpected(description: "sign-up: \(created.status) \(created.text)")
         }
-        tokens = try await Self.login(email, client: client, doors: doors)
+        tokens = try await Self.login(email, client: client, gateways: gateways)
     }
 
     /// Begins another session.
     mutating func logInAgain() async throws {
-        tokens = try await Self.login(email, client: client, doors: doors)
+        tokens = try await Self.login(email, client: client, gateways: gateways)
     }
 
-    private static func login(_ email: String, client: HTTPClient, doors: Doors) async throws -> Tokens {
-        try await untilAnswered(also: [429]) {
-            try await call(client, .POST, "/auth/login", at: doors, body: ["email": email, "password": password])
+    private static func login(_ email: String, client: HTTPClient, gateways: GatewayPool) async throws -> Tokens {
+        try await retrying(also: [429]) {
+            try await call(client, .POST, "/auth/login", at: gateways, body: ["email": email, "password": password])
         }.decode()
     }
 
-    func refresh() async throws -> Answer {
-        try await Self.call(client, .POST, "/auth/refresh", at: doors, body: ["refresh_token": tokens.refresh])
+    func refresh() async throws -> Response {
+        try await Self.call(client, .POST, "/auth/refresh", at: gateways, body: ["refresh_token": tokens.refresh])
     }
 
-    func logOut() async throws -> Answer {
-        try await Self.call(client, .POST, "/auth/logout", at: doors, token: tokens.access)
+    func logOut() async throws -> Response {
+        try await Self.call(client, .POST, "/auth/logout", at: gateways, token: tokens.access)
     }
 
-    /// - Parameter token: another access token than the own one.
-    func get(_ path: String, token: String? = nil) async throws -> Answer {
-        try await Self.call(client, .GET, path, at: doors, token: token ?? tokens.access)
+    /// - Parameter token: an access token to use instead of the customer's.
+    func get(_ path: String, token: String? = nil) async throws -> Response {
+        try await Self.call(client, .GET, path, at: gateways, token: token ?? tokens.access)
     }
 
-    func add(_ product: String, quantity: Int) async throws -> Answer {
+    func add(_ product: String, quantity: Int) async throws -> Response {
         struct Line: Encodable {
             let product: String
             let quantity: Int
@@ -87,21 +87,22 @@ struct Customer: Sendable {
             }
         }
         return try await Self.call(
-            client, .POST, "/cart", at: doors, token: tokens.access, body: Line(product: product, quantity: quantity))
+            client, .POST, "/cart", at: gateways, token: tokens.access, body: Line(product: product, quantity: quantity)
+        )
     }
 
-    func takeOut(_ product: String) async throws -> Answer {
-        try await Self.call(client, .DELETE, "/cart/\(product)", at: doors, token: tokens.access)
+    func takeOut(_ product: String) async throws -> Response {
+        try await Self.call(client, .DELETE, "/cart/\(product)", at: gateways, token: tokens.access)
     }
 
-    func order(card: String, key: String?) async throws -> Answer {
+    func order(card: String, key: String?) async throws -> Response {
         try await Self.call(
-            client, .POST, "/orders", at: doors, token: tokens.access,
+            client, .POST, "/orders", at: gateways, token: tokens.access,
             headers: key.map { ["idempotency-key": $0] } ?? [:],
             body: ["card_number": card])
     }
 
-    /// All orders of this customer, over all pages.
+    /// Returns the customer's orders from all pages.
     func orders() async throws -> [Seen] {
         var all: [Seen] = []
         var cursor: String?
@@ -114,39 +115,39 @@ struct Customer: Sendable {
         return all
     }
 
-    /// Repeats until there is an answer that is not "try again", for two minutes at most.
+    /// Retries a call until its status is not 502, 503 or 504, for at most two minutes.
     ///
     /// - Parameters:
-    ///   - also: statuses that are "try again" too.
-    ///   - onRetry: told before each repetition.
-    static func untilAnswered(
-        also: Set<Int> = [], onRetry: () -> Void = {}, _ call: () async throws -> Answer
-    ) async throws -> Answer {
-        try await patience.run(classify: { $0 is CancellationError ? .stop : .retry }) { attempt in
+    ///   - also: further statuses that are retried.
+    ///   - onRetry: called before each retry.
+    static func retrying(
+        also: Set<Int> = [], onRetry: () -> Void = {}, _ call: () async throws -> Response
+    ) async throws -> Response {
+        try await retryPolicy.run(classify: { $0 is CancellationError ? .stop : .retry }) { attempt in
             if attempt > 1 { onRetry() }
-            // A call that fails got no answer: what it did is unknown, which is the point.
-            let answer = try await call()
-            guard ![502, 503, 504].contains(answer.status), !also.contains(answer.status) else {
-                throw Unexpected(description: "\(answer.status) \(answer.text)")
+            // A call that throws has an unknown outcome, and is deliberately retried too.
+            let response = try await call()
+            guard ![502, 503, 504].contains(response.status), !also.contains(response.status) else {
+                throw Unexpected(description: "\(response.status) \(response.text)")
             }
-            return answer
+            return response
         }
     }
 
-    /// Tries again and again, twenty times a second.
-    static let patience = RetryPolicy(
+    /// Retries twenty times a second for two minutes.
+    static let retryPolicy = RetryPolicy(
         maxAttempts: 2_400, baseDelay: .milliseconds(50), multiplier: 1, maxDelay: .milliseconds(50), jitter: .none)
 
-    /// At the door in use; without an answer the next call uses another one.
+    /// Calls the current gateway. If there is no response, the next call uses another one.
     private static func call(
-        _ client: HTTPClient, _ method: HTTPMethod, _ path: String, at doors: Doors, token: String? = nil,
+        _ client: HTTPClient, _ method: HTTPMethod, _ path: String, at gateways: GatewayPool, token: String? = nil,
         headers: [String: String] = [:], body: (any Encodable & Sendable)? = nil
-    ) async throws -> Answer {
-        let url = doors.url
+    ) async throws -> Response {
+        let url = gateways.url
         do {
             return try await call(client, method, url + path, token: token, headers: headers, body: body)
         } catch {
-            doors.turn(from: url)
+            gateways.failOver(from: url)
             throw error
         }
     }
@@ -155,7 +156,7 @@ struct Customer: Sendable {
         _ client: HTTPClient, _ method: HTTPMethod, _ url: String, token: String? = nil,
         headers: [String: String] = [:],
         body: (any Encodable & Sendable)? = nil
-    ) async throws -> Answer {
+    ) async throws -> Response {
         var request = HTTPClientRequest(url: url)
         request.method = method
         if let token { request.headers.add(name: "authorization", value: "Bearer \(token)") }
@@ -164,9 +165,9 @@ struct Customer: Sendable {
             request.headers.add(name: "content-type", value: "application/json")
             request.body = .bytes(Array(try JSONEncoder().encode(body)))
         }
-        let answer = try await client.execute(request, timeout: .seconds(20))
-        let bytes = try await answer.body.collect(upTo: 4 << 20)
-        return Answer(status: Int(answer.status.code), body: Array(bytes.readableBytesView))
+        let response = try await client.execute(request, timeout: .seconds(20))
+        let bytes = try await response.body.collect(upTo: 4 << 20)
+        return Response(status: Int(response.status.code), body: Array(bytes.readableBytesView))
     }
 }
 

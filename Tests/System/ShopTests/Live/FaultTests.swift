@@ -8,18 +8,18 @@ import Testing
 @testable import shop
 
 extension LiveTests {
-    /// A service of the real shop becomes slow, then fails, then is well again: orders degrade as declared, nothing piles up,
-    /// nothing is lost, and nobody has to do anything for the recovery.
+    /// A service of the real shop becomes slow, fails, and recovers. Orders must degrade as declared, without a backlog
+    /// or lost data, and the recovery must need no operator.
     @Suite(.tags(.prove)) struct FaultTests {
         static let customers = 8
-        /// How much more than under the same load without faults.
+        /// The allowed number of threads beyond those under the same load without faults.
         static let allowedThreads = 16
-        /// Both ends of a connection are in this process, and a call takes up to six of them; sagas run beside.
+        /// A call takes up to six connections, each with both ends in the shop's process, and sagas run concurrently.
         static let allowedDescriptors = 256
         static let allowedBytes = 96 << 20
 
         @Test(.timeLimit(.minutes(3)))
-        func aSlowAndAFailingServiceTakeNobodyWithThem() async throws {
+        func `a slow or failing service causes no cascading failure`() async throws {
             let shop = try await LiveShop(environment: ["SHOP_FAULTS": "1"])
             try await shop.start()
             let client = HTTPClient(eventLoopGroupProvider: .singleton)
@@ -33,8 +33,8 @@ extension LiveTests {
         }
 
         private func run(_ shop: LiveShop, _ client: HTTPClient) async throws {
-            let boss = try Operator(of: shop, client: client)
-            try await boss.makeSignUpCheap()
+            let admin = try Operator(of: shop, client: client)
+            try await admin.makeSignUpCheap()
             var customers: [Customer] = []
             for number in 0..<Self.customers {
                 customers.append(try await Customer("c\(number)", client: client, url: shop.url))
@@ -48,35 +48,35 @@ extension LiveTests {
 
             try await crowd.shop { tally in tally.taken >= 40 }
             let before = Use(of: shop)
-            say("well")
+            say("healthy")
 
-            // Slow: orders are taken and end, later than usual.
-            try await boss.mustSet("faults", "payment", to: ["delayMilliseconds": 1_000])
+            // While the service is slow, orders are accepted and finish late.
+            try await admin.mustSet("faults", "payment", to: ["delayMilliseconds": 1_000])
             let taken = crowd.tally.taken
             try await crowd.shop { tally in tally.taken >= taken + 24 }
             expectBounded(shop, before)
             say("payment is slow")
 
-            // Failing: orders that were taken wait, others are refused with a word; at once when the breaker has opened.
-            try await boss.mustSet("faults", "payment", to: ["failShare": 1])
-            let refused = crowd.tally.refused
-            try await crowd.shop { tally in tally.refused >= refused + 400 }
+            // While it fails, accepted orders wait and new ones are rejected, immediately once the breaker is open.
+            try await admin.mustSet("faults", "payment", to: ["failShare": 1])
+            let rejected = crowd.tally.rejected
+            try await crowd.shop { tally in tally.rejected >= rejected + 400 }
             expectBounded(shop, before)
             say("payment fails")
             #expect(crowd.tally.unexpected == [])
             #expect(crowd.tally.reasons.contains("payment"), "\(crowd.tally.reasons)")
 
-            try await boss.mustSet("faults", "payment", to: "")
+            try await admin.mustSet("faults", "payment", to: "")
             let back = ContinuousClock.now
-            let well = crowd.tally.taken
-            try await crowd.shop { tally in tally.taken >= well + 8 }
+            let takenBefore = crowd.tally.taken
+            try await crowd.shop { tally in tally.taken >= takenBefore + 8 }
             try await settled(customers, within: .seconds(40))
             say("payment is back since \(back.duration(to: .now)), and every order has an end")
 
-            try await withoutInventory(boss, customers[0])
+            try await withoutInventory(admin, customers[0])
             try await settled(customers, within: .seconds(40))
             expectBounded(shop, before)
-            say("inventory was away and is back")
+            say("the inventory has recovered")
 
             #expect(crowd.tally.unexpected == [])
             #expect(crowd.tally.slowest < .seconds(15), "\(crowd.tally.slowest)")
@@ -85,27 +85,27 @@ extension LiveTests {
             #expect(audit.status == 0, "\(audit.output)")
         }
 
-        /// Carts are shown with the prices known last; orders are refused, and nothing is lost.
-        private func withoutInventory(_ boss: Operator, _ customer: Customer) async throws {
+        /// Checks that carts show the last known prices, that orders are rejected, and that nothing is lost.
+        private func withoutInventory(_ admin: Operator, _ customer: Customer) async throws {
             struct Cart: Decodable {
                 let degraded: Bool?
             }
             #expect(try await customer.add("sky-notebook", quantity: 1).status == 200)
-            try await boss.mustSet("faults", "inventory", to: ["failShare": 1])
+            try await admin.mustSet("faults", "inventory", to: ["failShare": 1])
             try await eventually(within: .seconds(20)) {
                 try await customer.get("/cart").decode(Cart.self).degraded == true
             }
-            let refused = try await customer.order(card: TestCard.approves.rawValue, key: "without-inventory")
-            #expect(refused.status == 503, "\(refused.text)")
-            #expect(try refused.decode(Problem.self).extensions["service"] == "inventory", "\(refused.text)")
-            try await boss.mustSet("faults", "inventory", to: "")
+            let rejected = try await customer.order(card: TestCard.approves.rawValue, key: "without-inventory")
+            #expect(rejected.status == 503, "\(rejected.text)")
+            #expect(try rejected.decode(Problem.self).extensions["service"] == "inventory", "\(rejected.text)")
+            try await admin.mustSet("faults", "inventory", to: "")
             try await eventually(within: .seconds(20)) {
                 try await customer.order(card: TestCard.approves.rawValue, key: "without-inventory").status == 201
             }
             #expect(try await customer.get("/cart").decode(Cart.self).degraded == nil)
         }
 
-        /// Every order has an end, and one that was cancelled says why.
+        /// Waits until every order has ended, and checks that the cancelled ones have a reason.
         private func settled(_ customers: [Customer], within limit: Duration) async throws {
             for customer in customers {
                 try await eventually(within: limit) {
@@ -124,7 +124,7 @@ extension LiveTests {
     }
 }
 
-/// What a shop takes of the machine.
+/// The resources that the shop's process uses.
 private struct Use: CustomStringConvertible {
     let threads: Int
     let descriptors: Int
@@ -137,19 +137,19 @@ private struct Use: CustomStringConvertible {
     var description: String { "\(threads) threads, \(descriptors) descriptors, \(bytes >> 20) MiB" }
 }
 
-/// Customers who put something into their carts and order it, again and again.
+/// Customers who repeatedly fill their carts and order.
 private final class Crowd: Sendable {
     struct Tally: Sendable, CustomStringConvertible {
         var taken = 0
-        /// Told that the order was not taken.
-        var refused = 0
-        /// The services that these refusals blame.
+        /// The number of orders that were rejected as not taken.
+        var rejected = 0
+        /// The services that these rejections blame.
         var reasons: Set<String> = []
-        /// Answers that nobody should get.
+        /// The responses that should never occur.
         var unexpected: [String] = []
         var slowest = Duration.zero
 
-        var description: String { "\(taken) orders taken, \(refused) refused, the slowest answer after \(slowest)" }
+        var description: String { "\(taken) orders taken, \(rejected) rejected, the slowest response after \(slowest)" }
     }
 
     private let customers: [Customer]
@@ -161,7 +161,7 @@ private final class Crowd: Sendable {
 
     var tally: Tally { counts.withLock { $0 } }
 
-    /// All of them at once, until `isEnough`; at most half a minute.
+    /// Runs all customers concurrently until `isEnough` is true, for at most 30 seconds.
     func shop(_ isEnough: @escaping @Sendable (Tally) -> Bool) async throws {
         let limit = ContinuousClock.now + .seconds(30)
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -178,19 +178,19 @@ private final class Crowd: Sendable {
     private func order(_ customer: Customer) async throws {
         let start = ContinuousClock.now
         let added = try await customer.add("sky-notebook", quantity: 1)
-        let answer = try await customer.order(card: TestCard.approves.rawValue, key: nil)
+        let response = try await customer.order(card: TestCard.approves.rawValue, key: nil)
         let took = start.duration(to: .now)
-        let problem = try? answer.decode(Problem.self)
+        let problem = try? response.decode(Problem.self)
         counts.withLock { counts in
             counts.slowest = max(counts.slowest, took)
-            switch (added.status, answer.status) {
+            switch (added.status, response.status) {
             case (200, 201): counts.taken += 1
             case (200, 503) where problem?.slug == "order-not-taken":
-                counts.refused += 1
+                counts.rejected += 1
                 counts.reasons.insert(problem?.extensions["service"]?.stringValue ?? "nobody")
-            // The cart of an order that was taken a moment ago, or a full one.
+            // The cart was just emptied by an earlier order, or it is full.
             case (200, 422), (422, 201), (422, 503): break
-            default: counts.unexpected.append("\(added.status) \(added.text), \(answer.status) \(answer.text)")
+            default: counts.unexpected.append("\(added.status) \(added.text), \(response.status) \(response.text)")
             }
         }
     }

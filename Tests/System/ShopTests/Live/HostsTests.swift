@@ -10,10 +10,10 @@ extension LiveTests {
     /// Processes that share nothing but PostgreSQL, a control plane, and a copy of the keys.
     @Suite(.tags(.root)) struct HostsTests {
         private let shop: String
-        private let folder: TemporaryDirectory
+        private let directory: TemporaryDirectory
 
         init() throws {
-            (shop, folder) = (try BuiltProgram.url("shop").path, try TemporaryDirectory())
+            (shop, directory) = (try BuiltProgram.url("shop").path, try TemporaryDirectory())
         }
 
         @Test(.timeLimit(.minutes(5)))
@@ -26,15 +26,16 @@ extension LiveTests {
             let (server, plane) = (try await PostgresServer(host: "10.98.0.1", in: hosts[0]), "http://10.98.0.1:2379")
             let node = try BackgroundProgram(
                 hosts[0].entrance + [
-                    BuiltProgram.url("apus").path, "server", "--data-dir", folder.file("node"), "--listen-client-urls",
+                    BuiltProgram.url("apus").path, "server", "--data-dir", directory.file("node"),
+                    "--listen-client-urls",
                     plane,
                     "--advertise-client-urls", plane,
                 ])
-            // Neither has all services, so each order crosses the wire.
+            // Neither host has all services, so each order crosses the network.
             func command(_ number: Int, _ parts: String) -> [String] {
                 hosts[number - 1].entrance + [
                     shop, "run", "--only", "gateway,order,payment,\(parts)", "--data",
-                    folder.file("\(number)"),
+                    directory.file("\(number)"),
                     "--host", "10.98.0.\(number)", "--internal-host", "10.98.0.\(number)", "--endpoints", plane,
                     "--database", server.url(),
                 ]
@@ -43,7 +44,7 @@ extension LiveTests {
             try await first.wait(for: "order-1-10.98.0.1    http://10.98.0.1:")
             let keyless = try await ForeignProgram(command(2, "auth,inventory")).outcome()
             #expect(keyless.status == 1 && keyless.output.contains("payment.key; copy it from a host"), "\(keyless)")
-            try await ForeignProgram(["sh", "-c", "cp -p 1/*.key 2/"], in: folder.url).run()
+            try await ForeignProgram(["sh", "-c", "cp -p 1/*.key 2/"], in: directory.url).run()
             let second = try BackgroundProgram(command(2, "auth,inventory"))
             try await second.wait(for: "order-1-10.98.0.2      http://10.98.0.2:")
             for number in 1...2 {
@@ -60,15 +61,15 @@ extension LiveTests {
         }
 
         @Test(.timeLimit(.minutes(5)))
-        func `ten processes that start together migrate once, however they are told the server`() async throws {
+        func `ten processes that start together migrate once, however the server is configured`() async throws {
             let server = try await PostgresServer.shared
             let url = try await server.newDatabase()
             let name = try #require(URL(string: url)).lastPathComponent
             try "[shop]\r\nhost=127.0.0.1\r\nport=\(server.port)\r\nuser=postgres\r\ndbname=\(name)\r\n"
-                .write(toFile: folder.file("services"), atomically: false, encoding: .utf8)
+                .write(toFile: directory.file("services"), atomically: false, encoding: .utf8)
             let ways = [
                 ["DATABASE_URL=\(url)"],
-                ["DATABASE_URL=", "PGSERVICEFILE=\(folder.file("services"))", "PGSERVICE=shop"],
+                ["DATABASE_URL=", "PGSERVICEFILE=\(directory.file("services"))", "PGSERVICE=shop"],
                 [
                     "DATABASE_URL=", "PGHOST=127.0.0.1", "PGPORT=\(server.port)", "PGUSER=postgres",
                     "PGDATABASE=\(name)",
@@ -78,8 +79,8 @@ extension LiveTests {
                 try BackgroundProgram(
                     ways[$0 % 3] + [
                         shop, "run", "--only", "inventory,payment", "--database", "postgres://", "--data",
-                        folder.file("\($0)"),
-                        "--keys", folder.file("keys"),
+                        directory.file("\($0)"),
+                        "--keys", directory.file("keys"),
                     ])
             }
             for program in programs { try await program.wait(for: "Part of the shop is running") }
@@ -87,8 +88,8 @@ extension LiveTests {
                 try await server.sql("SELECT COUNT(*) FROM shop_inventory.products", at: url)
                     == "\(Catalogue.entries.count)")
             try await programs[0].end()
-            try await LiveShop.expect(1, "set --database", "run", "--only", "payment", "--data", folder.file("0"))
-            let other = folder.file("other")
+            try await LiveShop.expect(1, "set --database", "run", "--only", "payment", "--data", directory.file("0"))
+            let other = directory.file("other")
             try KeyFile(ShopPart.payment.schema, of: .shop, in: URL(filePath: other)).readOrCreate()
             try await LiveShop.expect(
                 1, "is not the key of this data", "run", "--only", "payment", "--data", other, "--database", url)

@@ -4,27 +4,25 @@ import Foundation
 import NIOHTTP1
 import TestSupport
 
-/// `shop cluster` as a process, on a data folder of its own.
+/// Runs `shop cluster` as a process, with its own data directory.
 final class LiveCluster: Sendable {
     typealias Failure = LiveShop.Failure
 
     let data: String
-    private let folder: TemporaryDirectory
+    private let directory: TemporaryDirectory
     private let process = Locked<Process?>(nil)
 
-    /// - Parameters:
-    ///   - arguments: further ones for `shop cluster`.
-    ///   - environment: further variables.
+    /// The arguments and variables are added to those of `shop cluster`.
     init(arguments: [String] = [], environment: [String: String] = [:]) async throws {
-        folder = try TemporaryDirectory()
-        data = folder.file("data")
-        for name in ["out", "log"] { try Data().write(to: URL(filePath: folder.file(name))) }
+        directory = try TemporaryDirectory()
+        data = directory.file("data")
+        for name in ["out", "log"] { try Data().write(to: URL(filePath: directory.file(name))) }
         let process = Process()
         process.executableURL = try BuiltProgram.url("shop")
         process.arguments = ["cluster", "--port", "0", "--data", data, "--log-level", "error"] + arguments
         process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
-        process.standardOutput = FileHandle(forWritingAtPath: folder.file("out"))
-        process.standardError = FileHandle(forWritingAtPath: folder.file("log"))
+        process.standardOutput = FileHandle(forWritingAtPath: directory.file("out"))
+        process.standardError = FileHandle(forWritingAtPath: directory.file("log"))
         process.standardInput = FileHandle.nullDevice
         try process.start()
         self.process.withLock { $0 = process }
@@ -36,10 +34,9 @@ final class LiveCluster: Sendable {
 
     var isRunning: Bool { process.withLock { $0?.isRunning ?? false } }
 
-    /// Its gateways.
-    var doors: [String] { members.filter { $0.name.hasPrefix("gateway-") }.compactMap(\.url) }
+    var gatewayURLs: [String] { members.filter { $0.name.hasPrefix("gateway-") }.compactMap(\.url) }
 
-    /// Its control-plane nodes, if they are its own.
+    /// The control-plane nodes, if the cluster started them itself.
     var nodes: [(name: String, url: String)] {
         members.compactMap { member in
             guard member.name.hasPrefix("node-"), let url = member.url else { return nil }
@@ -47,10 +44,10 @@ final class LiveCluster: Sendable {
         }
     }
 
-    /// Where a member was at the start.
+    /// Returns the URL that a member had at the start.
     func url(of name: String) -> String? { members.first { $0.name == name }?.url }
 
-    /// The number of the process that a member runs as now.
+    /// Returns the current process ID of a member.
     func process(of name: String) throws -> Int32 {
         guard let member = members.last(where: { $0.name == name }) else {
             throw Failure(description: "there is no \(name): \(output)")
@@ -61,7 +58,7 @@ final class LiveCluster: Sendable {
     /// All processes that were ever started.
     var processes: [Int32] { members.map(\.process) }
 
-    /// `kill -9`; returns when what was started in its place serves.
+    /// Kills a member with `kill -9`, and waits until its replacement serves.
     func kill(_ name: String) async throws {
         let victim = try process(of: name)
         let readiness = try announcements(of: name)
@@ -76,7 +73,7 @@ final class LiveCluster: Sendable {
         }
     }
 
-    /// How often a service or gateway has said that it is ready.
+    /// Returns the number of times that a service or gateway has logged that it is ready.
     private func announcements(of name: String) throws -> Int {
         try log(of: name).components(separatedBy: "Part of the shop is running").count
     }
@@ -86,11 +83,11 @@ final class LiveCluster: Sendable {
     }
 
     static func isReady(_ url: String) async -> Bool {
-        guard let answer = try? await Customer.call(HTTPClient.shared, .GET, "\(url)/readyz") else { return false }
-        return answer.status == 200
+        guard let response = try? await Customer.call(HTTPClient.shared, .GET, "\(url)/readyz") else { return false }
+        return response.status == 200
     }
 
-    /// Each line that says as which process a member runs.
+    /// One entry for each start or restart of a member, parsed from the output.
     private var members: [(name: String, process: Int32, url: String?)] {
         output.split(separator: "\n").compactMap { line in
             let words = line.split(separator: " ")
@@ -102,11 +99,11 @@ final class LiveCluster: Sendable {
         }
     }
 
-    var output: String { (try? String(contentsOfFile: folder.file("out"), encoding: .utf8)) ?? "" }
+    var output: String { (try? String(contentsOfFile: directory.file("out"), encoding: .utf8)) ?? "" }
 
-    /// What it and its members had to say.
+    /// The logs of the cluster and its members.
     var log: String {
-        var text = (try? String(contentsOfFile: folder.file("log"), encoding: .utf8)) ?? ""
+        var text = (try? String(contentsOfFile: directory.file("log"), encoding: .utf8)) ?? ""
         for file in (try? FileManager.default.contentsOfDirectory(atPath: "\(data)/logs").sorted()) ?? [] {
             let log = (try? String(contentsOfFile: "\(data)/logs/\(file)", encoding: .utf8)) ?? ""
             text += "\n== \(file)\n\(log.suffix(1_000))"
@@ -114,7 +111,7 @@ final class LiveCluster: Sendable {
         return text
     }
 
-    /// - Returns: its exit status.
+    /// Sends the signal, and returns the exit status.
     func end(_ signal: Int32) async throws -> Int32 {
         guard let process = process.withLock({ $0 }) else { return 0 }
         if process.isRunning { _ = Foundation.kill(process.processIdentifier, signal) }
@@ -123,7 +120,7 @@ final class LiveCluster: Sendable {
     }
 
     deinit {
-        // Its members end with it.
+        // The members exit when their supervisor is killed.
         let last = process.withLock { $0 }
         if let last, last.isRunning { _ = Foundation.kill(last.processIdentifier, SIGKILL) }
     }

@@ -3,7 +3,7 @@ import AsyncHTTPClient
 import Foundation
 import TestSupport
 
-/// The real executable on a data folder of its own: started, killed and started again on one port.
+/// Runs the real executable with its own data directory. It can be killed and restarted on the same port.
 final class LiveShop: Sendable {
     struct Failure: Error, CustomStringConvertible {
         let description: String
@@ -11,23 +11,21 @@ final class LiveShop: Sendable {
 
     /// The variables of each way to keep the data.
     static let variants: [[String: String]] = [[:], ["SHOP_ORDER_SHARDS": "3", "SHOP_CARTS": "crdt"]]
-    /// For tests that try the others only in `make prove`.
+    /// The variants for tests that run all of them only in `make prove`.
     static let provedVariants = Array(variants.prefix(Search.count(1, of: variants.count)))
 
     let data: String
     let port: Int
-    private let folder: TemporaryDirectory
+    private let directory: TemporaryDirectory
     private let arguments: [String]
     let environment: [String: String]
     private let process = Locked<Process?>(nil)
     private let starts = Locked(0)
 
-    /// - Parameters:
-    ///   - arguments: further ones for `shop run`.
-    ///   - environment: further variables.
+    /// The arguments and variables are added to those of `shop run`.
     init(arguments: [String] = [], environment: [String: String] = [:]) async throws {
-        folder = try TemporaryDirectory()
-        data = folder.file("data")
+        directory = try TemporaryDirectory()
+        data = directory.file("data")
         self.arguments = arguments
         self.environment = environment
         port = try await freePorts(1)[0]
@@ -37,14 +35,14 @@ final class LiveShop: Sendable {
 
     /// Starts the process, and does not wait for it.
     func launch() throws {
-        let log = folder.file("log")
+        let log = directory.file("log")
         if !FileManager.default.fileExists(atPath: log) { try Data().write(to: URL(filePath: log)) }
-        try Data().write(to: URL(filePath: folder.file("out")))
+        try Data().write(to: URL(filePath: directory.file("out")))
         let process = Process()
         process.executableURL = try BuiltProgram.url("shop")
         process.arguments = ["run", "--port", String(port), "--data", data, "--log-level", "error"] + arguments
         process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
-        process.standardOutput = FileHandle(forWritingAtPath: folder.file("out"))
+        process.standardOutput = FileHandle(forWritingAtPath: directory.file("out"))
         let errors = FileHandle(forWritingAtPath: log)
         try errors?.seekToEnd()
         process.standardError = errors
@@ -54,7 +52,7 @@ final class LiveShop: Sendable {
         starts.withLock { $0 += 1 }
     }
 
-    /// Starts the process and returns when it has said that it is open.
+    /// Starts the process, and waits until it has printed that it is open.
     func start(within limit: Duration = .seconds(60)) async throws {
         try launch()
         do {
@@ -69,12 +67,9 @@ final class LiveShop: Sendable {
 
     var isRunning: Bool { process.withLock { $0?.isRunning ?? false } }
 
-    /// `kill -9`.
     func kill() async throws { try await end(SIGKILL) }
 
-    /// Stops it as an operator would.
-    ///
-    /// - Returns: its exit status.
+    /// Stops the shop with SIGTERM, and returns its exit status.
     @discardableResult
     func stop() async throws -> Int32 { try await end(SIGTERM) }
 
@@ -86,11 +81,13 @@ final class LiveShop: Sendable {
         return process.terminationStatus
     }
 
-    /// What it wrote to standard output since its last start.
-    var output: String { (try? String(contentsOfFile: folder.file("out"), encoding: .utf8)) ?? "" }
+    /// The standard output since the last start.
+    var output: String { (try? String(contentsOfFile: directory.file("out"), encoding: .utf8)) ?? "" }
 
-    /// The end of what it wrote to standard error since the first start.
-    var log: String { String(((try? String(contentsOfFile: folder.file("log"), encoding: .utf8)) ?? "").suffix(4000)) }
+    /// The tail of the standard error since the first start.
+    var log: String {
+        String(((try? String(contentsOfFile: directory.file("log"), encoding: .utf8)) ?? "").suffix(4000))
+    }
 
     /// The address of each instance, by its identifier, as it was printed.
     var instances: [(id: String, port: Int)] {
@@ -103,13 +100,11 @@ final class LiveShop: Sendable {
         }
     }
 
-    /// Resident memory in bytes.
     var residentBytes: Int { (status("VmRSS") ?? 0) * 1024 }
 
-    /// Threads of the process.
     var threads: Int { status("Threads") ?? 0 }
 
-    /// Open files and sockets of the process.
+    /// The number of open files and sockets.
     var descriptors: Int {
         guard let id = processID else { return 0 }
         return (try? FileManager.default.contentsOfDirectory(atPath: "/proc/\(id)/fd").count) ?? 0
@@ -137,8 +132,8 @@ final class LiveShop: Sendable {
     static func run(
         _ arguments: [String], environment: [String: String]? = nil
     ) async throws -> (status: Int32, output: String) {
-        let folder = try TemporaryDirectory()
-        let path = folder.file("out")
+        let directory = try TemporaryDirectory()
+        let path = directory.file("out")
         try Data().write(to: URL(filePath: path))
         let process = Process()
         process.executableURL = try BuiltProgram.url("shop")

@@ -1,6 +1,6 @@
 import TestTiers
 import Testing
 
-/// Tests that run a whole shop, one after the other: each of them wants the machine for itself.
+/// Tests that run a whole shop. They are serialized, because each needs the whole machine.
 @Suite(.tags(.heavy), .serialized)
 enum LiveTests {}

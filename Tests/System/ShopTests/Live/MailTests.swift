@@ -10,23 +10,23 @@ import Testing
 extension LiveTests {
     @Suite(.tags(.system)) struct MailTests {
         @Test(.tags(.prove), .timeLimit(.minutes(10)))
-        func `orders go on while RabbitMQ refuses the shop, and their mails follow, also from a backup`() async throws {
-            let (url, folder) = (try await RabbitServer.shared().url, try TemporaryDirectory())
-            let refused = try await LiveShop(arguments: ["--broker", url.replacing(":guest@", with: ":wrong@")])
-            try await refused.start()
-            try await Operator(of: refused, client: .shared).makeSignUpCheap()
-            let ada = try await Customer("ada", client: .shared, url: refused.url)
+        func `orders go on while RabbitMQ rejects the shop, and their mails follow, also from a backup`() async throws {
+            let (url, directory) = (try await RabbitServer.shared().url, try TemporaryDirectory())
+            let rejected = try await LiveShop(arguments: ["--broker", url.replacing(":guest@", with: ":wrong@")])
+            try await rejected.start()
+            try await Operator(of: rejected, client: .shared).makeSignUpCheap()
+            let ada = try await Customer("ada", client: .shared, url: rejected.url)
             for card in [TestCard.approves, .declines] {
-                _ = try await Customer.untilAnswered { try await ada.add("nest-box", quantity: 1) }
-                _ = try await Customer.untilAnswered { try await ada.order(card: card.rawValue, key: "\(card)") }
+                _ = try await Customer.retrying { try await ada.add("nest-box", quantity: 1) }
+                _ = try await Customer.retrying { try await ada.order(card: card.rawValue, key: "\(card)") }
                 try await eventually { try await ada.orders().allSatisfy { $0.status != "pending" } }
             }
-            try await wait(for: ["waiting</dt><dd>4<", "Cannot query the broker: permission denied"], at: refused)
-            try await eventually { try await Customer.call(.shared, .GET, refused.url + "/readyz").status == 503 }
-            #expect(try await refused.stop() == 0, "\(refused.log)")
+            try await wait(for: ["waiting</dt><dd>4<", "Cannot query the broker: permission denied"], at: rejected)
+            try await eventually { try await Customer.call(.shared, .GET, rejected.url + "/readyz").status == 503 }
+            #expect(try await rejected.stop() == 0, "\(rejected.log)")
 
-            let (shop, backup) = (try await LiveShop(environment: ["SHOP_BROKER": url]), folder.file("backup"))
-            try await LiveShop.expect(0, "verified", "backup", "--data", refused.data, "--to", backup)
+            let (shop, backup) = (try await LiveShop(environment: ["SHOP_BROKER": url]), directory.file("backup"))
+            try await LiveShop.expect(0, "verified", "backup", "--data", rejected.data, "--to", backup)
             try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", shop.data)
             try await shop.start()
             try await Mails.check(in: shop.data)
@@ -56,8 +56,8 @@ extension LiveTests {
                 try await shop.start()
                 try await Operator(of: shop, client: .shared).makeSignUpCheap()
                 let ada: Customer = try await Customer("ada", client: .shared, url: shop.url)
-                _ = try await Customer.untilAnswered { try await ada.add("nest-box", quantity: 1) }
-                _ = try await Customer.untilAnswered { try await ada.order(card: TestCard.approves.rawValue, key: "1") }
+                _ = try await Customer.retrying { try await ada.add("nest-box", quantity: 1) }
+                _ = try await Customer.retrying { try await ada.order(card: TestCard.approves.rawValue, key: "1") }
                 try await eventually { shop.log.contains("421 shutting down") }
                 #expect(!(shop.log + shop.output).contains("p%40ss"))
                 try await shop.kill()
@@ -91,10 +91,10 @@ extension LiveTests {
                 try await Operator(of: killed, client: .shared).makeSignUpCheap()
                 var ada = try await Customer("ada", client: .shared, url: killed.url)
                 for replica in replicas {
-                    ada.doors = Doors([replica.url])
+                    ada.gateways = GatewayPool([replica.url])
                     let buyer = ada
-                    _ = try await Customer.untilAnswered { try await buyer.add("nest-box", quantity: 1) }
-                    _ = try await Customer.untilAnswered {
+                    _ = try await Customer.retrying { try await buyer.add("nest-box", quantity: 1) }
+                    _ = try await Customer.retrying {
                         try await buyer.order(card: TestCard.approves.rawValue, key: "\(replica.port)")
                     }
                     try await eventually { try await buyer.orders().allSatisfy { $0.status == "confirmed" } }

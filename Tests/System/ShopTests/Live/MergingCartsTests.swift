@@ -12,7 +12,7 @@ extension LiveTests {
     @Suite(.tags(.prove)) struct MergingCartsTests {
         @Test(.timeLimit(.minutes(5)))
         func `two shops share carts through a kill, a move to PostgreSQL, an order and a restore`() async throws {
-            let (ports, folder) = (try await freePorts(2).map { "127.0.0.1:\($0)" }, try TemporaryDirectory())
+            let (ports, directory) = (try await freePorts(2).map { "127.0.0.1:\($0)" }, try TemporaryDirectory())
             let first = ["--carts", "crdt", "--cart-listen", ports[0], "--cart-peers", ports[1]]
             let here = try await LiveShop(arguments: first)
             let there = try await LiveShop(environment: [
@@ -20,7 +20,7 @@ extension LiveTests {
             ])
             try await here.start()
             try await LiveShop.expect(
-                1, "--cart-listen: cannot listen", "--port", "0", "--data", folder.file("other"), "--only", "cart",
+                1, "--cart-listen: cannot listen", "--port", "0", "--data", directory.file("other"), "--only", "cart",
                 "--carts",
                 "crdt", "--cart-listen", ports[0])
             let ada = try await Customer("ada", client: .shared, url: here.url)
@@ -30,14 +30,14 @@ extension LiveTests {
             func arrives(_ quantities: [Int64], at shop: LiveShop) async throws {
                 let port = try #require(shop.instances.first { $0.id == "cart-1" }).port
                 try await eventually {
-                    let answer = try await Customer.call(
+                    let response = try await Customer.call(
                         .shared, .GET, "http://127.0.0.1:\(port)/internal/carts/\(user)")
-                    return (try? answer.decode(CartAPI.CartResponse.self))?.lines.map(\.quantity) == quantities
+                    return (try? response.decode(CartAPI.CartResponse.self))?.lines.map(\.quantity) == quantities
                 }
             }
             #expect(try await ada.add("nest-box", quantity: 2).status == 200)
             #expect(try await ada.get("/cart").decode(CartAPI.CartResponse.self).cutOff == true)
-            try await LiveShop.expect(0, "verified", "backup", "--data", here.data, "--to", folder.file("backup"))
+            try await LiveShop.expect(0, "verified", "backup", "--data", here.data, "--to", directory.file("backup"))
             try await there.start()
             try await arrives([2], at: there)
             try await eventually { try await ada.get("/cart").decode(CartAPI.CartResponse.self).cutOff == nil }
@@ -55,7 +55,7 @@ extension LiveTests {
 
             let restored = try await LiveShop(arguments: first)
             try await LiveShop.expect(
-                0, "verified", "restore", "--from", folder.file("backup"), "--data", restored.data)
+                0, "verified", "restore", "--from", directory.file("backup"), "--data", restored.data)
             try await restored.start()
             try await arrives([5], at: restored)
         }

@@ -4,7 +4,7 @@ import NIOHTTP1
 
 @testable import shop
 
-/// Somebody who changes the settings of a shop that runs.
+/// A client that changes the settings of a running shop.
 struct Operator: Sendable {
     let client: HTTPClient
     let url: String
@@ -22,7 +22,7 @@ struct Operator: Sendable {
         url = "http://127.0.0.1:\(port)/internal/settings"
     }
 
-    func set(_ namespace: String, _ key: String, to value: JSONValue) async throws -> Customer.Answer {
+    func set(_ namespace: String, _ key: String, to value: JSONValue) async throws -> Customer.Response {
         try await Customer.call(client, .PUT, "\(url)/\(namespace)/\(key)", body: ["value": value])
     }
 
@@ -31,17 +31,17 @@ struct Operator: Sendable {
         try await Customer.call(client, .GET, url.replacing("/settings", with: "/dashboard") + path).text
     }
 
-    func reset(_ namespace: String, _ key: String) async throws -> Customer.Answer {
+    func reset(_ namespace: String, _ key: String) async throws -> Customer.Response {
         try await Customer.call(client, .DELETE, "\(url)/\(namespace)/\(key)")
     }
 
-    /// - Throws: when it is refused.
+    /// Changes a setting, and throws if the change is rejected.
     func mustSet(_ namespace: String, _ key: String, to value: JSONValue) async throws {
-        let answer = try await set(namespace, key, to: value)
-        guard answer.status == 200 else { throw Customer.Unexpected(description: "\(key): \(answer.text)") }
+        let response = try await set(namespace, key, to: value)
+        guard response.status == 200 else { throw Customer.Unexpected(description: "\(key): \(response.text)") }
     }
 
-    /// Passwords are hashed in no time: what that costs is not what a test is about.
+    /// Lowers the cost of password hashes, which would otherwise dominate a test.
     func makeSignUpCheap() async throws {
         try await mustSet("user", "scrypt_log2_n", to: 10)
         try await mustSet("user", "scrypt_p", to: 1)

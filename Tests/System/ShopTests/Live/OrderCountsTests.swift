@@ -49,14 +49,14 @@ extension LiveTests {
                     "LD_PRELOAD": BuiltProgram.url(FaultFile.libraryName).path,
                 ])
             try await shop.start()
-            let boss = try Operator(of: shop, client: .shared)
-            try await boss.makeSignUpCheap()
+            let admin = try Operator(of: shop, client: .shared)
+            try await admin.makeSignUpCheap()
             // These cost a fixed amount each second, which would dominate at the rate of a debug build.
-            try await boss.mustSet("order", "auditing", to: false)
+            try await admin.mustSet("order", "auditing", to: false)
             for service in ["payment", "inventory"] {
-                try await boss.mustSet(service, "sweep_milliseconds", to: 60_000)
+                try await admin.mustSet(service, "sweep_milliseconds", to: 60_000)
             }
-            let dashboard = boss.url.replacing("/internal/settings", with: "")
+            let dashboard = admin.url.replacing("/internal/settings", with: "")
             let stock = try await Customer.call(
                 .shared, .PUT, dashboard + "/internal/stock/sky-notebook", body: ["available": 1_000_000])
             try #require(stock.status == 200)
@@ -78,8 +78,8 @@ extension LiveTests {
             let orders: [Placed] = try await orderAll(round: 2, as: logins, client, in: shop)
             let after: SQLCounts = try await counts(of: system, at: dashboard)
             for order in orders {
-                let answer = try await client.send("GET", "/orders/\(order.id)", headers: order.login)
-                try #require(answer["status"] == "confirmed", "\(answer.text)")
+                let response = try await client.send("GET", "/orders/\(order.id)", headers: order.login)
+                try #require(response["status"] == "confirmed", "\(response.text)")
             }
             try await shop.kill()
             return after.since(before, per: buyers)
@@ -122,22 +122,22 @@ extension LiveTests {
         private static func signUp(_ number: Int, _ client: BenchClient) async throws -> String {
             let credentials = #""email":"buyer-\#(number)@counts.example","password":"order-counts aloft""#
             _ = try await client.send("POST", "/users", body: #"{"name":"Buyer",\#(credentials)}"#)
-            let answer = try await client.send("POST", "/auth/login", body: "{\(credentials)}")
-            let token = try #require(answer["access_token"], "\(answer.text)")
+            let response = try await client.send("POST", "/auth/login", body: "{\(credentials)}")
+            let token = try #require(response["access_token"], "\(response.text)")
             return "Authorization: Bearer \(token)\r\n"
         }
 
         private static func order(round: Int, as login: String, _ client: BenchClient) async throws -> Placed {
-            _ = try await client.untilAnswered("POST /cart") {
+            _ = try await client.retrying("POST /cart") {
                 try await client.send(
                     "POST", "/cart", headers: login, body: #"{"product_id":"sky-notebook","quantity":1}"#)
             }
-            let answer = try await client.untilAnswered("POST /orders") {
+            let response = try await client.retrying("POST /orders") {
                 try await client.send(
                     "POST", "/orders", headers: login + "Idempotency-Key: \(round)\r\n",
                     body: #"{"card_number":"\#(TestCard.approves.rawValue)"}"#)
             }
-            return Placed(id: try #require(answer["id"], "\(answer.text)"), login: login)
+            return Placed(id: try #require(response["id"], "\(response.text)"), login: login)
         }
 
         private static func counts(of system: String, at url: String) async throws -> SQLCounts {

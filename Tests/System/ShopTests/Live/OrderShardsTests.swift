@@ -17,11 +17,11 @@ extension LiveTests {
         @Test(.timeLimit(.minutes(5)))
         func `a shop of the first release turns to shards, keeps its orders, and is backed up and moved`() async throws
         {
-            let (shop, folder) = (try await LiveShop(), try TemporaryDirectory())
+            let (shop, directory) = (try await LiveShop(), try TemporaryDirectory())
             try await LiveShop.unpackFirstRelease(to: shop.data)
             var settings = ShopStart(data: URL(filePath: shop.data), orderShards: 3)
             try await settings.migrate()
-            // As an instance would that still runs without shards.
+            // Insert an order as an instance would that still runs without shards.
             let first = try await StoredDatabase(ShopPart.order.schema, of: .shop, at: settings.location)
             let stray = Order(
                 id: "1", userID: Identifiers.next(at: .system), status: .pending, reason: nil, total: 0,
@@ -32,27 +32,28 @@ extension LiveTests {
             }
             first.close()
 
-            // Without the flag.
+            // The shop keeps its shards when it starts without the flag.
             try await shop.start()
             let ada = try await Customer("ada", client: .shared, url: shop.url)
             try await eventually { try await ada.orders().allSatisfy { $0.status != "pending" } }
             #expect(try await ada.orders().dropFirst().map(\.status) == ["confirmed", "cancelled", "confirmed"])
             let url = try await PostgresServer.shared.newDatabase()
             try await shop.underLoad(of: 10, seed: Search.seed(0x33)) { record, _ in
-                try await record.waitForAnswers(60)
-                try await LiveShop.expect(0, "verified", "backup", "--data", shop.data, "--to", folder.file("backup"))
+                try await record.waitForResponses(60)
+                try await LiveShop.expect(
+                    0, "verified", "backup", "--data", shop.data, "--to", directory.file("backup"))
                 try await LiveShop.expect(0, "verified", "move", "--from", shop.data, "--to", url)
-                try await record.waitForAnswers(60)
+                try await record.waitForResponses(60)
             }
             let service = try #require(shop.instances.first { $0.id == "order-1" })
             let recent = try await Customer.call(
                 .shared, .GET, "http://127.0.0.1:\(service.port)/internal/orders/recent?limit=15")
             #expect(try await shop.stop() == 0, "\(shop.log)")
-            let books = try await Books(at: DataLocation(url, from: ""))
-            #expect(books.discrepancies() == [])
+            let excerpt = try await AuditExcerpt(at: DataLocation(url, from: ""))
+            #expect(excerpt.discrepancies() == [])
             #expect(
                 try recent.decode(RecentOrders.self).orders.map(\.id)
-                    == books.orders.map(\.id).sorted(by: >).prefix(15).map { $0 })
+                    == excerpt.orders.map(\.id).sorted(by: >).prefix(15).map { $0 })
             let elsewhere = "SELECT id FROM shop_order_2.orders UNION SELECT id FROM shop_order_3.orders"
             #expect(try await PostgresServer.shared.sql(elsewhere, at: url) != "")
 
@@ -62,16 +63,16 @@ extension LiveTests {
             }
             moved.close()
 
-            let other = ShopStart(data: URL(filePath: folder.file("other"), directoryHint: .isDirectory))
+            let other = ShopStart(data: URL(filePath: directory.file("other"), directoryHint: .isDirectory))
             try DataDirectory(.shop, at: other.data)
             try await other.migrate()
             try await LiveShop.expect(
-                1, "already", "restore", "--from", folder.file("backup"), "--data", folder.file("other"))
+                1, "already", "restore", "--from", directory.file("backup"), "--data", directory.file("other"))
             try await other.migrate()
 
-            let restored = folder.file("restored")
-            try await LiveShop.expect(0, "verified", "restore", "--from", folder.file("backup"), "--data", restored)
-            var copy = try await Books(at: DataLocation(restored, from: ""))
+            let restored = directory.file("restored")
+            try await LiveShop.expect(0, "verified", "restore", "--from", directory.file("backup"), "--data", restored)
+            var copy = try await AuditExcerpt(at: DataLocation(restored, from: ""))
             copy.leaveOutOpenOrders()
             #expect(copy.discrepancies() == [])
             settings.data = URL(filePath: restored, directoryHint: .isDirectory)

@@ -14,10 +14,10 @@ extension LiveTests {
         @Test func `an operator ends an order whose stock cannot be confirmed`() async throws {
             let shop = try await LiveShop()
             try await shop.start()
-            let boss = try Operator(of: shop, client: .shared)
-            let overdue = boss.url.replacing("/settings", with: "/overdue")
-            try await boss.makeSignUpCheap()
-            try await boss.mustSet("order", "overdue_seconds", to: 1)
+            let admin = try Operator(of: shop, client: .shared)
+            let overdue = admin.url.replacing("/settings", with: "/overdue")
+            try await admin.makeSignUpCheap()
+            try await admin.mustSet("order", "overdue_seconds", to: 1)
             let inventory = try SQLiteDatabase(path: "\(shop.data)/inventory.db")
             defer { inventory.close() }
             try await inventory.execute(
@@ -28,13 +28,13 @@ extension LiveTests {
             func listed() async throws -> [String] {
                 try await Customer.call(.shared, .GET, overdue).decode(RecentOrders.self).orders.map(\.id)
             }
-            func post(_ path: String, by: String = "Bo") async throws -> Customer.Answer {
+            func post(_ path: String, by: String = "Bo") async throws -> Customer.Response {
                 try await Customer.call(
                     .shared, .POST, "\(overdue)/\(path)", body: ["by": by, "reason": "sold by hand"])
             }
 
             try await eventually { try await listed() == [id] }
-            try await eventually { try await boss.page().contains("confirm is overdue since") }
+            try await eventually { try await admin.page().contains("confirm is overdue since") }
             #expect(shop.log.contains("a saga step is overdue"))
             let orders = try #require(shop.instances.first { $0.id == "order-1" }?.port)
             try await eventually {
@@ -54,8 +54,8 @@ extension LiveTests {
             let resolved = try await post("\(id)/confirm/resolve").decode(RecentOrder.self)
             #expect(resolved.status == "confirmed")
             #expect(try await listed() == [])
-            try await eventually { try await boss.page().contains("confirm was resolved by hand") }
-            #expect(try await !boss.page().contains("sold by hand"))
+            try await eventually { try await admin.page().contains("confirm was resolved by hand") }
+            #expect(try await !admin.page().contains("sold by hand"))
             #expect(try await !customer.get("/orders/\(id)").text.contains("by hand"))
             try await inventory.execute("DROP TRIGGER broken")
             let port = try #require(shop.instances.first { $0.id == "inventory-1" }?.port)

@@ -7,7 +7,7 @@ import Testing
 @testable import shop
 
 extension LiveTests {
-    /// Policies of the real shop are changed through the config center, and it behaves otherwise without a restart.
+    /// Changes the policies of the real shop through the config center. They must take effect without a restart.
     @Suite(.tags(.system)) struct PolicyChangeTests {
         @Test(.timeLimit(.minutes(2)))
         func policiesChangeWhileTheShopRuns() async throws {
@@ -24,66 +24,66 @@ extension LiveTests {
         }
 
         private func run(_ shop: LiveShop, _ client: HTTPClient) async throws {
-            let (process, boss) = (shop.processID, try Operator(of: shop, client: client))
-            try await boss.makeSignUpCheap()
+            let (process, admin) = (shop.processID, try Operator(of: shop, client: client))
+            try await admin.makeSignUpCheap()
             let customer = try await Customer("live", client: client, url: shop.url)
             #expect(try await customer.add("nest-box", quantity: 1).status == 200)
-            try await whatComesIn(boss, customer)
-            try await whatGoesOut(boss, customer)
+            try await checkInboundPolicy(admin, customer)
+            try await checkOutboundPolicy(admin, customer)
             #expect(shop.processID == process && shop.isRunning)
             #expect(try await shop.stop() == 0, "\(shop.log)")
         }
 
-        /// The policy of what the inventory lets in.
-        private func whatComesIn(_ boss: Operator, _ customer: Customer) async throws {
+        /// Checks the policy for the inventory's incoming requests.
+        private func checkInboundPolicy(_ admin: Operator, _ customer: Customer) async throws {
             #expect(try await customer.get("/products").status == 200)
             let hourly: JSONValue = ["permits": 2, "perMilliseconds": 3_600_000]
-            try await boss.mustSet("resilience", "inventory-host", to: ["rateLimit": hourly])
-            var refused: Customer.Answer?
+            try await admin.mustSet("resilience", "inventory-host", to: ["rateLimit": hourly])
+            var rejected: Customer.Response?
             try await eventually(within: .seconds(20)) {
-                let answer = try await customer.get("/products")
-                if answer.status == 429 { refused = answer }
-                return refused != nil
+                let response = try await customer.get("/products")
+                if response.status == 429 { rejected = response }
+                return rejected != nil
             }
-            let problem = try #require(try refused?.decode(Problem.self))
+            let problem = try #require(try rejected?.decode(Problem.self))
             #expect(problem.extensions["policy"] == "rate-limit", "\(problem)")
 
-            // What cannot be is refused by name, and the policy is as it was.
-            let bad = try await boss.set("resilience", "inventory-host", to: ["rateLimit": ["permits": 0]])
+            // An invalid value is rejected with the field's name, and leaves the policy unchanged.
+            let bad = try await admin.set("resilience", "inventory-host", to: ["rateLimit": ["permits": 0]])
             #expect(bad.status == 422 && bad.text.contains("rateLimit.permits"), "\(bad.text)")
-            #expect(try await boss.set("resilience", "inventory-host", to: "half a loaf").status == 422)
-            #expect(try await boss.set("resilience", "nobody", to: "").status == 404)
+            #expect(try await admin.set("resilience", "inventory-host", to: "half a loaf").status == 422)
+            #expect(try await admin.set("resilience", "nobody", to: "").status == 404)
             #expect(try await customer.get("/products").status == 429)
 
-            // Another change of the same policy gives nobody new tokens.
-            try await boss.mustSet("resilience", "inventory-host", to: ["rateLimit": hourly, "loadShedding": false])
+            // Another change of the same policy does not refill the rate limiter.
+            try await admin.mustSet("resilience", "inventory-host", to: ["rateLimit": hourly, "loadShedding": false])
             for _ in 0..<5 { #expect(try await customer.get("/products").status == 429) }
 
-            #expect(try await boss.reset("resilience", "inventory-host").status == 200)
+            #expect(try await admin.reset("resilience", "inventory-host").status == 200)
             try await eventually(within: .seconds(20)) { try await customer.get("/products").status == 200 }
         }
 
-        /// The policy of the calls to the inventory: without answers the cart shows what it knows.
-        private func whatGoesOut(_ boss: Operator, _ customer: Customer) async throws {
+        /// Checks the policy for calls to the inventory. When they fail, the cart shows the last known prices.
+        private func checkOutboundPolicy(_ admin: Operator, _ customer: Customer) async throws {
             struct Cart: Decodable {
                 let total: Int64
                 let degraded: Bool?
             }
             let full = try await customer.get("/cart").decode(Cart.self)
             #expect(full.degraded == nil && full.total > 0)
-            try await boss.mustSet(
+            try await admin.mustSet(
                 "resilience", "inventory", to: ["rateLimit": ["permits": 1, "perMilliseconds": 3_600_000]])
             try await eventually(within: .seconds(20)) {
                 try await customer.get("/cart").decode(Cart.self).degraded == true
             }
             #expect(try await customer.get("/cart").decode(Cart.self).total == full.total)
-            let refused = try await customer.order(card: TestCard.approves.rawValue, key: "k")
-            let problem = try refused.decode(Problem.self)
-            #expect(refused.status == 503 && problem.slug == "order-not-taken", "\(refused.text)")
-            #expect(problem.extensions["service"] == "inventory", "\(refused.text)")
-            #expect(problem.extensions["policy"] == "inventory calls rate limit", "\(refused.text)")
+            let rejected = try await customer.order(card: TestCard.approves.rawValue, key: "k")
+            let problem = try rejected.decode(Problem.self)
+            #expect(rejected.status == 503 && problem.slug == "order-not-taken", "\(rejected.text)")
+            #expect(problem.extensions["service"] == "inventory", "\(rejected.text)")
+            #expect(problem.extensions["policy"] == "inventory calls rate limit", "\(rejected.text)")
 
-            try await boss.mustSet("resilience", "inventory", to: "")
+            try await admin.mustSet("resilience", "inventory", to: "")
             try await eventually(within: .seconds(20)) {
                 try await customer.get("/cart").decode(Cart.self).degraded == nil
             }

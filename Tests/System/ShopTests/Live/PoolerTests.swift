@@ -20,7 +20,7 @@ extension LiveTests {
             var promised: Set<String> = []
             try await shop.underLoad(of: 3, seed: Search.seed(0xB0C3)) { record, _ in
                 if moves { try await LiveShop.expect(0, "verified", "move", "--from", shop.data, "--to", url) }
-                try await record.waitForAnswers(30)
+                try await record.waitForResponses(30)
                 promised = Set(record.accepted.values.map(\.order))
                 try await LiveShop.expect(
                     0, "verified", "backup", "--data", shop.data, "--database", url, "--to", backups.file("backup"))
@@ -45,10 +45,10 @@ extension LiveTests {
                 0, "verified", "restore", "--from", backups.file("backup"), "--data", backups.file("data"),
                 "--database",
                 restored)
-            var books = try await Books(at: DataLocation(restored, from: "restored"))
-            #expect(promised.subtracting(books.orders.map(\.id)) == [])
-            books.leaveOutOpenOrders()
-            #expect(books.discrepancies() == [])
+            var excerpt = try await AuditExcerpt(at: DataLocation(restored, from: "restored"))
+            #expect(promised.subtracting(excerpt.orders.map(\.id)) == [])
+            excerpt.leaveOutOpenOrders()
+            #expect(excerpt.discrepancies() == [])
         }
     }
 }

@@ -5,9 +5,9 @@ import Testing
 @testable import shop
 
 extension Record {
-    /// Waits until every order of the customers has an end, and checks that all of what they were promised came true.
+    /// Waits until every order of the customers has ended, and checks that all acknowledged outcomes hold.
     ///
-    /// - Returns: how many orders of each card had which end, such as "approves confirmed".
+    /// - Returns: the number of orders by card and outcome, such as "approves confirmed".
     func check(_ customers: [Customer], _ title: String) async throws -> [String: Int] {
         var statuses: [String: String] = [:]
         for customer in customers {
@@ -28,8 +28,8 @@ extension Record {
             }
         }
         for token in loggedOut {
-            let answer = try await customers[0].get("/cart", token: token)
-            #expect(answer.status == 401, "a logged-out token is accepted")
+            let response = try await customers[0].get("/cart", token: token)
+            #expect(response.status == 401, "a logged-out token is accepted")
         }
         #expect(contradictions == [])
         var outcomes: [String: Int] = [:]

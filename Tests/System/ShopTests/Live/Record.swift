@@ -2,7 +2,7 @@ import ApusPrimitives
 
 @testable import shop
 
-/// What the customers of a test were promised.
+/// The history of what the shop has acknowledged to the customers of a test.
 final class Record: Sendable {
     struct Promise: Sendable {
         let order: String
@@ -15,45 +15,45 @@ final class Record: Sendable {
         var contradictions: [String] = []
         var loggedOut: [String] = []
         var retries = 0
-        var answers = 0
+        var responses = 0
         var isFinished = false
         var disturbances = 0
     }
 
     private let state = Locked(State())
 
-    /// By Idempotency-Key.
+    /// The accepted orders, by Idempotency-Key.
     var accepted: [String: Promise] { state.withLock { $0.accepted } }
     var contradictions: [String] { state.withLock { $0.contradictions } }
     /// Access tokens of sessions that have ended.
     var loggedOut: [String] { state.withLock { $0.loggedOut } }
     var retries: Int { state.withLock { $0.retries } }
-    /// Requests that were answered so far.
-    var answers: Int { state.withLock { $0.answers } }
+    /// The number of responses so far.
+    var responses: Int { state.withLock { $0.responses } }
     var isFinished: Bool { state.withLock { $0.isFinished } }
 
-    /// How often the coordination store began or ceased to be away. While it is, a logout is known to a service only as
-    /// far as it has heard of it.
+    /// The number of starts and ends of outages of the coordination store. During an outage, a logout may not reach
+    /// every service.
     var disturbances: Int { state.withLock { $0.disturbances } }
-    var isStoreAway: Bool { disturbances % 2 == 1 }
+    var isStoreDown: Bool { disturbances % 2 == 1 }
 
-    /// The coordination store goes away, or is back.
+    /// Records the start or the end of an outage of the coordination store.
     func disturb() { state.withLock { $0.disturbances += 1 } }
 
     func finish() { state.withLock { $0.isFinished = true } }
-    func answered() { state.withLock { $0.answers += 1 } }
+    func countResponse() { state.withLock { $0.responses += 1 } }
     func retried() { state.withLock { $0.retries += 1 } }
     func order(of key: String) -> String? { state.withLock { $0.accepted[key]?.order } }
 
-    /// Somebody tries to order under this key.
+    /// Records that a customer tries to order with this key.
     func attempt(_ key: String, of email: String) {
         state.withLock { _ = $0.attempts[email, default: []].insert(key) }
     }
 
-    /// How many different keys somebody has tried to order under.
+    /// Returns the number of different keys with which a customer has tried to order.
     func attempts(of email: String) -> Int { state.withLock { $0.attempts[email]?.count ?? 0 } }
 
-    /// The shop said that this key has this order.
+    /// Records the order that the shop returned for a key.
     func accept(_ key: String, _ id: String, card: TestCard) {
         state.withLock { state in
             if let before = state.accepted[key]?.order, before != id {

@@ -12,7 +12,7 @@ extension LiveTests {
         private func buy(as name: String, at url: String) async throws -> Customer {
             let buyer = try await Customer(name, client: .shared, url: url)
             #expect(try await buyer.add("nest-box", quantity: 1).status == 200)
-            _ = try await Customer.untilAnswered { try await buyer.order(card: TestCard.approves.rawValue, key: "1") }
+            _ = try await Customer.retrying { try await buyer.order(card: TestCard.approves.rawValue, key: "1") }
             try await eventually { try await buyer.get("/orders").text.contains("confirmed") }
             return buyer
         }
@@ -23,8 +23,8 @@ extension LiveTests {
             try await shop.start()
             let ada = try await buy(as: "ada", at: shop.url)
             for (id, port) in shop.instances where !id.hasPrefix("dashboard") {
-                let answer = try await Customer.call(.shared, .GET, "http://127.0.0.1:\(port)/openapi.json")
-                #expect(answer.status == 403 && answer.text.contains("requires mutual TLS"), "\(id)")
+                let response = try await Customer.call(.shared, .GET, "http://127.0.0.1:\(port)/openapi.json")
+                #expect(response.status == 403 && response.text.contains("requires mutual TLS"), "\(id)")
             }
             let broker = try #require(shop.output.firstMatch(of: /--broker (\S+)/)).1
             let list = [try BuiltProgram.url("apus").path, "ctl", "topic", "list", "--broker", String(broker)]
@@ -50,8 +50,8 @@ extension LiveTests {
             try policy.replacing("sa/order", with: "sa/cart").write(toFile: file, atomically: true, encoding: .utf8)
             try await shop.start()
             #expect(try await ada.add("nest-box", quantity: 1).status == 200)
-            let refused = try await ada.order(card: TestCard.approves.rawValue, key: "2")
-            #expect(refused.status >= 400 && refused.text.contains("access denied"), "\(refused.text)")
+            let rejected = try await ada.order(card: TestCard.approves.rawValue, key: "2")
+            #expect(rejected.status >= 400 && rejected.text.contains("access denied"), "\(rejected.text)")
 
             try policy.write(toFile: file, atomically: true, encoding: .utf8)
             try await eventually { try await ada.order(card: TestCard.approves.rawValue, key: "2").status < 300 }
@@ -70,7 +70,7 @@ extension LiveTests {
         @Test(.tags(.prove), .timeLimit(.minutes(5)))
         func `the processes of a cluster agree on one authority`() async throws {
             let cluster = try await LiveCluster(arguments: ["--mesh"])
-            _ = try await buy(as: "ada", at: cluster.doors[0])
+            _ = try await buy(as: "ada", at: cluster.gatewayURLs[0])
             let payment = try #require(cluster.url(of: "payment-2"))
             #expect(try await Customer.call(.shared, .POST, "\(payment)/internal/cards").status == 403)
             let dashboard = try #require(cluster.url(of: "dashboard-1"))

@@ -2,13 +2,13 @@ import ApusPrimitives
 import AsyncHTTPClient
 
 extension Shopper {
-    /// Customers order while `body` runs; then what they were promised is checked.
+    /// Runs `body` while customers order, and then checks every acknowledged order.
     ///
     /// - Parameter settings: the URL for an `Operator`.
     /// - Returns: as `Record.check`.
     @discardableResult
     static func crowd(
-        of count: Int, at doors: Doors, settings: String, seed: UInt64,
+        of count: Int, at gateways: GatewayPool, settings: String, seed: UInt64,
         _ body: (Record, inout SeededRandom) async throws -> Void
     ) async throws -> [String: Int] {
         var random = SeededRandom(seed: seed)
@@ -17,7 +17,7 @@ extension Shopper {
             try await Operator(client: client, url: settings).makeSignUpCheap()
             var customers: [Customer] = []
             for number in 1...count {
-                customers.append(try await Customer("load-\(number)", client: client, doors: doors))
+                customers.append(try await Customer("load-\(number)", client: client, gateways: gateways))
             }
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for customer in customers {

@@ -5,19 +5,19 @@ import TestSupport
 
 @testable import shop
 
-/// Orders without pause, and repeats with the same key whatever got no answer.
+/// Orders continuously, and retries with the same idempotency key when there is no response.
 struct Shopper: Sendable {
     let customer: Customer
     let record: Record
     let random: SeededRandom
 
-    /// The last one is scarce: it is fought over.
+    /// The last product is scarce, so orders compete for it.
     private static let products = [
         "nest-box", "field-guide", "sky-notebook", "enamel-mug", "call-player", "star-map", "first-light-print",
     ]
 
-    /// An order whose bank never answers is retried for up to 23 seconds, and the test must wait for its end. So the slice
-    /// has that card only among a shopper's first purchases.
+    /// An order whose bank never responds is retried for up to 23 seconds, and the test must wait for its end. Outside
+    /// `make prove`, that card is therefore used only for a shopper's first purchases.
     private static let earlyPurchases: Int = Search.count(8, of: .max)
 
     /// An order that was placed, and how to repeat it.
@@ -43,26 +43,26 @@ struct Shopper: Sendable {
             } else {
                 try await place(purchase, customer)
             }
-            // Who changes the cart before the order has taken it loses the order, which one in four finds out.
+            // One time in four, the cart is changed before the order has taken it, which cancels the order.
             if Int.random(in: 0..<4, using: &random) > 0 { try await waitForCheckout(of: purchase, customer) }
             try await repeatSomething(purchases, &customer, using: &random)
         }
     }
 
-    /// One or two products; what cancelled orders have put back is thrown out first.
+    /// Adds one or two products, after removing the lines that cancelled orders have restored.
     private func fillCart(_ customer: Customer, using random: inout SeededRandom) async throws {
-        let cart = try await untilAnswered { try await customer.get("/cart") }.decode(Customer.Cart.self)
+        let cart = try await retrying { try await customer.get("/cart") }.decode(Customer.Cart.self)
         if cart.lines.count > 2 {
-            for line in cart.lines { try await untilAnswered { try await customer.takeOut(line.product) } }
+            for line in cart.lines { try await retrying { try await customer.takeOut(line.product) } }
         }
         for _ in 0..<Int.random(in: 1...2, using: &random) {
             let product = Self.products.randomElement(using: &random) ?? Self.products[0]
             let quantity = Int.random(in: 1...3, using: &random)
-            try await untilAnswered { try await customer.add(product, quantity: quantity) }
+            try await retrying { try await customer.add(product, quantity: quantity) }
         }
     }
 
-    /// Most are approved; the others decline, take their time, or the bank takes the money without saying so.
+    /// Returns a random card. Most are approved; the others are declined, slow, or charged with a lost response.
     private static func card(isEarly: Bool, using random: inout SeededRandom) -> TestCard {
         switch Int.random(in: 0..<40, using: &random) {
         case ..<26: .approves
@@ -76,29 +76,29 @@ struct Shopper: Sendable {
     private func place(_ purchase: Purchase, _ customer: Customer) async throws {
         let key = purchase.key
         record.attempt(key, of: customer.email)
-        let answer = try await untilAnswered {
+        let response = try await retrying {
             try await customer.order(card: purchase.card.rawValue, key: key)
         }
-        switch answer.status {
-        case 201, 200: record.accept(key, try answer.decode(Customer.Placed.self).id, card: purchase.card)
-        case 422 where answer.text.contains("empty-cart"):
+        switch response.status {
+        case 201, 200: record.accept(key, try response.decode(Customer.Placed.self).id, card: purchase.card)
+        case 422 where response.text.contains("empty-cart"):
             // An earlier order took the cart in between.
             if record.order(of: key) != nil { record.contradict("\(key) has an order, and then none") }
-        default: record.contradict("\(key): \(answer.status) \(answer.text)")
+        default: record.contradict("\(key): \(response.status) \(response.text)")
         }
     }
 
     private func waitForCheckout(of purchase: Purchase, _ customer: Customer) async throws {
         guard let id = record.order(of: purchase.key) else { return }
-        try await Customer.patience.run(classify: { $0 is StillOpen ? .retry : .stop }) { _ in
-            let phase = try await look(id, customer)?.steps?.first?.phase
+        try await Customer.retryPolicy.run(classify: { $0 is StillOpen ? .retry : .stop }) { _ in
+            let phase = try await fetchOrder(id, customer)?.steps?.first?.phase
             if phase == "pending" || phase == "running", !record.isFinished { throw StillOpen() }
         }
     }
 
     private struct StillOpen: Error {}
 
-    /// Now and then: an old order again, its key with another card, a look at an order, a new session.
+    /// Occasionally repeats an old order, reuses its key with another card, reads an order, or renews the session.
     private func repeatSomething(
         _ purchases: [Purchase], _ customer: inout Customer, using random: inout SeededRandom
     ) async throws {
@@ -107,36 +107,36 @@ struct Shopper: Sendable {
         case 0, 1, 8, 9: try await place(old, customer)
         case 2 where record.order(of: old.key) != nil: try await misuse(old, customer)
         case 3, 4:
-            if let id = record.order(of: old.key) { _ = try await look(id, customer) }
+            if let id = record.order(of: old.key) { _ = try await fetchOrder(id, customer) }
         case 5: try await refresh(&customer)
         case 6: try await logOut(&customer)
         default: break
         }
     }
 
-    private func look(_ id: String, _ customer: Customer) async throws -> Customer.Seen? {
-        let answer = try await untilAnswered { try await customer.get("/orders/\(id)") }
-        guard answer.status == 200 else {
-            record.contradict("the order \(id) was accepted, and then: \(answer.status) \(answer.text)")
+    private func fetchOrder(_ id: String, _ customer: Customer) async throws -> Customer.Seen? {
+        let response = try await retrying { try await customer.get("/orders/\(id)") }
+        guard response.status == 200 else {
+            record.contradict("the order \(id) was accepted, and then: \(response.status) \(response.text)")
             return nil
         }
-        return try answer.decode(Customer.Seen.self)
+        return try response.decode(Customer.Seen.self)
     }
 
     private func misuse(_ purchase: Purchase, _ customer: Customer) async throws {
         let other = purchase.card == .approves ? TestCard.declines : .approves
-        let answer = try await untilAnswered { try await customer.order(card: other.rawValue, key: purchase.key) }
-        if answer.status != 422 || !answer.text.contains("idempotency-key-reuse") {
-            record.contradict("\(purchase.key) with another card: \(answer.status) \(answer.text)")
+        let response = try await retrying { try await customer.order(card: other.rawValue, key: purchase.key) }
+        if response.status != 422 || !response.text.contains("idempotency-key-reuse") {
+            record.contradict("\(purchase.key) with another card: \(response.status) \(response.text)")
         }
     }
 
-    /// When the answer is lost the refresh token is used up, and using it again ends the session.
+    /// Refreshes the session. If the response is lost, the token is used up, and the retry ends the session.
     private func refresh(_ customer: inout Customer) async throws {
         let current = customer
-        let answer = try await untilAnswered { try await current.refresh() }
-        if answer.status == 200 {
-            customer.tokens = try answer.decode()
+        let response = try await retrying { try await current.refresh() }
+        if response.status == 200 {
+            customer.tokens = try response.decode()
         } else {
             try await customer.logInAgain()
         }
@@ -145,20 +145,22 @@ struct Shopper: Sendable {
     private func logOut(_ customer: inout Customer) async throws {
         let old = customer
         let disturbances = record.disturbances
-        // 401: a try without an answer did it.
-        let answer = try await untilAnswered { try await old.logOut() }
-        if answer.status != 204, answer.status != 401 { record.contradict("logout: \(answer.status) \(answer.text)") }
+        // A 401 means that an earlier attempt logged out and its response was lost.
+        let response = try await retrying { try await old.logOut() }
+        if response.status != 204, response.status != 401 {
+            record.contradict("logout: \(response.status) \(response.text)")
+        }
         record.logOut(old.tokens.access)
         try await customer.logInAgain()
-        let refused = try await untilAnswered { try await old.get("/cart") }
-        let isCertain = !record.isStoreAway && record.disturbances == disturbances
-        if isCertain, refused.status != 401 { record.contradict("a logged-out token got \(refused.status)") }
+        let rejected = try await retrying { try await old.get("/cart") }
+        let isCertain = !record.isStoreDown && record.disturbances == disturbances
+        if isCertain, rejected.status != 401 { record.contradict("a logged-out token got \(rejected.status)") }
     }
 
     @discardableResult
-    private func untilAnswered(_ call: () async throws -> Customer.Answer) async throws -> Customer.Answer {
-        let answer = try await Customer.untilAnswered(onRetry: { record.retried() }, call)
-        record.answered()
-        return answer
+    private func retrying(_ call: () async throws -> Customer.Response) async throws -> Customer.Response {
+        let response = try await Customer.retrying(onRetry: { record.retried() }, call)
+        record.countResponse()
+        return response
     }
 }

@@ -18,11 +18,11 @@ extension LiveTests {
                     "OTEL_EXPORTER_OTLP_ENDPOINT": collector.httpURL, "OTEL_TRACES_SAMPLER_ARG": "1",
                     "OTEL_METRICS_EXPORTER": "none",
                 ]
-                let (folder, ports) = (try TemporaryDirectory(), try await freePorts(3))
+                let (directory, ports) = (try TemporaryDirectory(), try await freePorts(3))
                 let url = ports.map { "http://127.0.0.1:\($0)" }
                 let server = try BackgroundProgram(
                     environment.map { "\($0)=\($1)" } + [
-                        BuiltProgram.url("apus").path, "server", "--data-dir", folder.file("plane"),
+                        BuiltProgram.url("apus").path, "server", "--data-dir", directory.file("plane"),
                         "--listen-client-urls", url[0],
                         "--advertise-client-urls", url[0], "--listen-peer-urls", url[1],
                     ])
@@ -32,11 +32,11 @@ extension LiveTests {
                 try await Operator(of: shop, client: .shared).makeSignUpCheap()
                 let ada = try await Customer("ada", client: .shared, url: shop.url)
                 #expect(try await ada.add("nest-box", quantity: 1).status == 200)
-                _ = try await Customer.untilAnswered { try await ada.order(card: TestCard.approves.rawValue, key: "1") }
+                _ = try await Customer.retrying { try await ada.order(card: TestCard.approves.rawValue, key: "1") }
                 #expect(try await ada.logOut().status == 204)
                 try await checkTraces(in: collector)
                 #expect(!collector.text.contains(TestCard.approves.rawValue))
-                try await scrape([ports[0], shop.port] + shop.instances.map(\.port), from: ports[2], in: folder)
+                try await scrape([ports[0], shop.port] + shop.instances.map(\.port), from: ports[2], in: directory)
                 #expect(try await shop.stop() == 0, "\(shop.log)")
                 try await server.end()
             }
@@ -60,7 +60,7 @@ extension LiveTests {
             #expect(trace.contains { $0.attributes["saga.id"] != nil })
         }
 
-        private func scrape(_ ports: [Int], from own: Int, in folder: TemporaryDirectory) async throws {
+        private func scrape(_ ports: [Int], from own: Int, in directory: TemporaryDirectory) async throws {
             func get(_ url: String) async throws -> String {
                 try await ForeignProgram(["curl", "-sg", "--noproxy", "*", url]).outcome().output
             }
@@ -72,10 +72,10 @@ extension LiveTests {
             }
             let targets = ports.map { "127.0.0.1:\($0)" }
             try "scrape_configs: [{job_name: apus, scrape_interval: 1s, static_configs: [{targets: \(targets)}]}]"
-                .write(toFile: folder.file("prometheus.yml"), atomically: true, encoding: .utf8)
+                .write(toFile: directory.file("prometheus.yml"), atomically: true, encoding: .utf8)
             let prometheus = try BackgroundProgram([
-                "prometheus", "--config.file", folder.file("prometheus.yml"), "--storage.tsdb.path",
-                folder.file("series"),
+                "prometheus", "--config.file", directory.file("prometheus.yml"), "--storage.tsdb.path",
+                directory.file("series"),
                 "--web.listen-address", "127.0.0.1:\(own)", "--enable-feature", "exemplar-storage",
             ])
             let api = "http://127.0.0.1:\(own)/api/v1"

@@ -6,15 +6,15 @@ import Testing
 @testable import ApusApp
 @testable import shop
 
-/// What the mail service has written to a data folder.
+/// Reads the mails that the mail service has written to a data directory.
 enum Mails {
-    private static let patience = Duration.seconds(120)
+    private static let timeout = Duration.seconds(120)
 
     static func names(in data: String) throws -> Set<String> {
         Set(try FileManager.default.contentsOfDirectory(atPath: "\(data)/mail")).subtracting([".drafts"])
     }
 
-    /// Waits until each order has ended and has its two mails; then there must be no others, and all must be whole.
+    /// Waits until each order has ended and has its two mails, and checks that they are complete and the only ones.
     ///
     /// - Parameter database: the URL of PostgreSQL, if the orders are there.
     static func check(in data: String, database: String? = nil) async throws {
@@ -22,7 +22,7 @@ enum Mails {
         defer { sites.close() }
         var expected: Set<String> = []
         for site in sites.all where site.schema.name == "order" {
-            try await eventually(within: patience) {
+            try await eventually(within: timeout) {
                 try await OrderStore(database: site.database).openIDs(upTo: 1).isEmpty
             }
             for row in try await site.database.query("SELECT id, status FROM orders") {
@@ -32,7 +32,7 @@ enum Mails {
         }
         for name in expected {
             let path = "\(data)/mail/\(name)"
-            try await eventually(within: patience) { FileManager.default.fileExists(atPath: path) }
+            try await eventually(within: timeout) { FileManager.default.fileExists(atPath: path) }
             #expect(try String(contentsOfFile: path, encoding: .utf8).hasSuffix("Apus Shop\r\n"))
         }
         #expect(!expected.isEmpty)

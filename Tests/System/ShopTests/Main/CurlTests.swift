@@ -6,7 +6,7 @@ import Testing
 @testable import shop
 
 struct CurlTests {
-    /// Each request offers to go on with HTTP/2, and the connection is used again whatever becomes of the offer.
+    /// Each request offers an upgrade to HTTP/2, and the connection is reused whether or not that is accepted.
     @Test func anOfferOfHTTP2LeavesTheConnectionAsItIs() async throws {
         try await ServiceBench.run([.inventory]) { bench in
             let service = bench.addresses[.inventory]!

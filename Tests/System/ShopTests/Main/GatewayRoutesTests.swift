@@ -9,7 +9,7 @@ import Testing
 
 @testable import shop
 
-/// Which requests the shop's own routes let the gateway repeat.
+/// Tests which requests the gateway may retry under the shop's routes.
 struct GatewayRoutesTests {
     @Test func onlyOrdersAndCartsAreSentAgainWithTheirKey() async throws {
         let services = try await BreakingServices.start()
@@ -28,35 +28,35 @@ struct GatewayRoutesTests {
         try await services.stop()
     }
 
-    @Test func whatIsDoneTwiceWhenAnAnswerIsLost() async throws {
+    @Test func `a retry after a lost response has no second effect`() async throws {
         try await ServiceBench.run([.user, .auth, .inventory, .cart, .payment, .order]) { bench in
             let tokens = try await bench.newUser().tokens
             let token = tokens.accessToken
-            let doors = try await LossyDoors.open(
+            let proxies = try await LossyProxies.open(
                 to: Dictionary(
                     uniqueKeysWithValues: [.auth, .cart, .order].map { (part: ShopPart) in
                         (part.rawValue, bench.addresses[part]!.port)
                     }))
-            try await ShopGateway.run(before: doors.instances(of:)) { port in
+            try await ShopGateway.run(before: proxies.instances(of:)) { port in
                 func post(_ path: String, _ body: String) async throws -> RawResponse {
                     try await RawConnection.exchange(
                         "POST \(path) HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer \(token)\r\nIdempotency-Key: k\r\n"
                             + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)", port: port)
                 }
-                doors.loseNextAnswer()
+                proxies.loseNextResponse()
                 #expect(try await post("/cart", #"{"product_id":"enamel-mug","quantity":1}"#).status == 200)
                 let cart = try await bench.call("GET", .cart, "/cart", token: token)
                 #expect(try cart.decode(as: CartAPI.CartResponse.self).lines.map(\.quantity) == [1])
 
-                doors.loseNextAnswer()
+                proxies.loseNextResponse()
                 #expect(try await post("/auth/refresh", #"{"refresh_token":"\#(tokens.refreshToken)"}"#).status == 502)
                 let session = try await bench.call("GET", .cart, "/cart", token: token)
                 #expect(session.status == 200, "a token that is used twice would have ended it")
 
-                doors.loseNextAnswer()
+                proxies.loseNextResponse()
                 let card = #"{"card_number":"4242424242424242"}"#
                 let order = try await post("/orders", card)
-                #expect(doors.hasLost && order.status == 200)
+                #expect(proxies.hasLost && order.status == 200)
                 let repeated = try await post("/orders", card)
                 #expect(repeated.status == 200 && repeated.body == order.body)
                 #expect(repeated.header("location") == order.header("location"))
@@ -65,7 +65,7 @@ struct GatewayRoutesTests {
                     try orders.decode(as: OrderIDs.self).orders.map { "/orders/\($0.id)" } == [order.header("location")]
                 )
             }
-            try await doors.close()
+            try await proxies.close()
         }
     }
 }
@@ -78,7 +78,7 @@ private struct OrderIDs: Decodable {
     let orders: [Order]
 }
 
-/// Two instances, of every service, that read a request and hang up.
+/// Two instances of every service, which read a request and close the connection.
 private struct BreakingServices: Sendable {
     private let listeners: [any Channel]
     private let requests: Locked<Int>
@@ -99,7 +99,7 @@ private struct BreakingServices: Sendable {
         return BreakingServices(listeners: listeners, requests: requests)
     }
 
-    /// Requests of which at least a part arrived.
+    /// The number of requests that arrived at least partly.
     var seen: Int { requests.withLock { $0 } }
 
     @Sendable func instances(of service: String) -> [ServiceInstance] {

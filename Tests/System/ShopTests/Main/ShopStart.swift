@@ -10,7 +10,7 @@ import Foundation
 
 /// The settings with which a test starts the shop in its own process.
 struct ShopStart: Sendable {
-    /// Takes the place of `run` behind the real flags.
+    /// Replaces the `run` command behind the real flags.
     private struct Planning: AsyncParsableCommand {
         @TaskLocal static var result = Locked<RunPlan?>(nil)
 
@@ -36,7 +36,7 @@ struct ShopStart: Sendable {
 
     var location: DataLocation { dataSettings.location }
 
-    /// Returns what `shop run` makes of flags and variables.
+    /// Returns the plan that `shop run` derives from flags and variables.
     static func plan(_ flags: [String] = [], _ variables: [String: String] = [:]) async throws -> RunPlan {
         typealias Run = FlaggedCommand<
             FlaggedCommand<FlaggedCommand<Planning, InstanceFlags>, DataOptions>, ProcessFlags

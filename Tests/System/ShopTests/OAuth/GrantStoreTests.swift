@@ -33,14 +33,14 @@ struct GrantStoreTests {
         let earlier: SessionTokens
 
         static func run(on engine: Engine, _ body: (Pair) async throws -> Void) async throws {
-            let (folder, clock, store) = (try TemporaryDirectory(), MovableClock(), EmbeddedStore())
-            let place = engine == .sqlite ? folder.path : try await PostgresServer.shared.newDatabase()
+            let (directory, clock, store) = (try TemporaryDirectory(), MovableClock(), EmbeddedStore())
+            let location = engine == .sqlite ? directory.path : try await PostgresServer.shared.newDatabase()
             var sites: [StoredDatabase] = []
-            defer { withExtendedLifetime(folder) { for site in sites { site.close() } } }
+            defer { withExtendedLifetime(directory) { for site in sites { site.close() } } }
             for _ in 0..<2 {
                 sites.append(
                     try await StoredDatabase(
-                        ShopPart.auth.schema, of: .shop, at: DataLocation(place, from: "test"), for: .maintenance,
+                        ShopPart.auth.schema, of: .shop, at: DataLocation(location, from: "test"), for: .maintenance,
                         creates: true))
             }
             let services = sites.map {
@@ -58,7 +58,7 @@ struct GrantStoreTests {
             try await body(Pair(clock: clock, services: services, client: client, earlier: earlier))
         }
 
-        /// The body that redeems a new code.
+        /// Returns the request body that redeems a new code.
         func code() async throws -> String {
             let server = services[0].sessions.authorizationServer(issuer: Self.issuer)
             let query =
@@ -71,7 +71,7 @@ struct GrantStoreTests {
             "grant_type=refresh_token&refresh_token=" + (try #require(token))
         }
 
-        /// Nil for `invalid_grant`.
+        /// Posts to the token endpoint, and returns nil for `invalid_grant`.
         func post(_ body: String, to instance: Int = 1, issuer: String = issuer) async throws -> AuthorizationServer
             .Tokens?
         {
@@ -123,7 +123,7 @@ struct GrantStoreTests {
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `a code or refresh token sent to two instances at once works once, and its grant ends`(engine: Engine)
+    func `a code or refresh token sent to two instances concurrently works once, and its grant ends`(engine: Engine)
         async throws
     {
         try await Pair.run(on: engine) { pair in
@@ -139,7 +139,7 @@ struct GrantStoreTests {
         }
     }
 
-    @Test func `another issuer refuses codes and tokens even with the same rows and keys`() async throws {
+    @Test func `another issuer rejects codes and tokens even with the same rows and keys`() async throws {
         try await Pair.run(on: .sqlite) { pair in
             let code = try await pair.code()
             #expect(try await pair.post(code, issuer: "https://other.example") == nil)

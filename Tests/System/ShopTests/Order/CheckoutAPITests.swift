@@ -16,8 +16,8 @@ struct CheckoutAPITests {
         try await ServiceBench.run([.user, .auth, .inventory, .cart], variables: ["SHOP_CARTS": carts]) {
             bench in
             let token: String = try await bench.newUser().tokens.accessToken
-            async let first: ServiceBench.Answer = bench.post(.cart, "/cart", Self.mug, token: token)
-            async let second: ServiceBench.Answer = bench.post(.cart, "/cart", Self.mug, token: token)
+            async let first: ServiceBench.Response = bench.post(.cart, "/cart", Self.mug, token: token)
+            async let second: ServiceBench.Response = bench.post(.cart, "/cart", Self.mug, token: token)
             for added in try await [first, second] { #expect(try added.quantities == [2]) }
             let other: JSONValue = ["product_id": "enamel-mug", "quantity": 3]
             #expect(try await bench.post(.cart, "/cart", other, token: token).slug == "idempotency-key-reuse")
@@ -40,9 +40,9 @@ struct CheckoutAPITests {
                     == "card_number")
             let body: OrderRequest = OrderRequest(
                 cardNumber: TestCard.declines.rawValue, expectedTotal: nil, address: Self.address)
-            async let first: ServiceBench.Answer = bench.post(.order, "/orders", body, token: token, tag: tag)
-            async let second: ServiceBench.Answer = bench.post(.order, "/orders", body, token: token, tag: tag)
-            let placed: [ServiceBench.Answer] = try await [first, second]
+            async let first: ServiceBench.Response = bench.post(.order, "/orders", body, token: token, tag: tag)
+            async let second: ServiceBench.Response = bench.post(.order, "/orders", body, token: token, tag: tag)
+            let placed: [ServiceBench.Response] = try await [first, second]
             #expect(placed.map(\.status).sorted() == [200, 201] && placed[0].body == placed[1].body)
             let order: OrderAPI.OrderResponse = try await bench.end(of: placed[0], token: token)
             #expect(order.address?.text == "陳大文, Flat 25, 12/F, 150 Kennedy Road, Wan Chai, Hong Kong")
@@ -68,7 +68,7 @@ struct CheckoutAPITests {
             _ = try await bench.database(.inventory).execute("UPDATE products SET price = 0")
             let token: String = try await bench.newUser().tokens.accessToken
             try await eventually { try await bench.post(.cart, "/cart", Self.mug, token: token).json["total"] == 0 }
-            let placed: ServiceBench.Answer = try await bench.post(
+            let placed: ServiceBench.Response = try await bench.post(
                 .order, "/orders", JSONValue.object([:]), token: token)
             #expect(try await bench.end(of: placed, token: token).status == .confirmed)
             #expect(try await bench.database(.payment).query("SELECT 1 FROM charges").isEmpty == true)
@@ -88,7 +88,7 @@ extension ServiceBench {
     /// Always sends the same Idempotency-Key.
     fileprivate func post(
         _ part: ShopPart, _ path: String, _ body: some Encodable & Sendable, token: String, tag: String? = nil
-    ) async throws -> Answer {
+    ) async throws -> Response {
         try await call(
             "POST", part, path, token: token,
             headers: [("content-type", "application/json"), ("idempotency-key", "k"), ("if-match", tag ?? "*")],
@@ -96,7 +96,7 @@ extension ServiceBench {
     }
 
     /// Returns the order once all sagas have ended.
-    fileprivate func end(of placed: Answer, token: String) async throws -> OrderAPI.OrderResponse {
+    fileprivate func end(of placed: Response, token: String) async throws -> OrderAPI.OrderResponse {
         let path: String = try #require(placed.headers["location"])
         try await eventually {
             try await database(.order).query("SELECT 1 FROM apus_sagas WHERE ended_at_ms IS NULL").isEmpty
@@ -105,7 +105,7 @@ extension ServiceBench {
     }
 }
 
-extension ServiceBench.Answer {
+extension ServiceBench.Response {
     fileprivate var quantities: [Int64] {
         get throws { try decode(as: CartAPI.CartResponse.self).lines.map(\.quantity) }
     }

@@ -6,27 +6,27 @@ import Logging
 @testable import ApusApp
 @testable import shop
 
-/// Cart, inventory and payment as far as one order sees them, behind a network that loses, delays and duplicates.
+/// Fakes the cart, inventory and payment of one order, behind a network that loses, delays and duplicates calls.
 ///
-/// They keep to the rules of the real ones: everything is idempotent, an undo works on what never happened, and what
-/// comes after an undo is rejected.
+/// They follow the rules of the real services: every call is idempotent, a compensation works even if its step never
+/// ran, and a step after its compensation is rejected.
 final class FakePeers: PeerTransport {
     enum Cart: Sendable { case untouched, taken, restored }
     enum Stock: Sendable { case untouched, held, sold, expired, released }
-    enum Money: Sendable { case untouched, taken, declined, givenBack, calledOff }
+    enum Money: Sendable { case untouched, taken, declined, givenBack, cancelled }
 
-    /// What the network does to one call.
-    enum Fault: CaseIterable, Sendable { case none, requestLost, answerLost, late, doubled }
+    /// The network's effect on one call.
+    enum Fault: CaseIterable, Sendable { case none, requestLost, responseLost, late, duplicated }
 
     struct Lost: Error {}
     struct UnknownMethod: Error {}
 
     struct State: Sendable {
         var random: SeededRandom
-        /// Of ten calls, how many meet a fault.
+        /// The number of calls in ten that suffer a fault.
         var faultsInTen: Int
         var cartChanged = false
-        /// Of ten tries to reserve, how many find the stock gone; it may be back at the next.
+        /// The number of reservations in ten that find no stock. The next attempt may succeed.
         var outOfStockInTen = 0
         var declines = false
         /// Whether a reservation with a lease expires before its commit.
@@ -50,7 +50,7 @@ final class FakePeers: PeerTransport {
         self.state = Locked(state)
     }
 
-    /// Everything that is still on its way arrives.
+    /// Delivers all delayed calls.
     func deliverLateCalls() {
         state.withLock { state in
             let underway = state.underway.shuffled(using: &state.random)
@@ -73,13 +73,13 @@ final class FakePeers: PeerTransport {
             switch isFaulty ? Fault.allCases.randomElement(using: &state.random) ?? .none : .none {
             case .none: try body(&state)
             case .requestLost: throw Lost()
-            case .answerLost:
+            case .responseLost:
                 try? body(&state)
                 throw Lost()
             case .late:
                 state.underway.append { try? body(&$0) }
                 throw Lost()
-            case .doubled:
+            case .duplicated:
                 state.underway.append { try? body(&$0) }
                 try body(&state)
             }
@@ -123,7 +123,7 @@ final class FakePeers: PeerTransport {
         case ("payment", "shop.Payments.Refund"):
             try send(Self.refund)
             let money = state.withLock { $0.money }
-            let charge: Charge.State = money == .calledOff ? .cancelled : money == .declined ? .declined : .refunded
+            let charge: Charge.State = money == .cancelled ? .cancelled : money == .declined ? .declined : .refunded
             return charge
         default: throw UnknownMethod()
         }
@@ -162,15 +162,15 @@ final class FakePeers: PeerTransport {
             if state.declines { throw Problem("card-declined", status: 402, detail: "card declined") }
         case .taken: break
         case .declined: throw Problem("card-declined", status: 402, detail: "card declined")
-        case .givenBack, .calledOff: throw Problem("charge-called-off", status: 409, detail: "cancelled")
+        case .givenBack, .cancelled: throw Problem("charge-called-off", status: 409, detail: "cancelled")
         }
     }
 
     private static func refund(_ state: inout State) {
         switch state.money {
-        case .untouched: state.money = .calledOff
+        case .untouched: state.money = .cancelled
         case .taken: state.money = .givenBack
-        case .declined, .givenBack, .calledOff: break
+        case .declined, .givenBack, .cancelled: break
         }
     }
 

@@ -10,7 +10,7 @@ struct IdempotencyKeyTests {
     }
 
     @Test(arguments: ["", " ", "two words", "tab\t", "ü", "\u{7F}", String(repeating: "x", count: 256)])
-    func nothingElse(_ text: String) {
+    func `other keys are invalid`(_ text: String) {
         #expect(IdempotencyKey(text) == nil)
     }
 }

@@ -58,8 +58,8 @@ extension LiveTests {
             try await command("merchants", "add", ada.email)
 
             let url: String = "\(shop.url)/admin/orders/\(ids[0])/refund"
-            async let first: Customer.Answer = Customer.call(.shared, .POST, url, token: ada.tokens.access)
-            async let second: Customer.Answer = Customer.call(.shared, .POST, url, token: ada.tokens.access)
+            async let first: Customer.Response = Customer.call(.shared, .POST, url, token: ada.tokens.access)
+            async let second: Customer.Response = Customer.call(.shared, .POST, url, token: ada.tokens.access)
             let statuses: [Int] = try await [first, second].map(\.status)
             #expect(statuses.sorted() == [200, 202])
             try await shop.kill()
@@ -76,7 +76,7 @@ extension LiveTests {
             #expect(page.orders.map(\.reason) == ["Refunded: Broken"] && page.orders.first?.refund?.status == .done)
             let rest: OrderAPI.ListResponse = try await ada.get("\(query)&cursor=\(page.nextCursor ?? "")").decode()
             #expect(rest.orders.map(\.id) == [ids[0]] && rest.nextCursor == nil)
-            let csv: Customer.Answer = try await ada.get("/admin/orders.csv")
+            let csv: Customer.Response = try await ada.get("/admin/orders.csv")
             let rows: [Substring] = csv.text.split(whereSeparator: \.isNewline)
             #expect(csv.body.starts(with: [0xEF, 0xBB, 0xBF]) && rows.count == 4 && !csv.text.contains("\"="))
             try await command("orders", "export", says: rows.dropFirst().joined(separator: "\r\n"))

@@ -22,7 +22,7 @@ struct OrderBatchTests {
             let bought = own.filter { $0.order.status != .cancelled }.flatMap(\.order.lines)
             for line in new.order.lines {
                 let units = bought.filter { $0.productID == line.productID }.reduce(line.quantity) { $0 + $1.quantity }
-                if units > limits.pieces[line.productID] ?? .max { return "purchase-limit" }
+                if units > limits.maxUnits[line.productID] ?? .max { return "purchase-limit" }
             }
             let counts = [
                 (

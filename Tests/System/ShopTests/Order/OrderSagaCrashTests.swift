@@ -87,7 +87,7 @@ struct OrderSagaCrashTests {
         }
     }
 
-    /// With `isRejectedMeanwhile`, the resumed saga fails at its first step, and has to undo what it does not know of.
+    /// With `isRejectedMeanwhile`, the resumed saga fails at its first step, and must compensate unrecorded steps.
     @Test(.timeLimit(.minutes(2)), arguments: Scenario.allCases, [false, true])
     func `an order ends consistently after a crash at any point`(scenario: Scenario, isRejectedMeanwhile: Bool)
         async throws

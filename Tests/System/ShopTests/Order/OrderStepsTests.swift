@@ -8,7 +8,7 @@ import Testing
 
 @testable import shop
 
-/// The steps against services behind a bad network, driven as the saga drives them.
+/// Runs the steps as the saga does, against services behind a faulty network.
 struct OrderStepsTests {
     private static let clock = WallClock { 1_700_000_000_000 }
 
@@ -37,7 +37,7 @@ struct OrderStepsTests {
 
     private typealias Body = @Sendable (OrderSagaState, SagaContext) async throws -> Void
 
-    /// Tries as a saga does: up to four times, then back; `commit` and every undo until they succeed.
+    /// Tries each step up to four times and then compensates. `commit` and compensations are retried forever.
     private func drive(_ run: Run, isTCC: Bool = true) async throws {
         let restore: Body = { [steps = run.steps] state, _ in try await steps.restore(state) }
         let steps: [(forward: Body, undo: Body?, attempts: Int)] = [
@@ -83,7 +83,7 @@ struct OrderStepsTests {
     }
 
     @Test(arguments: [0, 2, 5, 9])
-    func theBooksAreRightWhateverTheNetworkDoes(faultsInTen: Int) async throws {
+    func `an order ends consistently under network faults`(faultsInTen: Int) async throws {
         var ends: Set<Order.Status> = []
         for seed in 0..<Search.count(40, of: 400) {
             let run = try await begin(seed: UInt64(seed), faultsInTen: faultsInTen)
@@ -128,7 +128,7 @@ struct OrderStepsTests {
         #expect(Problem.staleFencingToken(given: 1, highest: 2).asStepError is Problem)
     }
 
-    @Test func anEndedOrderKeepsItsEnd() async throws {
+    @Test func `the status of an ended order is final`() async throws {
         let run = try await begin(seed: 1, faultsInTen: 0)
         try await run.store.confirm("A", at: 1)
         try await run.store.confirm("A", at: 2)

@@ -46,7 +46,7 @@ struct OrderStoreTests {
         #expect(try await Outbox.count(in: store.database) == 4)
     }
 
-    @Test func othersDoNotSeeIt() async throws {
+    @Test func `other users cannot read an order`() async throws {
         let store = try await Self.makeStore()
         _ = try await Self.insert(Self.order("A"), into: store)
         #expect(try await store.order("A", of: "bob") == nil)
@@ -64,13 +64,13 @@ struct OrderStoreTests {
         #expect(try await store.order(of: "ada", key: key)?.fingerprint == [1])
     }
 
-    @Test func withoutAKeyEachIsItsOwn() async throws {
+    @Test func `orders without a key are not deduplicated`() async throws {
         let store = try await Self.makeStore()
         #expect(try await Self.insert(Self.order("A"), into: store))
         #expect(try await Self.insert(Self.order("B"), into: store))
     }
 
-    @Test func ofManyAtOnceOneIsInserted() async throws {
+    @Test func `only one of many concurrent orders with one key is inserted`() async throws {
         let store = try await Self.makeStore()
         let inserted = try await withThrowingTaskGroup(of: Bool.self) { group in
             for number in 0..<32 {
@@ -108,7 +108,7 @@ struct OrderStoreTests {
         #expect(try await store.order("A", of: "ada")?.reason == "declined")
     }
 
-    @Test func aLineWhoseTotalIsWrongIsRefusedByTheDatabaseToo() async throws {
+    @Test func `the database rejects a line with a wrong total`() async throws {
         let store = try await Self.makeStore()
         let line = OrderLine(productID: "mug", name: "Mug", unitPrice: 150, quantity: 2, total: 1)
         let order = Order(

@@ -118,7 +118,7 @@ final class LendingInventories: Sendable {
             #expect(try await StockAuditor(database: database).findings(settledBefore: "0") == [])
         }
         let stock = PartitionedStock(pools)
-        let rows = try await self[1].store.database.read { try Books.products(in: $0) }.map(stock.total)
+        let rows = try await self[1].store.database.read { try AuditExcerpt.products(in: $0) }.map(stock.total)
         #expect(stock.discrepancies + rows.flatMap { $0.discrepancies(held: $0.reserved, committed: $0.sold) } == [])
         return rows.filter { $0.id == Self.product }.flatMap { [$0.available, $0.reserved, $0.sold] }
     }

@@ -96,7 +96,7 @@ final class PacedSale: Sendable {
         let difference = try Mails.names(in: data).symmetricDifference(mails)
         try #require(difference == [])
         try await eventually {
-            let response = try await Customer.untilAnswered { try await customers[0].get("/products/\(Self.product)") }
+            let response = try await Customer.retrying { try await customers[0].get("/products/\(Self.product)") }
             return try response.decode(Product.self).available == 0
         }
     }
@@ -141,11 +141,11 @@ final class PacedSale: Sendable {
     private func place(_ quantity: Int, card: TestCard, key: String, as customer: Customer) async throws -> String {
         while true {
             // A cancelled order, or an attempt without a response, leaves units in the cart.
-            _ = try await Customer.untilAnswered {
+            _ = try await Customer.retrying {
                 let removal = try await customer.takeOut(Self.product)
                 return removal.status >= 500 ? removal : try await customer.add(Self.product, quantity: quantity)
             }.decode(Customer.Cart.self)
-            let response = try await Customer.untilAnswered { try await customer.order(card: card.rawValue, key: key) }
+            let response = try await Customer.retrying { try await customer.order(card: card.rawValue, key: key) }
             // A delayed removal can empty the cart.
             if !response.text.contains("empty-cart") { return try response.decode(Customer.Placed.self).id }
         }
@@ -155,7 +155,7 @@ final class PacedSale: Sendable {
     private func outcome(of id: String, as customer: Customer) async throws -> Receipt {
         let deadline = ContinuousClock.now + PartitionedShop.timeout
         while true {
-            let response = try await Customer.untilAnswered { try await customer.get("/orders/\(id)?wait_ms=1000") }
+            let response = try await Customer.retrying { try await customer.get("/orders/\(id)?wait_ms=1000") }
             let receipt = try response.decode(Receipt.self)
             guard receipt.status == "pending" else { return receipt }
             try #require(ContinuousClock.now < deadline, "the order does not end: \(response.text)")

@@ -17,20 +17,20 @@ extension LiveTests {
             let second = try await PostgresServer.shared.newDatabase()
             try await shop.start()
             try await shop.underLoad(of: 6, seed: Search.seed(0x50)) { record, _ in
-                try await record.waitForAnswers(20)
+                try await record.waitForResponses(20)
                 async let resharding: Void = Self.reshard(shop, ["--add", second])
                 try await eventually(within: .seconds(60)) { try await Self.partitions(in: shop.data) == [1, 2] }
                 async let audit: Void = LiveShop.expect(0, "The shop is running", "audit", "--data", shop.data)
                 try await LiveShop.expect(0, "verified", "backup", "--data", shop.data, "--to", backup)
                 _ = try await (resharding, audit)
                 try await LiveShop.expect(0, "Partition 2 stays", "move", "--from", shop.data, "--to", second)
-                try await record.waitForAnswers(20)
+                try await record.waitForResponses(20)
             }
             #expect(try await shop.stop() == 0, "\(shop.log)")
             try await LiveShop.expect(0, "Orders by partition", "audit", "--data", shop.data)
 
             try await PostgresServer.shared.sql("DROP SCHEMA shop_partitions_p2 CASCADE", at: second)
-            var saved = try await Books(at: DataLocation(backup, from: ""))
+            var saved = try await AuditExcerpt(at: DataLocation(backup, from: ""))
             let ids = Set(saved.orders.map(\.id))
             saved.leaveOutOpenOrders()
             #expect(saved.discrepancies() == [])
@@ -40,7 +40,7 @@ extension LiveTests {
             try await copy.start()
             try await Self.reshard(copy, [])
             #expect(try await copy.stop() == 0, "\(copy.log)")
-            var restored = try await Books(at: DataLocation(copy.data, from: ""))
+            var restored = try await AuditExcerpt(at: DataLocation(copy.data, from: ""))
             #expect(!ids.isEmpty && ids.isSubset(of: restored.orders.map(\.id)))
             restored.leaveOutOpenOrders()
             #expect(restored.discrepancies() == [])

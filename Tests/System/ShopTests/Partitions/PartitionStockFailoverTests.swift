@@ -34,7 +34,7 @@ extension LiveTests {
 
                 #expect(try await Self.order(4, as: local, key: "four").reason?.hasPrefix("Not enough") == true)
                 #expect(try await Self.order(1, as: local, key: "last").status == "confirmed")
-                let shown = try await Customer.untilAnswered { try await local.get("/products/\(Self.product)") }
+                let shown = try await Customer.retrying { try await local.get("/products/\(Self.product)") }
                 #expect(try shown.decode(Product.self).available >= 0)
                 let logs = try shop.running.map { try shop.process($0).output }.joined()
                 #expect(logs.contains("no loan for"))
@@ -46,15 +46,15 @@ extension LiveTests {
             async throws -> Customer.Seen
         {
             // A cancelled order, or an attempt without a response, leaves units in the cart.
-            _ = try await Customer.untilAnswered {
+            _ = try await Customer.retrying {
                 let removal = try await buyer.takeOut(product)
                 return removal.status >= 500 ? removal : try await buyer.add(product, quantity: quantity)
             }.decode(Customer.Cart.self)
-            let placed: Customer.Placed = try await Customer.untilAnswered {
+            let placed: Customer.Placed = try await Customer.retrying {
                 try await buyer.order(card: TestCard.approves.rawValue, key: key)
             }.decode()
             while true {
-                let seen: Customer.Seen = try await Customer.untilAnswered {
+                let seen: Customer.Seen = try await Customer.retrying {
                     try await buyer.get("/orders/\(placed.id)?wait_ms=1000")
                 }.decode()
                 if seen.status != "pending" { return seen }

@@ -99,7 +99,7 @@ final class PartitionedShop: Sendable {
     /// Sets the available units of a product in the whole shop.
     func restock(_ product: String, available: Int) async throws {
         let address = "\(try dashboard)/internal/stock/\(product)"
-        _ = try await Customer.untilAnswered {
+        _ = try await Customer.retrying {
             try await Customer.call(.shared, .PUT, address, body: ["available": available])
         }.decode(Product.self)
     }
@@ -118,7 +118,7 @@ final class PartitionedShop: Sendable {
     /// - Parameter paused: a process that must own none.
     @discardableResult
     func waitForOwners(of count: Int, without paused: Int? = nil) async throws -> [Int: Int] {
-        try await Customer.patience.run(classify: { $0 is CancellationError ? .stop : .retry }) { _ in
+        try await Customer.retryPolicy.run(classify: { $0 is CancellationError ? .stop : .retry }) { _ in
             let found = try await owners()
             let loads = running.filter { $0 != paused }.map { number in found.values.count { $0 == number } }
             guard found.count == count, loads.reduce(0, +) == count, let least = loads.min(),

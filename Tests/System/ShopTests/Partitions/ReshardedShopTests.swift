@@ -42,7 +42,7 @@ extension LiveTests {
 
             settings.isPartitioned = true
             try await run(settings) { shop, url in
-                for index in buyers.indices { buyers[index].customer.doors = Doors([url]) }
+                for index in buyers.indices { buyers[index].customer.gateways = GatewayPool([url]) }
                 for count in [3, 2] {
                     try await DataLayout.shop.reshard(settings.dataSettings, .parse(["--to", String(count)])) { _ in }
                     try await eventually {
@@ -63,9 +63,9 @@ extension LiveTests {
                 #expect(try await client.sale().audit.breaches == [])
                 try await checkOnlyOnePartitionCommits(ids[0], calling: app.client)
             }
-            let books: Books = try await Books(at: settings.location)
-            #expect(books.discrepancies() == [])
-            #expect(books.orders.count == buyers.count)
+            let excerpt: AuditExcerpt = try await AuditExcerpt(at: settings.location)
+            #expect(excerpt.discrepancies() == [])
+            #expect(excerpt.orders.count == buyers.count)
 
             settings.isPartitioned = false
             settings.orderShards = 2
@@ -99,7 +99,7 @@ extension LiveTests {
             func callers(of service: String) -> [Customer] {
                 directory.instances(of: service).map { instance in
                     var customer: Customer = buyer.customer
-                    customer.doors = Doors([AppProcess.url(host: instance.host, port: instance.port)])
+                    customer.gateways = GatewayPool([AppProcess.url(host: instance.host, port: instance.port)])
                     return customer
                 } + [buyer.customer]
             }

@@ -43,9 +43,9 @@ struct ShardMergeTests {
         }
         #expect(try await shards[0].database.query("SELECT time_ms FROM apus_saga_clock")[0].decode(at: 0) == 9)
         try await DataLayout.shop.backup(settings.dataSettings, to: directory.file("backup")) { _ in }
-        let books = try await Books(at: DataLocation(directory.file("backup"), from: ""))
-        #expect(books.orders.map(\.lineTotal) == [1, 1, 1])
-        #expect(books.drafts.count == 3)
+        let excerpt = try await AuditExcerpt(at: DataLocation(directory.file("backup"), from: ""))
+        #expect(excerpt.orders.map(\.lineTotal) == [1, 1, 1])
+        #expect(excerpt.drafts.count == 3)
     }
 
     @Test func `an older copy of a shard is not merged`() async throws {

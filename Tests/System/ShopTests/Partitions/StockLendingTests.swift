@@ -171,7 +171,7 @@ struct StockLendingTests {
         try await LendingInventories.run(stock: 600) { shop in
             let database = shop[1].store.database
             let stock = PartitionedStock([1: try await database.read { try InventoryStore.table().pools($0) }])
-            let rows = try await database.read { try Books.products(in: $0) }.filter { $0.id == product }
+            let rows = try await database.read { try AuditExcerpt.products(in: $0) }.filter { $0.id == product }
             try #require(rows.allSatisfy { $0.available < 600 })
             #expect(rows.map(stock.total).map { [$0.initial, $0.available] } == [[600, 600]])
         }

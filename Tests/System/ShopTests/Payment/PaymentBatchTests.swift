@@ -21,7 +21,7 @@ struct PaymentBatchTests {
 
         mutating func number(_ range: Range<Int64>) -> Int64 { .random(in: range, using: &random) }
 
-        /// Distinct, as the key of a batch makes them.
+        /// Returns distinct order IDs, as the key of a batch guarantees.
         mutating func orders() -> [String] {
             (0..<30).shuffled(using: &random).prefix(Int(number(1..<12))).map { "\(seed)-\($0)" }
         }
@@ -52,7 +52,7 @@ struct PaymentBatchTests {
 
         mutating func settlements() -> [PaymentStore.Settlement] {
             let verdicts: [PaymentStore.Verdict] = [
-                .approve, .decline, .loseAnswer(times: 1), .loseAnswer(times: .max),
+                .approve, .decline, .loseResponse(times: 1), .loseResponse(times: .max),
             ]
             return orders().map {
                 PaymentStore.Settlement(
@@ -70,11 +70,12 @@ struct PaymentBatchTests {
 
     @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `batches give the outcomes and tables of their inputs run one by one`(onPostgres: Bool) async throws {
-        let folder = try TemporaryDirectory()
-        let place = onPostgres ? try await PostgresServer.shared.newDatabase() : folder.path
+        let directory = try TemporaryDirectory()
+        let location = onPostgres ? try await PostgresServer.shared.newDatabase() : directory.path
         let site = try await StoredDatabase(
-            ShopPart.payment.schema, of: .shop, at: DataLocation(place, from: "test"), for: .maintenance, creates: true)
-        defer { withExtendedLifetime(folder) { site.close() } }
+            ShopPart.payment.schema, of: .shop, at: DataLocation(location, from: "test"), for: .maintenance,
+            creates: true)
+        defer { withExtendedLifetime(directory) { site.close() } }
         try await site.database.migrate(PaymentStore.migrations)
         let oracle = try await Fixtures.database(PaymentStore.migrations)
         for seed in Search.seeds(8, of: 1...300) {

@@ -23,7 +23,7 @@ struct SerialPayments {
 
     func begin(_ request: PaymentStore.ChargeRequest) throws -> ChargeOutcome {
         let found = try find(request.orderID)
-        if let found, let refusal = self.refusal(of: request, against: found) { return refusal }
+        if let found, let rejection = self.rejection(of: request, against: found) { return rejection }
         if let charge = found?.charge, charge.state != .pending { return .settled(charge) }
         guard let card = try self.card(request.cardTokenDigest) else {
             // The bank may have taken the money before the card expired, with only its response lost.
@@ -44,11 +44,11 @@ struct SerialPayments {
     func settle(_ request: PaymentStore.ChargeRequest, verdict: PaymentStore.Verdict, ledgerID: String) throws
         -> ChargeOutcome
     {
-        guard let found = try find(request.orderID) else { return .calledOff }
-        if let refusal = self.refusal(of: request, against: found) { return refusal }
+        guard let found = try find(request.orderID) else { return .cancelled }
+        if let rejection = self.rejection(of: request, against: found) { return rejection }
         guard found.charge.state == .pending else { return .settled(found.charge) }
         if verdict != .decline { try enterCharge(found.charge, ledgerID: ledgerID) }
-        if case .loseAnswer(let times) = verdict, found.charge.silences < times {
+        if case .loseResponse(let times) = verdict, found.charge.silences < times {
             var silent = found.charge
             silent.silences += 1
             try save(silent, token: request.fencingToken, isNew: false)
@@ -95,11 +95,11 @@ struct SerialPayments {
         return Found(charge: charge, token: try row.decode("fencing_token"))
     }
 
-    /// Why `request` may not go on from what is there; nil when it may.
-    private func refusal(of request: PaymentStore.ChargeRequest, against found: Found) -> ChargeOutcome? {
+    /// Returns why `request` may not continue the stored charge, or nil if it may.
+    private func rejection(of request: PaymentStore.ChargeRequest, against found: Found) -> ChargeOutcome? {
         if found.token > request.fencingToken { return .superseded(by: found.token) }
         switch found.charge.state {
-        case .refunded, .cancelled: return .calledOff
+        case .refunded, .cancelled: return .cancelled
         case .pending, .approved, .declined: break
         }
         guard found.charge.amount == request.amount, found.charge.currency == request.currency else { return .differs }
@@ -141,7 +141,7 @@ struct SerialPayments {
             """)
     }
 
-    /// Takes the money; once for an order, however often it is asked.
+    /// Records the charge in the ledger, at most once for each order.
     private func enterCharge(_ charge: Charge, ledgerID: String) throws {
         try connection.execute(
             """
@@ -155,9 +155,7 @@ struct SerialPayments {
         try connection.queryOne("SELECT 1 FROM ledger WHERE order_id = \(orderID) AND kind = 'charge'") != nil
     }
 
-    /// Gives back what was taken.
-    ///
-    /// - Returns: false when nothing had been taken.
+    /// Records the refund in the ledger, and returns false if nothing had been charged.
     private func enterRefund(orderID: String, ledgerID: String) throws -> Bool {
         try connection.execute(
             """

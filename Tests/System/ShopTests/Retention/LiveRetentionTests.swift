@@ -19,11 +19,11 @@ extension LiveTests {
             try await Operator(of: shop, client: .shared).makeSignUpCheap()
             let ada = try await Customer("ada", client: .shared, url: shop.url)
             func order(_ card: TestCard) async throws -> String {
-                try await Customer.untilAnswered { try await ada.order(card: card.rawValue, key: card.rawValue) }
+                try await Customer.retrying { try await ada.order(card: card.rawValue, key: card.rawValue) }
                     .decode(Customer.Placed.self).id
             }
             var ids: [TestCard: String] = [:]
-            _ = try await Customer.untilAnswered { try await ada.add("sky-notebook", quantity: 2) }
+            _ = try await Customer.retrying { try await ada.add("sky-notebook", quantity: 2) }
             // The declined order gives the cart back.
             for card in [TestCard.declines, .approves] {
                 ids[card] = try await order(card)

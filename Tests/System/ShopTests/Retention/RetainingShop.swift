@@ -58,7 +58,8 @@ struct RetainingShop: Sendable {
         return id
     }
 
-    func pass(after seconds: Int64 = 61, isCartDown: Bool = false, ledger: [Books.LedgerEntry] = []) async throws {
+    func pass(after seconds: Int64 = 61, isCartDown: Bool = false, ledger: [AuditExcerpt.LedgerEntry] = []) async throws
+    {
         let (reservations, checkouts) = (inventory.store.workingRecords, carts.store.workingRecords)
         let peer = PeerStub()
             .on(InventoryRPC.records) { try await reservations.page($0) }

@@ -10,13 +10,13 @@ struct BenchPlanTests {
         #expect([0, 50, 200, 300].map { plan.arrival($0, at: 100) } == [0, 2, 4, 5])
     }
 
-    @Test func `a sale is at fault for a piece too many or too few`() throws {
+    @Test func `a sale fails if it sells a unit too many or too few`() throws {
         let ends = [false, true, true].enumerated().map {
             BenchTally.End(id: "\($0.offset)", pays: true, isConfirmed: $0.element)
         }
-        for (pieces, left, faults) in [(2, 0, 0), (1, 0, 2), (3, 1, 1)] as [(Int64, Int64, Int)] {
+        for (units, left, faults) in [(2, 0, 0), (1, 0, 2), (3, 1, 1)] as [(Int64, Int64, Int)] {
             var report = BenchReport(try BenchPlan.parse(["flash-sale"]), BenchTally.State(), seconds: 1)
-            report.judgeSale(of: pieces, left: left, ends: ends)
+            report.checkSale(of: units, left: left, ends: ends)
             #expect(report.faults.count == faults && report.sale?.overtaken == 2)
         }
     }

@@ -35,7 +35,7 @@ struct BuyerLimitsTests {
         #expect(try await place("D", limits, mugs: 3) == nil)
     }
 
-    @Test func `limits in time are not prolonged when the clock is set back`() async throws {
+    @Test func `rate limits are not prolonged when the clock is set back`() async throws {
         let limits = BuyerLimits(maxPerMinute: 1, maxUnpaidPerHour: 1)
         #expect(try await [place("Z", limits, second: 7_200), place("A", limits)] == [nil, nil])
         #expect(try await place("B", limits, second: 20)?.retryAfter == .seconds(40))
@@ -44,7 +44,7 @@ struct BuyerLimitsTests {
         #expect(try await place("D", limits, second: 3_700) == nil)
     }
 
-    @Test func `limits in time say when they end`() async throws {
+    @Test func `rate limits report when they end`() async throws {
         let limits = BuyerLimits(maxPerMinute: 2, maxUnpaidPerHour: 1)
         #expect(try await [place("A", limits), place("B", limits, second: 10)] == [nil, nil])
         #expect(try await place("C", limits, second: 20)?.retryAfter == .seconds(40))
@@ -62,9 +62,10 @@ struct BuyerLimitsTests {
     }
 
     @Test func `purchase limits are read as people type them, and a wrong entry is named`() {
-        #expect(BuyerLimits.pieces(in: " Wind‑Vane = １,\nnest-box=2; ") == (["wind-vane": 1, "nest-box": 2], nil))
+        #expect(
+            BuyerLimits.parseMaxUnits(in: " Wind‑Vane = １,\nnest-box=2; ") == (["wind-vane": 1, "nest-box": 2], nil))
         for wrong in ["mug", "mug=0", "mug=two", "=1", "a=2"] {
-            #expect(BuyerLimits.pieces(in: "a=1, \(wrong)").flaw?.hasPrefix("'\(wrong)'") == true)
+            #expect(BuyerLimits.parseMaxUnits(in: "a=1, \(wrong)").error?.hasPrefix("'\(wrong)'") == true)
         }
     }
 }

@@ -10,32 +10,32 @@ import Testing
 
 /// Three shops on the loopback that are the sites a, b and c.
 struct LiveSites {
-    let folder: TemporaryDirectory
+    let directory: TemporaryDirectory
     let a: LiveShop
     let b: LiveShop
     let c: LiveShop
 
     var all: [LiveShop] { [a, b, c] }
 
-    /// Starts none of them.
+    /// Creates the sites without starting them.
     ///
     /// - Parameter environments: further variables, by site.
     init(environments: [String: [String: String]] = [:]) async throws {
-        folder = try TemporaryDirectory()
+        directory = try TemporaryDirectory()
         var (shops, text) = ([LiveShop](), "key: sites.key\nsites:\n")
         for (name, link) in zip(["a", "b", "c"], try await freePorts(3)) {
             let shop = try await LiveShop(
-                arguments: ["--site", name, "--sites", folder.file("sites.yaml")],
+                arguments: ["--site", name, "--sites", directory.file("sites.yaml")],
                 environment: environments[name] ?? [:])
             text += "  - {name: \(name), url: '\(shop.url)', link: '127.0.0.1:\(link)'}\n"
             shops.append(shop)
         }
         (a, b, c) = (shops[0], shops[1], shops[2])
-        try text.write(toFile: folder.file("sites.yaml"), atomically: true, encoding: .utf8)
-        try SiteKey().write(to: folder.file("sites.key"))
+        try text.write(toFile: directory.file("sites.yaml"), atomically: true, encoding: .utf8)
+        try SiteKey().write(to: directory.file("sites.key"))
     }
 
-    /// Returns when each sees all as up.
+    /// Starts the sites, and waits until each sees all others as up.
     func start() async throws {
         for shop in all where !shop.isRunning { try await shop.start() }
         for shop in all { try await shop.sees(["up", "up", "up"]) }
@@ -71,9 +71,7 @@ struct LiveSites {
         return total
     }
 
-    /// Stops them.
-    ///
-    /// - Returns: what the audit of all has printed.
+    /// Stops the sites, and returns the output of their joint audit.
     @discardableResult func audit(databaseOfB: String? = nil) async throws -> String {
         for shop in all { #expect(try await shop.stop() == 0, "\(shop.log)") }
         let result = try await LiveShop.run([
@@ -93,28 +91,28 @@ extension LiveShop {
     }
 
     func siteSummary() async throws -> SiteSummary {
-        try await Customer.untilAnswered { try await Customer.call(.shared, .GET, url + "/site") }.decode()
+        try await Customer.retrying { try await Customer.call(.shared, .GET, url + "/site") }.decode()
     }
 
     func sees(_ conditions: [String]) async throws {
         try await eventually { try await siteSummary().sites.map(\.condition) == conditions }
     }
 
-    /// For the others, it is as good as cut off.
+    /// Pauses or resumes the process. To the other sites, a paused one looks partitioned.
     func freeze(_ isFrozen: Bool) {
         if let processID { _ = Foundation.kill(processID, isFrozen ? SIGSTOP : SIGCONT) }
     }
 }
 
 extension Customer {
-    /// The same session at another site.
+    /// Returns the same session at another site.
     func at(_ shop: LiveShop) -> Customer {
         var customer = self
-        customer.doors = Doors([shop.url])
+        customer.gateways = GatewayPool([shop.url])
         return customer
     }
 
-    func profile() async throws -> Answer {
+    func profile() async throws -> Response {
         struct Claims: Decodable { let sub: String }
         let claims = try JSONDecoder().decode(Claims.self, from: Data(JSONWebToken(tokens.access).payload))
         return try await get("/users/\(claims.sub)")
@@ -122,12 +120,12 @@ extension Customer {
 
     /// Orders what is in the cart, and waits for the end.
     func checkOut(key: String) async throws -> Seen {
-        let placed: Placed = try await Self.untilAnswered {
+        let placed: Placed = try await Self.retrying {
             try await order(card: TestCard.approves.rawValue, key: key)
         }.decode()
         var seen: Seen?
         try await eventually {
-            seen = try await Self.untilAnswered { try await get("/orders/\(placed.id)?wait_ms=2000") }.decode()
+            seen = try await Self.retrying { try await get("/orders/\(placed.id)?wait_ms=2000") }.decode()
             return seen?.status != "pending"
         }
         return try #require(seen)
@@ -135,7 +133,7 @@ extension Customer {
 
     func buy(_ quantity: Int, _ product: String, key: String) async throws -> Seen {
         // A site may not have the keys of another yet.
-        let added = try await Self.untilAnswered(also: [401]) { try await add(product, quantity: quantity) }
+        let added = try await Self.retrying(also: [401]) { try await add(product, quantity: quantity) }
         try #require(added.status == 200, "\(added.text)")
         return try await checkOut(key: key)
     }

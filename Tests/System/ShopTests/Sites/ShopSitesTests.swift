@@ -10,7 +10,7 @@ import Testing
 
 extension LiveTests {
     @Suite(.tags(.prove)) struct ShopSitesTests {
-        /// There are ten.
+        /// A product with a stock of ten.
         private static let print = "first-light-print"
 
         @Test(.timeLimit(.minutes(5)))
@@ -20,7 +20,7 @@ extension LiveTests {
                 "b": ["SHOP_DATABASE": url], "c": ["SHOP_ORDER_SHARDS": "3", "SHOP_MESH": "1"],
             ])
             try await LiveShop.unpackFirstRelease(to: sites.a.data)
-            let file = sites.folder.file("sites.yaml")
+            let file = sites.directory.file("sites.yaml")
             try await LiveShop.expect(
                 1, "list b first", "--port", "0", "--data", sites.a.data, "--site", "b", "--sites", file)
             try await LiveShop.expect(64, "has no site 'd'; it has a, b, c", "--site", "d", "--sites", file)
@@ -54,7 +54,8 @@ extension LiveTests {
             for shop in sites.all { try await eventually { try await eve.at(shop).get("/cart").status == 401 } }
             #expect(try await eve.refresh().status == 401)
             try await sites.checkAccountChanges(of: eve)
-            try await LiveShop.expect(0, "verified", "move", "--from", sites.a.data, "--to", sites.folder.file("moved"))
+            try await LiveShop.expect(
+                0, "verified", "move", "--from", sites.a.data, "--to", sites.directory.file("moved"))
             #expect(try await !sites.audit(databaseOfB: url).contains("only a has it"))
             try await LiveShop.expect(
                 2, "the site b is missing", "audit", "--data", sites.a.data, "--with", sites.c.data)
@@ -62,7 +63,9 @@ extension LiveTests {
         }
 
         @Test(.timeLimit(.minutes(5)))
-        func `what both sides of a cut take counts once, and a restored site sells nothing again`() async throws {
+        func `an order taken on both sides of a network partition counts once, and a restored site resells nothing`()
+            async throws
+        {
             let sites = try await LiveSites()
             try await sites.start()
             var ada = try await Customer("ada", client: .shared, url: sites.a.url)
@@ -93,7 +96,7 @@ extension LiveTests {
             #expect(try await ada.orders().first?.reason?.contains(original.id) == true)
 
             try await sites.start()
-            let backup = sites.folder.file("backup")
+            let backup = sites.directory.file("backup")
             try await LiveShop.expect(0, "verified", "backup", "--data", sites.a.data, "--to", backup)
             let lost = try await ada.buy(8, Self.print, key: "lost")
             #expect(lost.status == "confirmed" && lost.site == "a")
@@ -116,7 +119,7 @@ extension LiveTests {
             try await ada.logInAgain()
             try await older.logInAgain()
             #expect(try await ada.checkOut(key: "lost").id == lost.id)
-            // Not Ada: if the emptying of her cart was not copied, it has the eight again.
+            // Another buyer orders, because Ada's cart has the eight units again if its checkout was not replicated.
             let last = try await older.buy(2, Self.print, key: "last")
             #expect(last.status == "confirmed", "\(last)")
             #expect(try await older.buy(1, Self.print, key: "too-many").status == "cancelled")
@@ -139,7 +142,7 @@ extension LiveTests {
                 #expect(order.status == "confirmed" && order.site == "a")
             }
 
-            let backup = sites.folder.file("backup")
+            let backup = sites.directory.file("backup")
             try await LiveShop.expect(0, "verified", "backup", "--data", sites.a.data, "--to", backup)
             try await eventually {
                 try await buyers[0].at(sites.b).get("/cart").decode(Customer.Cart.self).lines.isEmpty
@@ -195,26 +198,27 @@ extension LiveTests {
             try #require(result.status == 0, "\(result.output)")
         }
 
-        /// One order runs at a time, and two slow ones are ahead of it. After the restore the first may wait for its lease; the second holds it up.
+        /// One order runs at a time, and two slow ones are ahead of the tested order. After the restore, the first may
+        /// wait for its lease, so the second keeps the tested order queued.
         @Test(.timeLimit(.minutes(5)))
-        func `an order that a backup has as waiting, and other sites as confirmed, keeps its pieces`() async throws {
+        func `an order that a backup has as waiting, and other sites as confirmed, keeps its units`() async throws {
             let sites = try await LiveSites()
             try await sites.start()
-            let boss = try Operator(of: sites.a, client: .shared)
-            try await boss.mustSet("order", "max_running", to: 1)
-            try await boss.mustSet("payment", "bank_slow_milliseconds", to: 3_000)
+            let admin = try Operator(of: sites.a, client: .shared)
+            try await admin.mustSet("order", "max_running", to: 1)
+            try await admin.mustSet("payment", "bank_slow_milliseconds", to: 3_000)
             let ada = try await Customer("ada", client: .shared, url: sites.a.url)
             let bob = try await Customer("bob", client: .shared, url: sites.b.url)
             let eve = try await Customer("eve", client: .shared, url: sites.a.url)
             let orders = [
                 (eve, "nest-box", 1, TestCard.isSlow), (eve, "wind-vane", 1, .isSlow), (ada, Self.print, 8, .approves),
             ]
-            for (buyer, product, pieces, card) in orders {
+            for (buyer, product, units, card) in orders {
                 try await eventually { try await buyer.get("/cart").decode(Customer.Cart.self).lines.isEmpty }
-                try #require(try await buyer.add(product, quantity: pieces).status == 200)
-                _ = try await Customer.untilAnswered { try await buyer.order(card: card.rawValue, key: product) }
+                try #require(try await buyer.add(product, quantity: units).status == 200)
+                _ = try await Customer.retrying { try await buyer.order(card: card.rawValue, key: product) }
             }
-            let backup = sites.folder.file("backup")
+            let backup = sites.directory.file("backup")
             try await LiveShop.expect(0, "verified", "backup", "--data", sites.a.data, "--to", backup)
             try await eventually { try await ada.at(sites.b).orders().map(\.status) == ["confirmed"] }
 

@@ -10,13 +10,13 @@ import Testing
 struct SiteMarkTests {
     @Test(arguments: [false, true])
     func `only data that an earlier release made a site predates TLS`(wasSite: Bool) async throws {
-        let (folder, database) = (try TemporaryDirectory(), try SQLiteDatabase.inMemory())
+        let (directory, database) = (try TemporaryDirectory(), try SQLiteDatabase.inMemory())
         defer { database.close() }
-        try SiteKey().write(to: folder.file("sites.key"))
+        try SiteKey().write(to: directory.file("sites.key"))
         try "key: sites.key\nsites: [{name: a, url: 'http://127.0.0.1:1', link: '127.0.0.1:2'}]"
-            .write(toFile: folder.file("sites.yaml"), atomically: false, encoding: .utf8)
+            .write(toFile: directory.file("sites.yaml"), atomically: false, encoding: .utf8)
         let choice = try #require(
-            try SiteChoice(AppVariables(["SHOP_SITE": "a", "SHOP_SITES": folder.file("sites.yaml")])))
+            try SiteChoice(AppVariables(["SHOP_SITE": "a", "SHOP_SITES": directory.file("sites.yaml")])))
         if wasSite {
             try await database.migrate(ShopPart.cart.siteMigrations.filter { $0.group == "shop-site" })
             try await database.execute("INSERT INTO shop_site VALUES ('a', 1)")

@@ -4,22 +4,23 @@ import Testing
 
 @testable import shop
 
-/// Of ten mugs a has given four to b, and each has sold three; each test spoils one thing.
+/// Site a has given four of its ten mugs to b, and each has sold three. Each test corrupts one thing.
 struct SitesAuditTests {
-    private func books(of site: String, initial: Int64) -> SitesAudit.Excerpt {
-        let rows = Books(
+    private func makeExcerpt(of site: String, initial: Int64) -> SitesAudit.Excerpt {
+        let rows = AuditExcerpt(
             products: [.init(id: "mug", initial: initial, available: initial - 3, reserved: 0, sold: 3)],
             orders: [order(site.uppercased(), key: site)])
-        let own = SiteBooks(
+        let own = SiteExcerpt(
             name: site, ledgers: ["mug": StockLedger(entries: ["a": 10, "b": 0, "a>b": 4])],
             copies: ["A": copy("A", home: "a"), "B": copy("B", home: "b")])
         return (rows, own)
     }
 
-    private func order(_ id: String, key: String, status: String = "confirmed", pieces: Int64 = 3) -> Books.Order {
-        Books.Order(
+    private func order(_ id: String, key: String, status: String = "confirmed", units: Int64 = 3) -> AuditExcerpt.Order
+    {
+        AuditExcerpt.Order(
             id: id, userID: "ada", status: status, total: 3, currency: "EUR", idempotencyKey: key, lineTotal: 3,
-            quantities: ["mug": pieces])
+            quantities: ["mug": units])
     }
 
     private func copy(_ id: String, home: String) -> OrderCopy {
@@ -32,7 +33,7 @@ struct SitesAuditTests {
     private func audit(_ spoil: (_ a: inout SitesAudit.Excerpt, _ b: inout SitesAudit.Excerpt) -> Void) throws
         -> [String]
     {
-        var (a, b) = (books(of: "a", initial: 6), books(of: "b", initial: 4))
+        var (a, b) = (makeExcerpt(of: "a", initial: 6), makeExcerpt(of: "b", initial: 4))
         spoil(&a, &b)
         let audit = try audit(of: [a, b], gone: [])
         return (audit.findings.listed + audit.notes.listed).map(\.description)
@@ -47,30 +48,30 @@ struct SitesAuditTests {
 
     @Test func `a copy may lag behind a refund`() throws {
         let found = try audit { _, b in
-            b.books.orders = [order("B", key: "b", status: "cancelled")]
-            b.books.refunds["B"] = .init(isOpen: false, phase: nil)
+            b.records.orders = [order("B", key: "b", status: "cancelled")]
+            b.records.refunds["B"] = .init(isOpen: false, phase: nil)
         }
         #expect(found == [])
     }
 
-    @Test func `right books have no findings`() throws {
+    @Test func `consistent sites have no findings`() throws {
         #expect(try audit { _, _ in } == [])
     }
 
-    @Test func `a piece that is sold twice is found`() throws {
+    @Test func `a unit that is sold twice is found`() throws {
         #expect(
-            try audit { a, _ in a.books.orders = [order("A", key: "a", pieces: 8)] } == [
+            try audit { a, _ in a.records.orders = [order("A", key: "a", units: 8)] } == [
                 "product mug: is oversold: 11 were ordered of 10"
             ])
         #expect(
-            try audit { a, _ in a = books(of: "a", initial: 7) } == [
+            try audit { a, _ in a = makeExcerpt(of: "a", initial: 7) } == [
                 "product mug at a: its share is 6, but it counts 7"
             ])
     }
 
-    @Test func `a gift that its giver has forgotten is found`() throws {
+    @Test func `a transfer that its sender has lost is found`() throws {
         let found = try audit { a, _ in
-            a = books(of: "a", initial: 10)
+            a = makeExcerpt(of: "a", initial: 10)
             a.site.ledgers["mug"]?.entries["a>b"] = nil
         }
         #expect(found == ["product mug at b: counts 4, but the sites have given it only 0"])
@@ -78,16 +79,16 @@ struct SitesAuditTests {
 
     @Test func `a key with confirmed orders at two sites is found`() throws {
         #expect(
-            try audit { _, b in b.books.orders = [order("B", key: "a")] } == [
+            try audit { _, b in b.records.orders = [order("B", key: "a")] } == [
                 "order B: has the same Idempotency-Key 'a' as order A"
             ])
     }
 
     @Test func `a site that is gone counts as the others knew it`() throws {
-        var b = books(of: "b", initial: 4)
+        var b = makeExcerpt(of: "b", initial: 4)
         #expect(throws: AppError.self) { try SitesAudit([b]) }
         #expect(try audit(of: [b], gone: ["a"]).findings.listed == [])
-        b.books.orders = [order("B", key: "b", pieces: 8)]
+        b.records.orders = [order("B", key: "b", units: 8)]
         #expect(
             try audit(of: [b], gone: ["a"]).findings.listed.map(\.text) == [
                 "is oversold: 11 were ordered of 10"
@@ -95,10 +96,10 @@ struct SitesAuditTests {
     }
 
     @Test func `a copy must agree with its order`() throws {
-        #expect(try audit { _, b in b.books.orders = [] }.contains("order B: is known at a, but not at its home b"))
+        #expect(try audit { _, b in b.records.orders = [] }.contains("order B: is known at a, but not at its home b"))
         let cancelled = order("B", key: "b", status: "cancelled")
         #expect(
-            try audit { _, b in b.books.orders = [cancelled] }.contains(
+            try audit { _, b in b.records.orders = [cancelled] }.contains(
                 "order B: is confirmed at a, and cancelled at its home b"))
     }
 

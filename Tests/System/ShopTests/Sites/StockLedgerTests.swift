@@ -8,9 +8,9 @@ import Testing
 @testable import shop
 
 struct StockLedgerTests {
-    /// Each site knows the entries of the others as of any moment of the past.
+    /// Each site sees the entries of the others with an arbitrary delay.
     @Test(arguments: Search.seeds(50, of: 1...5_000))
-    func `sites that hear of each other late sell every piece once`(seed: UInt64) throws {
+    func `sites with replication lag sell every unit once`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let names = ["a", "b", "c"]
         var ledgers = [StockLedger(entries: ["a": 100]), StockLedger(), StockLedger()]
@@ -35,17 +35,17 @@ struct StockLedgerTests {
         #expect((0..<3).map { available($0) + sold[$0] }.reduce(0, +) == 100)
     }
 
-    /// The backup has 5 pieces reserved, and the site's share is 20.
+    /// The backup has 5 units reserved, and the site's share is 20.
     @Test(arguments: [(0, 20), (18, 2), (20, 0), (30, 0)], [false, true])
     func `a reservation of the backup gives back only what lost orders have left`(
-        pieces: (lost: Int64, left: Int64), expires: Bool
+        units: (lost: Int64, left: Int64), expires: Bool
     ) async throws {
         let database = try await Fixtures.database(InventoryStore.migrations + [StockLedger.migration])
         let store = InventoryStore(database: database, table: StockLedger.table(at: "a"))
         let product = Catalogue.entries[0].id
         _ = try await store.reserve([.init(productID: product, quantity: 5)], for: "o", token: 1, expiresAt: 1, now: 0)
         try await database.transaction { connection in
-            try connection.execute("INSERT INTO lost_stock VALUES (\(product), \(pieces.lost))")
+            try connection.execute("INSERT INTO lost_stock VALUES (\(product), \(units.lost))")
             try StockLedger(entries: ["a": 20]).apply(to: product, at: "a", connection)
         }
         if expires {
@@ -53,10 +53,10 @@ struct StockLedgerTests {
         } else {
             _ = try await store.release(orderID: "o", token: 1, now: 0)
         }
-        #expect(try await store.products(ids: [product]).first?.available == pieces.left)
+        #expect(try await store.products(ids: [product]).first?.available == units.left)
     }
 
-    @Test func `levelling comes to rest`() {
+    @Test func `rebalancing converges`() {
         for (one, other) in (0...40).flatMap({ one in (0...40).map { (Int64(one), Int64($0)) } }) {
             let gift = StockLedger.units(toGive: one, to: other, wanted: 0, isLeaving: false)
             guard gift > 0 else { continue }

@@ -196,7 +196,7 @@ struct StorefrontTests {
             }
             #expect(browser.cookieHeader != expired)
             #expect(try await browser.submit(LoginPages.logoutPath).header("location") == "/")
-            let replay: ServiceBench.Answer = try await bench.call(
+            let replay: ServiceBench.Response = try await bench.call(
                 "GET", .dashboard, "/", headers: [("cookie", expired)])
             #expect(replay.headers["set-cookie"]?.hasSuffix("Max-Age=0") == true)
         }

@@ -26,19 +26,19 @@ struct EarlyServer: Sendable {
 private final class EarlyHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
-    private let answer: String
+    private let response: String
     private let closes: Bool
-    private var answered = false
+    private var hasResponded = false
 
     init(answer: String, closes: Bool) {
-        self.answer = answer
+        self.response = answer
         self.closes = closes
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard !answered else { return }
-        answered = true
-        context.writeAndFlush(NIOAny(ByteBuffer(string: answer)), promise: nil)
+        guard !hasResponded else { return }
+        hasResponded = true
+        context.writeAndFlush(NIOAny(ByteBuffer(string: response)), promise: nil)
         if closes { context.close(promise: nil) }
     }
 

@@ -11,7 +11,7 @@ extension RawResponse {
 
 extension Harness {
     /// Sends `text` on a new connection. Returns the response, and whether the gateway then closed the connection.
-    func refusal(_ text: String) async throws -> (response: RawResponse, closed: Bool) {
+    func rejection(_ text: String) async throws -> (response: RawResponse, closed: Bool) {
         let connection = try await connect()
         try await connection.send(text)
         let response = try await connection.response(isHead: text.hasPrefix("HEAD "))

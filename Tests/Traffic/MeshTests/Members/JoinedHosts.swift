@@ -20,17 +20,17 @@ final class JoinedHosts: Sendable {
     static let rob = RPCMethod<String, String>("Bank.Rob", rest: "POST /internal/rob")
 
     let store = EmbeddedStore()
-    let folder: TemporaryDirectory
+    let files: TemporaryDirectory
     let directory: ServiceDirectory
     let authority: MeshAuthority
     private let lines = Locked<[String]>([])
     private let tasks = Locked<[Task<Void, any Error>]>([])
 
     private init(life: Duration) throws {
-        folder = try TemporaryDirectory()
+        files = try TemporaryDirectory()
         directory = ServiceDirectory(store: store, logger: Logger(label: "directory"))
         authority = MeshAuthority(
-            store: store, folder: folder.file("keys"), trust: TrustSettings(certificateLife: life))
+            store: store, folder: files.file("keys"), trust: TrustSettings(certificateLife: life))
     }
 
     static func run(
@@ -38,7 +38,7 @@ final class JoinedHosts: Sendable {
     ) async throws {
         let mesh = try JoinedHosts(life: life)
         defer { for task in mesh.tasks.withLock({ $0 }) { task.cancel() } }
-        try policy.write(toFile: mesh.folder.file("policy.yaml"), atomically: true, encoding: .utf8)
+        try policy.write(toFile: mesh.files.file("policy.yaml"), atomically: true, encoding: .utf8)
         for service in [mesh.store, mesh.directory, mesh.authority] as [any Service] { mesh.start(service) }
         let host = mesh.bank()
         mesh.start(host)
@@ -65,7 +65,7 @@ final class JoinedHosts: Sendable {
         return MeshMember(
             identity: WorkloadIdentity(namespace: namespace, account: name, authority: other ?? authority),
             policy: PolicyGuard(
-                workload: MeshWorkload(name: name), source: .files([folder.file("policy.yaml")], reportingTo: store),
+                workload: MeshWorkload(name: name), source: .files([files.file("policy.yaml")], reportingTo: store),
                 logger: logger),
             logger: logger)
     }

@@ -39,7 +39,7 @@ struct MeshMemberTests {
                 #expect(try await ask(teller, by: wire) == JoinedHosts.id("teller"), "\(wire)")
                 #expect(try await ask(stranger, by: wire) == "nobody", "\(wire)")
             }
-            try Self.strict.write(toFile: mesh.folder.file("policy.yaml"), atomically: true, encoding: .utf8)
+            try Self.strict.write(toFile: mesh.files.file("policy.yaml"), atomically: true, encoding: .utf8)
             try await eventually { try await ask(stranger, by: .rest).hasPrefix("403") }
             for wire in Self.wires {
                 #expect(try await ask(teller, by: wire) == JoinedHosts.id("teller"), "\(wire)")
@@ -109,7 +109,7 @@ struct MeshMemberTests {
             (mint.service, mint.metadata["mesh.id"]) = ("mint", JoinedHosts.id("mint"))
             try await mesh.store.put(mint.key, Bytes(try JSONEncoder().encode(mint)))
             try await eventually { !mesh.directory.instances(of: "mint").isEmpty }
-            let foreign = MeshAuthority(store: EmbeddedStore(), folder: mesh.folder.file("foreign"))
+            let foreign = MeshAuthority(store: EmbeddedStore(), folder: mesh.files.file("foreign"))
             mesh.start(foreign)
             for wire in Self.wires {
                 let teller = try await mesh.client(mesh.member("teller"))
@@ -143,7 +143,7 @@ struct MeshMemberTests {
             let member = mesh.member("teller")
             let teller = try await mesh.client(member)
             let first = try #require(member.identity.certificate)
-            try await TrustDomain(store: mesh.store).rotateRoot(folder: mesh.folder.file("keys"))
+            try await TrustDomain(store: mesh.store).rotateRoot(folder: mesh.files.file("keys"))
             try await eventually(within: .seconds(240)) {
                 // net/rpc cannot say that a connection is about to end.
                 try await withThrowingTaskGroup(of: String.self) { group in

@@ -13,7 +13,7 @@ final class RunningGuard: Sendable {
     let policy: PolicyGuard
     private let log = Locked<[String]>([])
     private let task: Task<Void, any Error>
-    private let folder: TemporaryDirectory?
+    private let directory: TemporaryDirectory?
 
     init(
         _ source: MeshPolicySource, workload: MeshWorkload = .httpbin, trustedProxies: Int = 0,
@@ -22,7 +22,7 @@ final class RunningGuard: Sendable {
         let policy = PolicyGuard(
             workload: workload, source: source, trustedProxies: trustedProxies, time: time, clock: clock,
             logger: Logger(label: "test") { [log] _ in LogRecorder(log) })
-        (self.policy, self.folder, task) = (policy, folder, Self.start(policy))
+        (self.policy, self.directory, task) = (policy, folder, Self.start(policy))
     }
 
     private static func start(_ policy: PolicyGuard) -> Task<Void, any Error> { Task { try await policy.run() } }

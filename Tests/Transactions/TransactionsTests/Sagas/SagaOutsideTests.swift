@@ -23,7 +23,7 @@ struct SagaOutsideTests {
         try await eventually { try await coordinator.status(of: id).map(holds) == true }
     }
 
-    private func refusal(_ body: () async throws -> Void) async -> SagaError.Code? {
+    private func rejection(_ body: () async throws -> Void) async -> SagaError.Code? {
         await #expect(throws: SagaError.self) { try await body() }?.code
     }
 
@@ -94,7 +94,7 @@ struct SagaOutsideTests {
             try await coordinator.status(of: "s")?.error == (goesOn ? nil : "approval: the signal did not come in time")
         )
         #expect(seen.withLock { $0 } == (goesOn ? [-1] : []))
-        #expect(await refusal { try await coordinator.send(approval, 1, to: "s") } == .wrongPhase)
+        #expect(await rejection { try await coordinator.send(approval, 1, to: "s") } == .wrongPhase)
     }
 
     @Test func `an unusable signal is rejected or shown in the status`() async throws {
@@ -103,10 +103,10 @@ struct SagaOutsideTests {
         let (saga, text) = (saga(.wait(for: approval, timeout: nil) { $0 = $1 }), SagaSignal<String>("approval"))
         coordinator.register(saga)
         try await coordinator.start(saga, id: "s", state: 0)
-        #expect(await refusal { try await coordinator.send(approval, 1, to: "t") } == .notFound)
-        #expect(await refusal { try await coordinator.send(SagaSignal<Int>("end"), 1, to: "s") } == .notFound)
+        #expect(await rejection { try await coordinator.send(approval, 1, to: "t") } == .notFound)
+        #expect(await rejection { try await coordinator.send(SagaSignal<Int>("end"), 1, to: "s") } == .notFound)
         let longest = String(repeating: "x", count: SagaCoordinator.maxSignalBytes - 2)
-        #expect(await refusal { try await coordinator.send(text, longest + "x", to: "s") } == .invalidArgument)
+        #expect(await rejection { try await coordinator.send(text, longest + "x", to: "s") } == .invalidArgument)
         try await coordinator.send(text, longest, to: "s")
         try await whileRunning(coordinator) {
             try await bench.waitUntilStuck("s", at: coordinator)
@@ -162,17 +162,17 @@ struct SagaOutsideTests {
             func resolve(_ step: String, by person: String = "Bo") async throws {
                 try await coordinator.resolve(step: step, of: "s", by: person, reason: "refunded in cash")
             }
-            #expect(await refusal { try await resolve("ship") } == .wrongPhase)
-            #expect(await refusal { try await resolve("pack") } == .notFound)
+            #expect(await rejection { try await resolve("ship") } == .wrongPhase)
+            #expect(await rejection { try await resolve("pack") } == .notFound)
             for person in ["", " ", "a\0", String(repeating: "x", count: 501)] {
-                #expect(await refusal { try await resolve("charge", by: person) } == .invalidArgument)
+                #expect(await rejection { try await resolve("charge", by: person) } == .invalidArgument)
             }
             await #expect(throws: Broken.self) {
                 try await coordinator.resolve(step: "charge", of: "s", by: "Bo", reason: "x") { _ in throw Broken() }
             }
             try await resolve("charge")
             try await wait(coordinator) { $0.phase == .compensated }
-            #expect(await refusal { try await resolve("charge") } == .wrongPhase)
+            #expect(await rejection { try await resolve("charge") } == .wrongPhase)
         }
         let step = try #require(try await coordinator.status(of: "s")).steps[0]
         #expect(

@@ -12,17 +12,17 @@ final class SimulatedBranch {
     /// Its step adds one to a property of the state that others change too.
     let counts: Bool
     /// Whether it rejects every action or try, not only the first.
-    let refusesForGood: Bool
-    private var refusals: Int
+    let alwaysRejects: Bool
+    private var rejections: Int
     private var last: SagaOperation?
     private(set) var done = 0
     private(set) var undone = 0
     private(set) var confirmed = 0
 
-    init(name: String, stage: Int, isTCC: Bool, refusals: Int, cannotEnd: Bool, counts: Bool) {
+    init(name: String, stage: Int, isTCC: Bool, rejections: Int, cannotEnd: Bool, counts: Bool) {
         (self.name, self.stage, self.isTCC) = (name, stage, isTCC)
-        (self.refusals, self.cannotEnd, self.counts) = (refusals, cannotEnd, counts)
-        refusesForGood = refusals == .max
+        (self.rejections, self.cannotEnd, self.counts) = (rejections, cannotEnd, counts)
+        alwaysRejects = rejections == .max
     }
 
     /// Handles a call in one transaction.
@@ -32,10 +32,10 @@ final class SimulatedBranch {
         let isOpen = last == .action || last == .try
         switch operation {
         case .action, .try:
-            if last == .confirm || isOpen && bug != .takeDoubledCalls { return true }
+            if last == .confirm || isOpen && bug != .takeDuplicateCalls { return true }
             if last != nil, !isOpen, bug != .takeLateCalls { return false }
-            refusals -= 1
-            guard refusals < 0 else { return false }
+            rejections -= 1
+            guard rejections < 0 else { return false }
             done += 1
         case .compensation, .cancel:
             if isOpen || last == .confirm || last == nil && bug == .takeEmptyUndo { undone += 1 }
@@ -58,7 +58,7 @@ extension SagaSimulation {
 
     func attempt(_ work: SagaMachine.Work, of execution: Execution) {
         let step = execution.machine.record.steps[work.index]
-        func finish(_ outcome: SagaMachine.Outcome) { tell(execution, .finished(ticket: work.ticket, outcome)) }
+        func finish(_ outcome: SagaMachine.Outcome) { feed(execution, .finished(ticket: work.ticket, outcome)) }
         if step.role == .timer || step.role == .signal {
             let left =
                 step.role == .timer ? (step.startedAt ?? 0) + 2_000 - clock(execution.node) : hasSignal ? 0 : 1 << 30
@@ -79,7 +79,7 @@ extension SagaSimulation {
             guard !self.crashes() else { return }
             self.transmit {
                 let isFinal =
-                    self.bug == .noCancelAfterRefusal ? true : branch.isTCC || branch.refusesForGood ? nil : false
+                    self.bug == .noCancelAfterRejection ? true : branch.isTCC || branch.alwaysRejects ? nil : false
                 guard isTaken else { return finish(.aborted(reason: "no", isFinal: isFinal)) }
                 finish(.succeeded(state: isFirst ? self.changed(work.state, by: branch) : work.state))
             }

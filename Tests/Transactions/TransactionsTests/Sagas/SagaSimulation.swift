@@ -12,9 +12,9 @@ final class SagaSimulation {
 
     /// A bug planted around the machine: in the record that it reads, in its events, or in the handling of its actions.
     enum Bug: CaseIterable {
-        case callBeforeCommit, commitWithoutToken, forgetLostAnswers, confirmGivesUp, noCancelAfterRefusal
+        case callBeforeCommit, commitWithoutToken, forgetLostResponses, confirmGivesUp, noCancelAfterRejection
         case undoAllAtOnce, forgetState, neverOverdue, missSignal
-        case takeDoubledCalls, takeEmptyUndo, takeLateCalls
+        case takeDuplicateCalls, takeEmptyUndo, takeLateCalls
         case marksNotSaved, marksNotCompensated, decisionNotSaved, slowSaveWithoutMarks, slowSaveOutOfOrder
 
         /// Whether it needs a saga that saves only at decisions.
@@ -92,7 +92,7 @@ final class SagaSimulation {
                 let isTCC = shape == .tcc || shape == .mixed && chance(50)
                 branches.append(
                     SimulatedBranch(
-                        name: name, stage: stage, isTCC: isTCC, refusals: chance(12) ? (chance(50) ? 1 : .max) : 0,
+                        name: name, stage: stage, isTCC: isTCC, rejections: chance(12) ? (chance(50) ? 1 : .max) : 0,
                         cannotEnd: chance(10), counts: chance(50)))
                 stages[stage].append(
                     isTCC
@@ -154,7 +154,7 @@ final class SagaSimulation {
         guard now >= nodes[node].downUntil else { return }
         if let execution = nodes[node].execution, !execution.isOver {
             if isClaimed, execution.token == token { due = clock(node) + Self.claimTTL }
-            if isFault(), chance(10) { tell(execution, .stopRequested) }
+            if isFault(), chance(10) { feed(execution, .stopRequested) }
         } else if due <= clock(node) {
             (token, due, isClaimed) = (token + 1, clock(node) + Self.claimTTL, true)
             let machine = SagaMachine(
@@ -162,7 +162,7 @@ final class SagaSimulation {
                 skipping: skipping)
             let execution = Execution(machine, node: node, token: token)
             nodes[node].execution = execution
-            if !dies(execution) { tell(execution, .claimed(postponed: postponed(execution))) }
+            if !dies(execution) { feed(execution, .claimed(postponed: postponed(execution))) }
         }
     }
 
@@ -188,7 +188,7 @@ final class SagaSimulation {
         var record = disk
         if bug == .forgetState { record.state = Array("{}".utf8) }
         for index in record.steps.indices {
-            if bug == .forgetLostAnswers { record.steps[index].isUncertain = false }
+            if bug == .forgetLostResponses { record.steps[index].isUncertain = false }
             if bug == .confirmGivesUp, record.steps[index].role == .confirm { record.steps[index].role = nil }
             if bug == .undoAllAtOnce, record.phase == .compensating { record.steps[index].isParallel = true }
             if bug == .marksNotCompensated, record.steps[index].isMarked { record.steps[index].isUncertain = false }
@@ -204,7 +204,7 @@ final class SagaSimulation {
         return Dictionary(uniqueKeysWithValues: due.map { ($0, .seconds(1)) })
     }
 
-    func tell(_ execution: Execution, _ event: SagaMachine.Event) {
+    func feed(_ execution: Execution, _ event: SagaMachine.Event) {
         guard !execution.isOver else { return }
         let actions = execution.machine.step(event, at: clock(execution.node), using: &random)
         if execution.machine.hasUnsavedProgress {
@@ -219,16 +219,16 @@ final class SagaSimulation {
                 let record = bug == .marksNotSaved ? execution.machine.record : execution.machine.recordToSave
                 let isConfirming = record.steps.contains { $0.role == .confirm && $0.phase == .running }
                 if bug == .decisionNotSaved, claim == .kept, isConfirming {
-                    tell(execution, .saved(revision: revision))
+                    feed(execution, .saved(revision: revision))
                     continue
                 }
                 after(isFault() ? 1...4_000 : 1...20) { self.commit(record, claim, revision, of: execution) }
-                if bug == .callBeforeCommit, claim == .kept { tell(execution, .saved(revision: revision)) }
+                if bug == .callBeforeCommit, claim == .kept { feed(execution, .saved(revision: revision)) }
             case .run(let work):
                 if !dies(execution) { attempt(work, of: execution) }
             case .wake(let time):
                 let delay = max(0, time - clock(execution.node))
-                after(delay...delay) { self.tell(execution, .woke(postponed: self.postponed(execution))) }
+                after(delay...delay) { self.feed(execution, .woke(postponed: self.postponed(execution))) }
             case .alert(let index):
                 check(execution.machine.record.steps[index].mustEndSince != nil, "an action was reported as overdue")
             case .leave:
@@ -240,7 +240,7 @@ final class SagaSimulation {
     private func commit(_ record: SagaRecord, _ claim: SagaMachine.Claim, _ revision: Int, of execution: Execution) {
         guard !execution.isOver, !dies(execution) else { return }
         guard isClaimed && execution.token == token || bug == .commitWithoutToken else {
-            return tell(execution, .claimLost)
+            return feed(execution, .claimLost)
         }
         check(!disk.phase.isFinal, "the saga was written after its end")
         disk = record
@@ -249,7 +249,7 @@ final class SagaSimulation {
             (due, isClaimed) = (isSignalled && bug != .missSignal ? .min : time, false)
             check(record.phase.isFinal == (time == .max), "a saga that has not ended is never due")
         }
-        if !dies(execution) { tell(execution, .saved(revision: revision)) }
+        if !dies(execution) { feed(execution, .saved(revision: revision)) }
     }
 
     private func signal() {

@@ -3,8 +3,8 @@ import ApusSQL
 
 /// A violation of the protocol that is injected between the coordinator and its databases.
 enum PlantedBug: CaseIterable {
-    case decidesInAnyRun, commitsBeforeTheDecisionIsWritten, takesALostAnswerForARefusal, forgetsDecisionsEarly
-    case rollsBackWithoutStrikingOut, neverTakesOver, recoversWithoutTheDecisions, sharesNamesWithOthers
+    case decidesInAnyRun, commitsBeforeTheDecisionIsWritten, takesALostResponseForARejection, forgetsDecisionsEarly
+    case rollsBackWithoutEvicting, neverTakesOver, recoversWithoutTheDecisions, sharesNamesWithOthers
     case takesAFailedSearchForAnEmptyOne
 
     var rewriting: (text: String, replacement: String)? {
@@ -12,7 +12,7 @@ enum PlantedBug: CaseIterable {
         case .decidesInAnyRun: ("WHERE run = ? ON CONFLICT", "WHERE ? > 0 ON CONFLICT")
         case .forgetsDecisionsEarly:
             ("DELETE FROM apus_two_phase_decisions WHERE", "DELETE FROM apus_two_phase_decisions WHERE 1 OR")
-        case .rollsBackWithoutStrikingOut: ("WHERE run IS NOT NULL", "WHERE 0")
+        case .rollsBackWithoutEvicting: ("WHERE run IS NOT NULL", "WHERE 0")
         case .neverTakesOver: ("SET run = NULL", "SET run = run")
         case .recoversWithoutTheDecisions:
             (
@@ -63,7 +63,7 @@ final class SimulatedLog: SQLDatabase {
         }
         do {
             return try await network.call(isDecision ? "decide" : "forget", to: nil, effect)
-        } catch  where bug == .takesALostAnswerForARefusal {
+        } catch  where bug == .takesALostResponseForARejection {
             throw SQLError(.unavailable, "no answer")
         }
     }

@@ -16,7 +16,7 @@ final class SimulatedNetwork: TaskExecutor {
         /// Nil once no caller is waiting for the call.
         var caller: CheckedContinuation<any Sendable, any Error>?
         /// Set once the call has arrived.
-        var answer: Result<any Sendable, any Error>?
+        var response: Result<any Sendable, any Error>?
     }
 
     static let unknown = SQLError(.outcomeUnknown, "no answer")

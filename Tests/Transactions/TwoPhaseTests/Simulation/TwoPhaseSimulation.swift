@@ -40,7 +40,7 @@ final class TwoPhaseSimulation {
     /// The number of faults per 100 steps.
     private var faults: Int
     /// The unavailable servers; nil stands for the log.
-    private var away: [Int?] = []
+    private var unavailable: [Int?] = []
     /// The label prefixes of the calls whose requests or responses this seed tends to delay.
     private let slow: [String]
     /// The steps for which a call, by its ID, is still held up.
@@ -71,7 +71,7 @@ final class TwoPhaseSimulation {
         do {
             for _ in 0..<steps { try await step() }
             for number in 0...1 { await crash(number) }
-            (faults, away) = (0, [2])
+            (faults, unavailable) = (0, [2])
             while network.calls.withLock({ !$0.isEmpty }) { try await step() }
             processes[1] = try start(1, clients: 0)
             try await converge()
@@ -81,7 +81,7 @@ final class TwoPhaseSimulation {
         }
         for number in 0...1 { await crash(number) }
         if let failure { throw failure }
-        try checkBooks()
+        try checkConsistency()
     }
 
     private func start(_ number: Int, clients: Int = 2) throws -> Process {
@@ -159,7 +159,7 @@ final class TwoPhaseSimulation {
         }
         guard Int.random(in: 0..<100, using: &random) < faults else {
             await deliver(call)
-            if call.answer == nil, ["decide", "forget"].contains(call.label) { try await checkLog() }
+            if call.response == nil, ["decide", "forget"].contains(call.label) { try await checkLog() }
             return
         }
         let (fault, number) = (Int.random(in: 0..<10, using: &random), Int.random(in: 0...1, using: &random))
@@ -173,8 +173,8 @@ final class TwoPhaseSimulation {
             duplicated.insert(call.id)
         case 4, 5, 6:
             processes[number].time.advance(by: .seconds([1, 1, 6, 16, 86_400].randomElement(using: &random) ?? 1))
-        case 7: away = away.isEmpty ? [call.target] : []
-        case 8: away = []
+        case 7: unavailable = unavailable.isEmpty ? [call.target] : []
+        case 8: unavailable = []
         default:
             await crash(number)
             processes[number] = try start(number)
@@ -183,16 +183,16 @@ final class TwoPhaseSimulation {
 
     /// Delivers the call, or its response.
     private func deliver(_ call: SimulatedNetwork.Call) async {
-        trace.append("\(call.answer == nil ? "to" : "from") \(call.target ?? -1): \(call.label)")
-        if let answer = call.answer { return remove(call, answering: answer) }
-        guard !away.contains(call.target) else {
+        trace.append("\(call.response == nil ? "to" : "from") \(call.target ?? -1): \(call.label)")
+        if let answer = call.response { return remove(call, answering: answer) }
+        guard !unavailable.contains(call.target) else {
             let error = duplicated.contains(call.id) ? SimulatedNetwork.unknown : SQLError(.unavailable, "away")
             return remove(call, answering: .failure(error))
         }
         let answer: Result<any Sendable, any Error>
         do { answer = .success(try await call.effect()) } catch { answer = .failure(error) }
         network.calls.withLock { calls in
-            for place in calls.indices where calls[place].id == call.id { calls[place].answer = answer }
+            for place in calls.indices where calls[place].id == call.id { calls[place].response = answer }
         }
     }
 
@@ -215,7 +215,7 @@ final class TwoPhaseSimulation {
         try await calmly("the others are recovered while one is away") {
             (0...1).allSatisfy { self.prepared(in: $0).isEmpty }
         }
-        away = []
+        unavailable = []
         try await calmly("all are recovered, and all decisions forgotten") {
             guard self.prepared(in: 2).isEmpty, self.network.calls.withLock({ $0.isEmpty }) else { return false }
             return try await self.log.query("SELECT branch FROM apus_two_phase_decisions").isEmpty
@@ -246,7 +246,7 @@ final class TwoPhaseSimulation {
         }
     }
 
-    private func checkBooks() throws {
+    private func checkConsistency() throws {
         let disks = servers.map { $0.disk.withLock { $0 } }
         guard disks.allSatisfy({ $0.prepared.map(\.name) == Self.strangers }) else {
             throw Broken(description: "a prepared transaction of somebody else was ended")

@@ -6,13 +6,13 @@ spec:
   selector: {app.kubernetes.io/name: shop, app.kubernetes.io/component: mail}
   ports: [{name: broker, port: 8082}]
 ---
-# Unlike the other parts it has state: its log, in a folder named after the pod, and the mails.
+# Unlike the other parts, mail has state: its log, in a directory named after the pod, and the mails.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: shop-mail, annotations: {apus/most-replicas: "1"}}
 spec:
   serviceName: shop-mail
-  # A repeated event is recognized by its file, which a second pod would not see. While this one is away, events wait.
+  # A repeated event is recognized by its file, which a second pod would not see. While the pod is down, events wait.
   replicas: 1
   selector: {matchLabels: {app.kubernetes.io/name: shop, app.kubernetes.io/component: mail}}
   minReadySeconds: 2

@@ -76,7 +76,7 @@ actor MoveSource {
         try await checkMigrations(beforeReleasing: frozen, transfer)
         response.left = frozen.union(transfer.slots(.left, in: partition.slots))
         guard !response.left.isEmpty else { return response }
-        // A commit can outlast its pass if its caller has given up. An empty transaction takes its turn after it.
+        // A commit can outlast its pass if its caller has given up. An empty transaction waits for that commit.
         async let barrier: [Void] = partition.forEachComponent { try await $1.transaction { _ in } }
         try await partition.store(transfer.state(.left), of: frozen)
         _ = try await barrier

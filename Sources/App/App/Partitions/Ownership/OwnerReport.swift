@@ -1,4 +1,4 @@
-/// What one process that can own partitions stores about itself in the `OwnerRoster`.
+/// The status that a process which can own partitions stores about itself in the `OwnerRoster`.
 struct OwnerReport: Codable, Sendable, Equatable {
     /// A partition that the process runs, is taking over, or has just failed to take over.
     struct Holding: Codable, Sendable, Equatable {

@@ -1,7 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 
-/// What a `PartitionOwner` knows about the partitions, and its conclusions about those that are not served.
+/// A `PartitionOwner`'s view of the partitions, from which it derives which are not served.
 struct OwnerState {
     /// A partition from the claim of its lease until it has stopped.
     struct Tenure {
@@ -34,7 +34,7 @@ struct OwnerState {
     var leases: [Int: String]?
     var failures: [Int: (reason: String, time: MonotonicTime)] = [:]
     var lastFailure: MonotonicTime?
-    /// Since when each slot that a running partition should serve has been unserved.
+    /// The start of the outage of each slot that a running partition should serve.
     private var unservedSince: [Int: MonotonicTime] = [:]
 
     init(process: String) { plan = OwnerPlan(process: process) }

@@ -15,7 +15,7 @@ final class PartitionOwner: Service {
     private let set: PartitionSet
     private let leases: OwnerLeases
     /// Nil in an exploration, which has one control plane, and in which each heartbeat would be a site for faults.
-    private let presence: OwnerPresence?
+    private let heartbeat: OwnerHeartbeat?
     private let logger: Logger
     private let build: @Sendable (Partition) async throws -> [any Service]
     /// Returns whether a newer version has applied a breaking migration.
@@ -32,15 +32,15 @@ final class PartitionOwner: Service {
         self.build = build
         self.isOutdated = isOutdated
         leases = OwnerLeases(store: store, application: set.layout.application, process: process)
-        presence =
-            Simulation.world == nil ? OwnerPresence(of: set, leases: leases, process: process, logger: logger) : nil
+        heartbeat =
+            Simulation.world == nil ? OwnerHeartbeat(of: set, leases: leases, process: process, logger: logger) : nil
         state = Locked(OwnerState(process: process))
     }
 
     /// - Throws: `AppError` if a process that this one cannot see runs the partitions.
     func run() async throws {
         do {
-            try await cancelWhenGracefulShutdown { try await self.presence?.join() }
+            try await cancelWhenGracefulShutdown { try await self.heartbeat?.join() }
         } catch is CancellationError {
             return
         }
@@ -48,10 +48,10 @@ final class PartitionOwner: Service {
             defer { tasks.cancelAll() }
             tasks.addTask { await self.ownPartitions() }
             tasks.addTask { await self.exportState() }
-            if let presence { tasks.addTask { try await presence.run() } }
+            if let heartbeat { tasks.addTask { try await heartbeat.run() } }
             try await tasks.next()
         }
-        if !Task.isCancelled { await presence?.leave() }
+        if !Task.isCancelled { await heartbeat?.leave() }
     }
 
     /// Returns the number of slots of each partition that nobody serves, as far as this process knows.
@@ -109,7 +109,7 @@ final class PartitionOwner: Service {
         state.withLock { state in
             body(&state)
             let holdings: [Int: OwnerReport.Holding] = state.holdings(at: time.now())
-            presence?.update { [leases = state.leases] report in
+            heartbeat?.update { [leases = state.leases] report in
                 report.partitions = holdings
                 report.leases = leases ?? [:]
             }
@@ -124,7 +124,7 @@ final class PartitionOwner: Service {
         var view = try await leases.read()
         let known = state.withLock { $0 }
         // The keys of this process may be missing because the control plane was wiped.
-        if !view.candidates.contains(known.plan.process) { try await presence?.identify() }
+        if !view.candidates.contains(known.plan.process) { try await heartbeat?.identify() }
         let isDraining = Task.isShuttingDownGracefully
         let isOutdated: Bool = self.isOutdated()
         let isCandidate =
@@ -171,7 +171,7 @@ final class PartitionOwner: Service {
         logger[metadataKey: "partition"] = "\(number)"
         do {
             let partition = try await Partition.takeOver(number, of: set, logger: logger) {
-                try await presence?.confirm()
+                try await heartbeat?.confirm()
                 try await leases.confirm(number)
             }
             let databases = Array(partition.databases.values)

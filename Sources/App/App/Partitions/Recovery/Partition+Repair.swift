@@ -10,7 +10,7 @@ extension Partition {
         var asked: Set<Int> = []
         // A newer catalog may name further partitions.
         while case let rest = Set(SlotRepair.witnesses(of: number, in: set.catalog)).subtracting(asked), !rest.isEmpty {
-            others.merge(try await set.survey(rest.sorted())) { known, _ in known }
+            others.merge(try await set.readSnapshots(rest.sorted())) { known, _ in known }
             asked.formUnion(rest)
         }
         if own.report != nil, own.report?.format == nil {

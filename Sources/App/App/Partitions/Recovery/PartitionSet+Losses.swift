@@ -3,7 +3,7 @@ extension PartitionSet {
     ///
     /// - Throws: `AppError` or `SQLError` if a partition that has lost something cannot be changed.
     func acceptLosses(report: (String) -> Void) async throws {
-        let found: [Int: PartitionSnapshot] = try await survey(catalog.members.map(\.number))
+        let found: [Int: PartitionSnapshot] = try await readSnapshots(catalog.members.map(\.number))
         let current: PartitionCatalog = try await refresh()
         for number in current.members.map(\.number) {
             guard let own = found[number] else {

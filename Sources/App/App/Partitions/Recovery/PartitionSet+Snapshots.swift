@@ -1,6 +1,6 @@
 extension PartitionSet {
     /// A partition whose server hangs delays the takeover of another one by this time.
-    private static let surveyTimeout: Duration = .seconds(2)
+    private static let snapshotTimeout: Duration = .seconds(2)
 
     /// Reads the control database of a partition directly, so that it needs no running owner.
     func snapshot(of number: Int) async throws -> PartitionSnapshot {
@@ -23,9 +23,9 @@ extension PartitionSet {
 
     /// Returns those of the partitions that can be read, and adopts the newest catalog that they know.
     @discardableResult
-    func survey(_ numbers: [Int]) async throws -> [Int: PartitionSnapshot] {
+    func readSnapshots(_ numbers: [Int]) async throws -> [Int: PartitionSnapshot] {
         let results: [PartitionSnapshot?] = try await numbers.mapConcurrently { number in
-            try? await Deadline.within(Self.surveyTimeout) { try await self.snapshot(of: number) }
+            try? await Deadline.within(Self.snapshotTimeout) { try await self.snapshot(of: number) }
         }
         try Task.checkCancellation()
         var found: [Int: PartitionSnapshot] = [:]
@@ -51,6 +51,6 @@ extension PartitionSet {
 
     /// Reads the catalog if the first partition responds in time. Others must be able to run without it.
     func refreshIfAvailable() async {
-        _ = try? await Deadline.within(Self.surveyTimeout) { try await self.refresh() }
+        _ = try? await Deadline.within(Self.snapshotTimeout) { try await self.refresh() }
     }
 }

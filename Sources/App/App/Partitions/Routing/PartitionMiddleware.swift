@@ -2,6 +2,7 @@
 ///
 /// A request is forwarded at most once, also when its handler throws `WrongPartition`. After that, it gets 503.
 public struct PartitionMiddleware: RouterMiddleware {
+    /// The request context of a `ServiceHost`.
     public typealias Context = ServiceContext
 
     private let partition: Partition
@@ -9,6 +10,8 @@ public struct PartitionMiddleware: RouterMiddleware {
     private let client: ServiceClient
     private let key: @Sendable (Request) async throws -> String?
 
+    /// Creates the middleware for one partition.
+    ///
     /// - Parameters:
     ///   - service: the name under which the host registers.
     ///   - key: returns nil for a request that needs no pass. It may read the body. Its error is the response.
@@ -22,6 +25,7 @@ public struct PartitionMiddleware: RouterMiddleware {
         self.key = key
     }
 
+    /// Calls `next` with a pass for the request's key, or returns the response of the key's owner.
     public func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response

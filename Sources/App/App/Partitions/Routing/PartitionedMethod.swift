@@ -27,9 +27,7 @@ public struct PartitionedMethod<Input: Codable & Sendable, Output: Codable & Sen
 }
 
 extension PartitionedMethod {
-    /// - Parameters:
-    ///   - partition: nil for data without partitions, where the work always runs directly.
-    ///   - service: the name under which the host registers.
+    /// Creates the work for the host that registers as `service`. Without a `partition`, it always runs directly.
     public init(
         _ forwarded: RPCMethod<Input, Output>, in partition: Partition?, service: String, client: ServiceClient,
         key: @escaping @Sendable (Input) -> String, work: @escaping @Sendable (Input) async throws -> Output

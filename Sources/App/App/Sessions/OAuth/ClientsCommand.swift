@@ -5,6 +5,7 @@ public import ArgumentParser
 ///
 /// An `App` has it if one of its components has `AuthStore.migrations`.
 public struct ClientsCommand<Source: OAuthClientSource>: ParsableCommand {
+    /// The name, the help text and the subcommands.
     public static var configuration: CommandConfiguration {
         let examples: [String] = Source.clientExamples.map { "  \(Source.programName) clients add \($0)" }
         return CommandConfiguration(
@@ -18,6 +19,7 @@ public struct ClientsCommand<Source: OAuthClientSource>: ParsableCommand {
                 """, subcommands: [Add.self, List.self, Remove.self])
     }
 
+    /// Creates the command for the argument parser.
     public init() {}
 
     struct Add: AsyncParsableCommand {

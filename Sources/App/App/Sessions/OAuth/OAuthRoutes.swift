@@ -18,6 +18,8 @@ public struct OAuthRoutes: Sendable {
     private let authenticate: @Sendable (String, String) async throws -> CredentialVersion
     private let cachedServer: Locked<AuthorizationServer?> = Locked(nil)
 
+    /// Creates the endpoints. Call `add(to:)` to serve them.
+    ///
     /// - Parameters:
     ///   - publicURL: the issuer of the tokens.
     ///   - scopes: the scopes that the metadata lists.

@@ -6,7 +6,7 @@ import Testing
 struct ExploreCall: Sendable {
     typealias Outcome = Result<ExplorationReport, ExplorationFailure>
 
-    /// What a worker is started for.
+    /// The call that a worker is started for, and the state that it needs to reach that call.
     struct Assignment: Codable, Sendable {
         static let variable: String = "APUS_EXPLORATION"
 
@@ -31,8 +31,8 @@ struct ExploreCall: Sendable {
     }
 
     private static let counts: Locked<[String: Int]> = Locked([:])
-    private static let busyPlaces: Locked<Set<String>> = Locked([])
-    /// By test case, and then by `key`.
+    private static let busyCallSites: Locked<Set<String>> = Locked([])
+    /// The outcomes of finished calls, by test case and then by `key`.
     private static let outcomes: Locked<[String: [String: Outcome]]> = Locked([:])
 
     /// The regular expression that selects the test.
@@ -41,7 +41,7 @@ struct ExploreCall: Sendable {
     /// The absolute path of the recording that the call resumes; nil for an exploration.
     let recording: String?
     private let testCase: String
-    private let place: String
+    private let callSite: String
 
     init(at location: String, resuming recording: String?) throws {
         self.recording = recording
@@ -52,25 +52,25 @@ struct ExploreCall: Sendable {
         let ids: [Substring] = description.components(separatedBy: "bytes: [").dropFirst().map {
             $0.prefix { $0 != "]" }
         }
-        // It tells cases apart whose arguments look the same, such as two objects.
+        // It distinguishes cases whose arguments have the same description, such as two objects.
         let discriminator: Substring =
             description.components(separatedBy: "discriminator: ").dropFirst().last?.prefix(while: \.isNumber) ?? ""
         testCase = "\(test.id) \(ids.joined(separator: ";")) \(discriminator)"
-        let place: String = "\(testCase) \(location)"
+        let callSite: String = "\(testCase) \(location)"
         let number: Int = Self.counts.withLock { counts in
-            counts[place, default: 0] += 1
-            return counts[place, default: 0]
+            counts[callSite, default: 0] += 1
+            return counts[callSite, default: 0]
         }
-        self.place = place
-        key = "\(place) \(number)"
+        self.callSite = callSite
+        key = "\(callSite) \(number)"
     }
 
     /// Runs `body` unless another call from the same line is running. A worker could count those in another order.
     func exclusively<Value>(_ body: () async throws -> Value) async throws -> Value {
-        guard Self.busyPlaces.withLock({ $0.insert(place).inserted }) else {
+        guard Self.busyCallSites.withLock({ $0.insert(callSite).inserted }) else {
             throw AppError("one test calls `explore` concurrently from the same line; use a parameterized test")
         }
-        defer { _ = Self.busyPlaces.withLock { $0.remove(place) } }
+        defer { _ = Self.busyCallSites.withLock { $0.remove(callSite) } }
         return try await body()
     }
 

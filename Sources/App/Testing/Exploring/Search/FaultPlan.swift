@@ -20,7 +20,7 @@ struct FaultPlan: Hashable, Sendable, LosslessStringConvertible {
         .twoInstances: 2...2, .severalPartitions: 2...8, .calendar: 1...3,
     ]
 
-    /// With 0, tasks run in the order in which they become ready.
+    /// The seed for the order of tasks. With 0, tasks run in the order in which they become ready.
     var schedule: UInt64 = 0
     var injections: [Injection] = []
 

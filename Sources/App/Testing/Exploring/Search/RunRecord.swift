@@ -1,6 +1,6 @@
 import Foundation
 
-/// What happened in one run. A worker sends it line by line, so that the beginning survives a trap.
+/// The record of one run. A worker sends it line by line, so that the beginning survives a trap.
 struct RunRecord: Sendable {
     /// The first field of a line. Fields are separated by tabs.
     enum Tag: String {

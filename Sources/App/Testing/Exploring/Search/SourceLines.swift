@@ -13,11 +13,11 @@ enum SourceLines {
     static func find(_ offsets: Set<UInt64>) async -> [UInt64: String] {
         guard !offsets.isEmpty else { return [:] }
         let sorted: [UInt64] = offsets.sorted()
-        let answers: [String] = await thread.perform { symbolize(sorted) }.components(separatedBy: "\n\n")
+        let results: [String] = await thread.perform { symbolize(sorted) }.components(separatedBy: "\n\n")
         var found: [UInt64: String] = [:]
-        for (offset, answer) in zip(sorted, answers) {
+        for (offset, result) in zip(sorted, results) {
             // It has a function and a position for each inlined call. The trap of an overflow is one, without a line of its own.
-            let lines: [Substring] = answer.split(separator: "\n")
+            let lines: [Substring] = result.split(separator: "\n")
             found[offset] = stride(from: 1, to: lines.count, by: 2).compactMap { line(at: lines[$0]) }.first
         }
         return found

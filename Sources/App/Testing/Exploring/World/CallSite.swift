@@ -1,7 +1,7 @@
 import CSimulation
 import Dispatch
 
-/// What a timeline says about a call or a statement, beyond its name.
+/// The details that a timeline shows for a call or a statement, besides its name.
 struct CallSite: Sendable {
     /// The call that the current task makes. Its attempts run in tasks of their own, whose stacks do not show the application.
     @TaskLocal static var current: CallSite?

@@ -16,7 +16,7 @@ final class RecordingConnection: SQLConnection {
     private(set) var queries: [Statement] = []
     /// The verb and the table of each kind of statement that has changed a row, such as "INSERT holds".
     private(set) var changes: [String] = []
-    /// What the other statements have done with the application's tables, such as "reads holds".
+    /// Descriptions of the statements that have changed no row of the application's tables, such as "reads holds".
     private(set) var reads: [String] = []
     /// The first statements on the application's tables, and the stack at the first change, or else at the first read.
     private(set) var site: CallSite = CallSite()

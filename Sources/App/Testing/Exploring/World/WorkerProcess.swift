@@ -9,12 +9,12 @@ import Testing
 /// It forks to start the system, and that process forks for each run with the same condition. So those begin in exactly the same
 /// state, a trap ends only its run, and nothing of a crashed process has to be cleaned up.
 struct WorkerProcess: Sendable {
-    /// Tells the parent to forget the lines so far.
+    /// The line that makes the parent discard all earlier lines.
     static let restartLine: String = "restart"
     /// A loop that never waits would take hours of real time to reach the time limit.
     private static let maxBusyJobs: Int = 500_000
     /// Less than the latency of the network, in nanoseconds.
-    private static let minPause: Int64 = 100_000
+    private static let minIdleTime: Int64 = 100_000
     /// More than a worker calls `apus_sim_seed` up to the end of a run.
     private static let seedsOfRecording: Int = 16
     /// The exit code of a started system that leaves the next plan to another.
@@ -28,7 +28,7 @@ struct WorkerProcess: Sendable {
     /// The states that the plans name; nil for an exploration.
     var recording: Recording?
 
-    /// Answers the plans on standard input, until that ends.
+    /// Runs each plan that arrives on standard input, until the input ends.
     func serve(in directory: String) -> Never {
         RunLog.send(line: Self.restartLine)
         // Clients of the platform refer to it without using it, and its threads could not start later.
@@ -234,7 +234,7 @@ struct WorkerProcess: Sendable {
                 world.scenario?.cancel()
                 world.renewTimeLimit()
             }
-            busyJobs = apus_sim_now() - before < Self.minPause ? busyJobs + 1 : 0
+            busyJobs = apus_sim_now() - before < Self.minIdleTime ? busyJobs + 1 : 0
             if busyJobs > Self.maxBusyJobs {
                 RunLog.fail("A task loops endlessly: \(Self.maxBusyJobs) jobs have run without a sleep or a call.")
             }

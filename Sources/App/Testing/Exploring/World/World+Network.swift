@@ -8,7 +8,7 @@ import NIOCore
 extension World: SimulatedListener, SimulatedNetwork {
     /// A request and its response, each of which can meet a fault.
     struct Exchange<Reply: Sendable>: Sendable {
-        /// What the caller does, such as "calls Seats.Hold".
+        /// The caller's action, such as "calls Seats.Hold".
         let action: String
         var isRepeatable: Bool
         /// Whether the timeline shows it even without a fault.

@@ -3,19 +3,19 @@ import ApusRuntime
 import CSimulation
 
 extension World {
-    private static let settlePause: Duration = .milliseconds(150)
+    private static let settleInterval: Duration = .milliseconds(150)
     /// Work that waits for less is not worth a jump of the clock.
     private static let longWait: Duration = .seconds(60)
     /// A process notices its due timers sooner.
     private static let maxOverdue: Duration = .seconds(10)
-    /// A saga that retries for ever with long pauses must still reach the time limit.
+    /// A saga that retries for ever with long backoffs must still reach the time limit.
     private static let maxSkippedTimers: Int = 20
     /// How long the tasks that requests have left behind may delay the check.
     private static let maxTaskWait: Duration = .seconds(60)
     /// How long the work that has become due may delay the end of a skip.
     private static let maxCatchUp: Duration = .seconds(30)
 
-    /// Why the time limit has passed.
+    /// A description of the work that has exceeded the time limit.
     var overdueWork: String {
         guard let backlog else { return "The scenario or the check does not end within the time limit." }
         return "The application does not settle: \(backlog.prefix(5).joined(separator: "; "))."
@@ -49,7 +49,7 @@ extension World {
                     examined = nil
                 }
             }
-            try await Task.sleep(for: Self.settlePause)
+            try await Task.sleep(for: Self.settleInterval)
         }
     }
 
@@ -62,7 +62,7 @@ extension World {
             let isDue: Bool = try await unfinishedWork(mustEnd: false).contains { ($0.due ?? 0) <= horizon }
             var task: UInt = 0
             guard isDue || !unfinished.isEmpty || apus_sim_next_sleeper(.max, &task) < end else { return }
-            try await wait(for: Self.settlePause)
+            try await wait(for: Self.settleInterval)
         }
     }
 

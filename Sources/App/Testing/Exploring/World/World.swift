@@ -59,7 +59,7 @@ final class World: @unchecked Sendable {
     var unfinished: [String] = []
     /// Changes with every commit and every message.
     var version: Int = 0
-    /// What `settle` waited for when it last looked; nil before it is called.
+    /// The work that `settle` was waiting for at its last poll; nil before it is called.
     var backlog: [String]?
     var skippedTimers: Int = 0
     /// Nil unless the states of this run are recorded.
@@ -87,7 +87,7 @@ final class World: @unchecked Sendable {
     private var callers: [Caller] = []
     private var sharedTasks: [Task<Void, Never>] = []
     private var isStarted: Bool = false
-    private var turn: Int = 0
+    private var roundRobinIndex: Int = 0
     // Safe: a simulation has one thread. It is shared, since the scheduler remembers the processes of an earlier world.
     nonisolated(unsafe) private static var lastID: CInt = 0
 
@@ -202,8 +202,8 @@ final class World: @unchecked Sendable {
         let ready: [Int] = processes.filter { $0.role == program && $0.isAlive && !$0.isOutOfService }.compactMap(
             \.publicPort)
         guard !ready.isEmpty else { throw .unavailable("No instance of \(program) is running.") }
-        turn += 1
-        return ready[turn % ready.count]
+        roundRobinIndex += 1
+        return ready[roundRobinIndex % ready.count]
     }
 
     // MARK: Faults of a process

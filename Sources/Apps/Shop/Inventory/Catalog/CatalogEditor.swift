@@ -12,7 +12,7 @@ struct CatalogEditor: Sendable {
     let database: any SQLDatabase
     var clock: WallClock = .system
     var isPartitioned: Bool = false
-    /// Whether every change of stock, also the first, must go through `pending_stock`.
+    /// Whether every change of stock, even a new product's, must go through `pending_stock`.
     var hasSharedSupply: Bool = false
     /// Nil in a command, and in a shop with neither partitions nor a shared supply.
     var pendingStock: PendingStock?
@@ -97,7 +97,7 @@ struct CatalogEditor: Sendable {
             restocked?.available = after.available
             guard restocked != after else { continue }
             let old = rows[after.id]?.version
-            // A change must win over the one that it replaces, even if the clock that dated it is ahead.
+            // A change must win over the one that it replaces, even if that was timestamped by a clock that runs ahead.
             let version = Product.Version(
                 position: old?.position ?? revision, revision: revision, changedAt: max(now, (old?.changedAt ?? 0) + 1))
             products.append(

@@ -1,6 +1,6 @@
 import ApusApp
 
-/// Applies the changes of stock that an edit has committed to `pending_stock`, because its own transaction could not make them.
+/// Applies the stock changes that an edit queued in `pending_stock` because its transaction could not make them.
 ///
 /// A command cannot recall units from other partitions, and a `SharedSupply` takes one transaction for each product.
 struct PendingStock: Sendable {

@@ -9,7 +9,7 @@ struct ProductChange: Hashable, Sendable {
         case add(Int64)
     }
 
-    /// The ID in its normal form: see `Identifiers.productID`.
+    /// The normalized ID: see `Identifiers.productID`.
     var id: String
     var name: String?
     var description: String?

@@ -1,4 +1,3 @@
-/// The mistakes for which a product file was rejected.
 struct ImportError: Error, CustomStringConvertible {
     static let maxMistakes: Int = 20
 

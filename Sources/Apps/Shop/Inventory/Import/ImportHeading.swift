@@ -11,7 +11,7 @@ struct ImportHeading {
         }
     }
     private static let qualifiers: Set<String> = ["in", "en", "new", "neu"]
-    /// Beside another word they change its meaning, as in "Tax status", "VAT ID" and "Net quantity".
+    /// Words that are ignored only beside a price. Elsewhere they change the meaning, as in "Tax status" or "VAT ID".
     private static let priceQualifiers: Set<Substring> = ImportWords.set(
         "cent cents net gross netto brutto incl excl inkl exkl included excluded vat tax mwst ht ttc")
     private static let optionWords: [String] = ["option", "attribut", "attribuut", "atribut", "atrybut", "eigenschap"]

@@ -6,7 +6,7 @@ extension ImportLayout {
 
     /// Returns the questions that `settings` do not answer.
     ///
-    /// - Parameter rivals: the other columns whose headings suit a field as well as that of its column.
+    /// - Parameter rivals: for each field, the other columns whose headings match it as well as the chosen column.
     func questions(rivals: [ImportField: [Int]], settings: ImportSettings) -> [String] {
         let ignored: [Int] = headings.indices.filter { column in
             !columns.values.contains(column) && !headings[column].isIrrelevant
@@ -114,20 +114,20 @@ extension ImportLayout {
         guard headings[column].mentionsStock || isSubheading(column, of: .stock) else { return false }
         let stock: Int? = columns[.stock].flatMap { hasValues($0) ? $0 : nil }
         return rows.contains { row in
-            // Beside a stock, a column of zeros is another store that has nothing.
+            // Beside a stock column, a column of zeros is another warehouse that is empty.
             (Self.isAmount(row[column]) || row[column] == "0" && (stock == nil || headings[column].meaning != nil))
                 && row[column] != stock.map { row[$0] }
         }
     }
 
-    /// Returns the field as which a column would take some product off sale.
+    /// Returns the field that a column would represent if its values take some product off sale.
     private func switchField(of column: Int) -> ImportField? {
         let heading: ImportHeading = headings[column]
         let isUsed: Bool =
             heading.meaning.map { [.status, .published, .orderable, .withdrawn].contains($0.field) } ?? false
         guard !isUsed, heading.switchField != nil || !isWholeExport else { return nil }
         let cells: Set<String> = Set(rows.map { $0[column] })
-        // Folding is slow, so columns of barcodes and weights are spared it.
+        // Case folding is slow, so it skips long numbers such as barcodes and weights.
         let words: Set<Substring> = Set(
             cells.filter { $0.first?.isNumber != true || $0.count <= 3 }.map(ImportWords.word))
         switch heading.switchField {

@@ -102,7 +102,7 @@ struct ImportLayout {
         case .type: [.wooCommerce, .magento, .bigCommerce, .wix].contains(format)
         case .parent: format == .wooCommerce
         case .salePrice, .saleStart, .saleEnd:
-            // Magento's other prices can be a question, whose answer must not switch its sales off.
+            // The user may have to choose among Magento's price columns, which must not turn its sale prices off.
             format == .magento
                 ? columns[.price].map { headings[$0].key } == "price"
                 : [.wooCommerce, .bigCommerce, .squarespace].contains(format) && choices[.price] == nil

@@ -185,6 +185,6 @@ extension String {
             .joined(separator: " ")
     }
 
-    /// The text with its accents composed. Normalization is slow, so it needs a lead byte of the combining accents.
+    /// The text with its accents composed. Normalization is slow, so it runs only if a combining accent is present.
     fileprivate var composed: String { Array(utf8).contains(0xCC) ? precomposedStringWithCanonicalMapping : self }
 }

@@ -147,7 +147,7 @@ struct ProductFile {
             && layout.columns.allSatisfy { $0.value < row.cells.count || ImportField.options.contains($0.key) }
     }
 
-    /// Returns a row without what an export has instead of values, or nil if the row is rejected for such a cell.
+    /// Returns the row without spreadsheet errors and placeholders, or nil if such a cell causes it to be rejected.
     private mutating func cleaned(_ record: ImportRecord) -> ImportRecord? {
         var record: ImportRecord = record
         for field in ImportField.allCases where layout.columns[field] != nil {
@@ -259,10 +259,10 @@ struct ProductFile {
             }
             var change = change(of: id, in: record)
             changes.append((record.line, change))
-            // Scanning every description twice is slow, so the editor alone checks those that cannot be too long.
+            // Scanning every description twice is slow, so those that cannot be too long are left to `CatalogEditor`.
             if change.description?.utf8.count ?? 0 <= CatalogProduct.maxDescriptionLength { change.description = nil }
             do {
-                // The editor would stop at the first invalid change.
+                // Validating here reports every invalid row, whereas `CatalogEditor` would stop at the first.
                 _ = try ProductChange.validated([change])
             } catch {
                 reject(record.line, "\(error)")

@@ -1,4 +1,3 @@
-/// Parses the first or last day of a sale.
 enum SaleDate {
     /// Returns the days that a cell may mean, as `2026-01-31`. `1/2/26` has two readings, and other text has none.
     static func readings(of cell: String) -> [String] {

@@ -12,7 +12,7 @@ extension InventoryStore {
     }
 
     private static func countMoved(_ ids: [SQLValue], isArrival: Bool, _ connection: any SQLConnection) throws {
-        let found = try ReservationBook.find(Set(ids).compactMap(String.decode), connection).compactMap(\.self)
+        let found = try ReservationRepository.find(Set(ids).compactMap(String.decode), connection).compactMap(\.self)
         try table().countMoved(
             reserved: found.filter { $0.state == .held }.flatMap(\.lines),
             sold: found.filter { $0.state == .committed }.flatMap(\.lines), isArrival: isArrival, connection)

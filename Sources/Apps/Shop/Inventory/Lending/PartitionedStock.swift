@@ -12,18 +12,18 @@ struct PartitionedStock: Sendable {
     }
 
     /// Returns the row that a product would have without partitions. Units in transit count as available.
-    func total(of homeRow: Books.Product) -> Books.Product {
+    func total(of homeRow: AuditExcerpt.Product) -> AuditExcerpt.Product {
         guard let pool = home[homeRow.id] else { return homeRow }
         let (balance, reserved, sold) = counters(of: homeRow.id, pool)
         // A home row that does not add up must show in the total.
         let error = homeRow.initial.subtracting(homeRow.available.adding(homeRow.reserved).adding(homeRow.sold))
         // Oversold units count as supplied here, because `discrepancies` reports them.
-        return Books.Product(
+        return AuditExcerpt.Product(
             id: homeRow.id, initial: pool.supply.adding(error).subtracting(min(0, balance)), available: max(0, balance),
             reserved: reserved, sold: sold)
     }
 
-    /// The damage of a database that has lost commits: oversold units, and transfers that the partitions have not repaired yet.
+    /// The effects of lost commits: oversold units, and transfers that the partitions have not repaired yet.
     var discrepancies: [Discrepancy] {
         var found: [Discrepancy] = []
         for (id, pool) in home {
@@ -56,7 +56,7 @@ struct PartitionedStock: Sendable {
             reserved.add(borrower.reserved.subtracting(report.reserved))
             sold.add(borrower.sold.subtracting(report.sold))
         }
-        // The home reclaims the units of a partition that was given up only while it runs.
+        // The home partition reclaims the units of an abandoned partition only while it runs, so they are added here.
         for number in pool.reports.keys where borrowers[number] == nil { available.add(pool.held(by: number)) }
         return (available, reserved, sold)
     }

@@ -3,7 +3,6 @@ import ApusSecurity
 
 /// The databases of a shop as `shop orders` opens them, whether the shop runs or not.
 struct OrderDatabases: Sendable {
-    /// All databases of orders.
     private let orders: [StoredDatabase]
     private let users: any SQLDatabase
     private let map: PartitionMap
@@ -71,7 +70,7 @@ struct OrderDatabases: Sendable {
     }
 
     private func beginRefund(_ request: Refund.Request) async throws -> Bool {
-        // A command has no pass, so a move could leave its write behind.
+        // A command holds no partition pass, so a concurrent move could miss its write.
         let map: PartitionMap = try await map.reloaded()
         guard !map.partitions.contains(where: map.isMoving) else {
             throw AppError("a resharding is running; wait until it has finished, or refund through the API")

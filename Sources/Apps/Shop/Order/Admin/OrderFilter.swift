@@ -12,16 +12,16 @@ struct OrderFilter: Codable, Sendable {
     }
 
     static let limits: ClosedRange<Int> = 1...500
-    /// The last time whose successor an ID can hold.
+    /// The latest time, in milliseconds, for which the next millisecond still fits the 48 bits of a ULID.
     private static let maxTime: Int64 = (1 << 48) - 2
 
     var orderID: String?
     /// A user's ID, or an e-mail address until `OrderAdmin` has looked it up.
     var buyer: String?
     var status: Status?
-    /// The first time of creation, in milliseconds since 1970.
+    /// The earliest creation time, in milliseconds since 1970.
     var from: Int64?
-    /// The last time of creation, likewise.
+    /// The latest creation time, in milliseconds since 1970.
     var to: Int64?
     /// Only orders with a lower ID match.
     var cursor: String?

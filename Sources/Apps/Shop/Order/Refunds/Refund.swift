@@ -17,11 +17,11 @@ struct Refund: Codable, Sendable {
         let order: Order
         let reason: String?
         let requestedBy: String
-        /// As in `Body`.
+        /// False leaves the units sold; see `Body.restock`.
         var restock: Bool?
     }
 
-    /// In characters.
+    /// The maximum length of a reason, in characters.
     static let maxReasonLength: Int = 500
     /// The start of every refunded order's reason. It is stored, so it must not change.
     static let reasonPrefix: String = "Refunded"

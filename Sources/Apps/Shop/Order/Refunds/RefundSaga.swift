@@ -9,7 +9,7 @@ enum RefundSaga {
 
     static let names: [String] = [true, false].map(name(restocks:))
     private static let idSuffix: String = ".refund"
-    /// The tokens of the order's own saga come from another counter, and none of its calls may follow a refund.
+    /// The highest token, so that late calls of the order's own saga, which has another counter, are rejected.
     private static let fencingToken: Int64 = .max
 
     static func id(of orderID: String) -> String { orderID + idSuffix }
@@ -32,7 +32,7 @@ enum RefundSaga {
                     InventoryRPC.takeBack, Fenced(request: state.reservation, fencingToken: fencingToken))
             }
             let reason: String = Refund.orderReason(try await store.refundReason(of: id))
-            // After the commit, nothing would retry this.
+            // Publish before the commit, because nothing would retry a failure after it.
             try await shared?.publishRefund(of: id, in: store, reason: reason, restocks: restocks)
             let ending: OrderStore.Ending = OrderStore.Ending(id: id, time: clock.milliseconds)
             context.atCommit { try OrderStore.endRefund(ending, reason: reason, in: $0) }
@@ -53,7 +53,7 @@ enum RefundSaga {
         saga(restocks: restocks, repay: { _, _ in }, end: { _, _ in })
     }
 
-    /// A coordinator claims only the sagas that it knows, so one of 0.2.0 cannot put the units on sale by mistake.
+    /// Returns the saga's name. Version 0.2.0 does not know the second, so it cannot claim such a saga and restock.
     private static func name(restocks: Bool) -> String { restocks ? "refund" : "refund-without-restock" }
 
     private static func saga(restocks: Bool, repay: @escaping Body, end: @escaping Body) -> Saga<OrderSagaState> {

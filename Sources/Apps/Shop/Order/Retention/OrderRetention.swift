@@ -6,11 +6,10 @@ import ApusSecurity
 /// Each pass goes through the old checkouts and reservations that still exist. So it needs no stored position, completes what a
 /// crash has interrupted, and steps over the orders that it must keep. Any number of instances may run it concurrently.
 struct OrderRetention: Sendable {
-    /// `max_unpaid_per_hour` needs the unpaid orders of so many milliseconds.
+    /// The milliseconds for which unpaid orders must be kept, for the limit `max_unpaid_per_hour`.
     private static let unpaidWindow: Int64 = 3_600_000
 
     let period: Duration
-    /// One for each database.
     let stores: [OrderStore]
     let carts: Peer
     let inventory: Peer
@@ -41,7 +40,7 @@ struct OrderRetention: Sendable {
         guard !ids.isEmpty else { return next }
 
         var balances: [String: Int64] = [:]
-        let ledger: [Books.LedgerEntry] = try await payments.call(PaymentRPC.ledger, ids)
+        let ledger: [AuditExcerpt.LedgerEntry] = try await payments.call(PaymentRPC.ledger, ids)
         for entry in ledger { balances[entry.orderID, default: 0].add(entry.amount) }
         let removed: [String] = try await withThrowingTaskGroup(of: [String].self) { [balances] tasks in
             for store in stores {

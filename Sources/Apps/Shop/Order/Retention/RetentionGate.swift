@@ -2,7 +2,7 @@ import ApusApp
 
 /// The outcome of a step that does nothing if the order's record may have been removed.
 protocol GatedOutcome {
-    /// The generation of the `RetentionMarks` if the step did nothing for that reason.
+    /// The generation of the `RetentionMarks` if the step was skipped because its record may have been removed.
     var retiredGeneration: Int64? { get }
 }
 

@@ -57,9 +57,9 @@ struct CheckoutPages: Sendable {
                 content: request.form(Self.path, class: "columns", fields)))
     }
 
-    /// Leads to the order that has emptied the cart, if there is one.
+    /// Redirects to the order that has emptied the cart, if there is one.
     private func withoutCart(_ request: StoreRequest) async throws -> StoreRoutes.Outcome {
-        // Identifiers sort by time, and the key is one from the time at which the form was shown.
+        // Identifiers sort by time, and the form's key is an identifier that was created when the form was shown.
         let since: String =
             request.isPost
             ? String(request["key"].prefix(10)) : Identifiers.first(at: clock.milliseconds - Self.recentMilliseconds)

@@ -42,7 +42,7 @@ struct MerchantOrderPage: Sendable {
                 """)
     }
 
-    /// The API shows the steps only to the buyer.
+    /// Fetches the saga's steps by RPC, because the API shows them only to the buyer.
     private func steps(of order: OrderAPI.OrderResponse) async -> [OrderStep]? {
         guard let userID = order.buyer?.id else { return nil }
         let key: OrderRPC.OrderKey = .init(orderID: order.id, userID: userID)

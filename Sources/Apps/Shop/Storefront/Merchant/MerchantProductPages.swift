@@ -6,7 +6,7 @@ import HTTPTypes
 
 /// The pages that add a product, and that change, withdraw and restore one.
 enum MerchantProductPages {
-    /// It is not below `/merchant/products`, because "new" is a valid product ID.
+    /// This path is not below `/merchant/products`, because "new" is a valid product ID.
     static let newPath: String = "/merchant/new-product"
 
     static func path(of id: String) -> String { "/merchant/products/\(ServiceRequest.pathSegment(id))" }

@@ -84,7 +84,7 @@ struct StoreClient: Sendable {
         response.status == 401 && ["invalid-token", "token-missing"].contains(response.problem?.slug)
     }
 
-    /// Keeps the refresh token: rotating it from parallel requests would count as reuse, and end the session.
+    /// Renews the access token. Rotating the refresh token from parallel requests would count as reuse, so it stays.
     private func renew() async throws {
         guard let refreshToken = session?.refreshToken else { throw LoginRequiredError() }
         do {

@@ -9,7 +9,7 @@ enum StoreLayout {
     private static let navigationTimeout: Duration = .seconds(1)
 
     static func response(_ page: StorePage, to request: StoreRequest, notice: String?) async -> Response {
-        // The script ignores the navigation until the last update, so a rush causes no calls for it.
+        // The script ignores the navigation until the last update, so polls skip the calls that render it.
         let isPoll: Bool = page.isLive && request.http.headers.contains { $0.name.canonicalName == "apus-poll" }
         let links: HTML = isPoll ? "" : await navigation(for: request)
         let document: HTML = """

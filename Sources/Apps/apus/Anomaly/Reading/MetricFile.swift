@@ -8,11 +8,11 @@ struct MetricFile {
 
     private let table: MetricTable
     private let options: Options
-    /// Those that `--series` selects.
+    /// The series that `--series` selects.
     private(set) var series: [RecordedSeries] = []
     /// Whether the file has several series, so that the output must name them.
     private(set) var hasSeveralSeries: Bool = false
-    /// What was skipped, converted or assumed.
+    /// Notes for the user on anything that was skipped, converted or assumed.
     private(set) var notes: [String] = []
 
     /// - Throws: `CSVError`, or a `ValidationError` that names the line and the cell, or the flag that is needed.
@@ -73,7 +73,7 @@ struct MetricFile {
         let numbers: [Int] = columns.filter { table.kinds[$0] == .number }
         let metrics: [Int] = numbers.filter { !isIdentifier($0) }
         let found: [Int] = metrics.isEmpty ? numbers : metrics
-        // They might be the two halves of a number with a decimal comma.
+        // Without a header, two columns of numbers might be the halves of one number with a decimal comma.
         if found.count > 1, table.header == nil {
             throw ValidationError(
                 "the columns \(table.list(found)) have numbers but no names; choose with --column, "
@@ -148,7 +148,7 @@ struct MetricFile {
         return samples.filter { !$0.value.isNaN || !filled.contains($0.seconds) }
     }
 
-    /// Names what the user might have expected to be read.
+    /// Adds a note on the unused columns that the user might have expected to be read.
     private mutating func noteUnused(_ columns: [Int], keys: SeriesKeys, hasTime: Bool) {
         if let first = table.skipped.min(by: { $0.line < $1.line }) {
             let text: Substring = (first.cells.first { !$0.isEmpty } ?? "").prefix(60)

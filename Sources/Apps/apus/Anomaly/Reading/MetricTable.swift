@@ -15,7 +15,7 @@ struct MetricTable {
     var rows: [MetricRow] = []
     /// The rows among or below the data that are no samples.
     var skipped: [MetricRow] = []
-    /// What most cells of each column are.
+    /// The most frequent kind of cell in each column.
     private(set) var kinds: [MetricRow.Kind] = []
 
     /// - Parameter headerLine: the line of the header, 0 for none, or nil to find it.
@@ -76,7 +76,7 @@ struct MetricTable {
         ValidationError("line \(rows[row].line): '\(text.prefix(60))' \(problem)")
     }
 
-    /// Of two ways to read every row, returns the one that was asked for, or else the only one that fits all rows.
+    /// Chooses between two readings of the rows: the one that was asked for, or else the only one that fits all rows.
     ///
     /// - Parameter text: returns the text of a row, for messages.
     func choose(

@@ -15,7 +15,7 @@ struct RecordedSeries {
         let value: Double
     }
 
-    /// What a file says about the times of its rows.
+    /// The kind of time that a file gives for its rows.
     enum Timing: Equatable {
         case rows
         case timeOfDay
@@ -40,7 +40,7 @@ struct RecordedSeries {
     let unit: String
     let timing: Timing
     private(set) var samples: [Sample]
-    /// What the user should know about how the times were read.
+    /// Notes for the user on how the times were read.
     private(set) var notes: [String] = []
 
     /// - Parameters:

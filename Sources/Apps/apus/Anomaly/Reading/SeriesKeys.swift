@@ -60,10 +60,10 @@ struct SeriesKeys {
         }
         addColumnsThatSeparateEqualTimes(texts)
         // A metric with few distinct values separates some equal times by chance, but not all of them.
-        var trial: SeriesKeys = self
-        trial.addColumnsThatSeparateEqualTimes(candidates.filter { table.kinds[$0] == .number })
-        if 20 * trial.repeats <= groups.count { self = trial }
-        if columns.isEmpty, let column = texts.first(where: takesTurns) { add(column) }
+        var refined: SeriesKeys = self
+        refined.addColumnsThatSeparateEqualTimes(candidates.filter { table.kinds[$0] == .number })
+        if 20 * refined.repeats <= groups.count { self = refined }
+        if columns.isEmpty, let column = texts.first(where: isRoundRobin) { add(column) }
     }
 
     private mutating func add(_ column: Int) {
@@ -99,8 +99,8 @@ struct SeriesKeys {
     }
 
     /// Returns whether the values of a column come in a fixed rotation, as hosts do that are polled one after another.
-    private func takesTurns(_ column: Int) -> Bool {
-        // So do the days of the week.
+    private func isRoundRobin(_ column: Int) -> Bool {
+        // In daily data the days of the week also rotate, but they do not name series.
         if let times, times.allSatisfy({ ($0 - times[0]).truncatingRemainder(dividingBy: 86_400) == 0 }) {
             return false
         }

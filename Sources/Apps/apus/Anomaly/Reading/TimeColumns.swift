@@ -72,7 +72,7 @@ struct TimeColumns: Equatable {
         let seconds: [Double] = try table.choose(
             order == .ymd ? yearFirst : times.map { $0.wallSeconds(.dmy) }, or: times.map { $0.wallSeconds(.mdy) },
             first: order.map { $0 != .mdy }, flags: "--dates dmy or --dates mdy", text: { text($0, table) })
-        // A year of two digits rarely stands first, so that reading counts only where it looks more plausible.
+        // A two-digit year rarely comes first, so that reading is used only if it is more plausible.
         if order == nil, case let other = yearFirst.compactMap(\.self), other.count == seconds.count, other != seconds {
             func span(_ times: [Double]) -> Double { (times.max() ?? 0) - (times.min() ?? 0) }
             if span(other) < span(seconds) || span(other) == span(seconds) && times[0].mayBeginWithYear {

@@ -58,7 +58,7 @@ struct CheckCommand: ParsableCommand {
                     })
             }
             try await cleanUp(session, key, end)
-            try judge(report, rate)
+            try printVerdict(report, rate)
         }
 
         private func cleanUp(_ session: CtlSession, _ key: Data, _ end: Data) async throws {
@@ -81,7 +81,7 @@ struct CheckCommand: ParsableCommand {
             }
         }
 
-        private func judge(_ report: LoadReport, _ rate: Int) throws {
+        private func printVerdict(_ report: LoadReport, _ rate: Int) throws {
             var passes = true
             func say(_ holds: Bool, _ pass: String, _ fail: String) {
                 print(holds ? "PASS: \(pass)" : fail)

@@ -80,7 +80,6 @@ struct ReadOptions: ParsableArguments {
     }
 }
 
-/// Computes a key range from the arguments and flags.
 enum KeySpan {
     static func resolve(_ key: String, _ end: String?, _ prefix: Bool, _ fromKey: Bool) throws -> (Data, Data) {
         if prefix, fromKey {

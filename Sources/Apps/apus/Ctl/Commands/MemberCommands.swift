@@ -140,7 +140,7 @@ extension CtlText {
 }
 
 extension EtcdMemberListResponse {
-    /// With identifiers in hexadecimal, as `--hex` asks for.
+    /// The JSON with identifiers in hexadecimal, for `--hex`.
     fileprivate var hexJSON: String {
         func list(_ texts: [String]) -> String { "[" + texts.map { "\"\($0)\"" }.joined(separator: ",") + "]" }
         var parts = [

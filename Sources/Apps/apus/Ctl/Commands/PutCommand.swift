@@ -65,7 +65,6 @@ struct WriteOptions: ParsableArguments {
 }
 
 extension Int64 {
-    /// Parses a hexadecimal ID.
     init?(hexID text: String) {
         guard let value = UInt64(text, radix: 16) else { return nil }
         self = Int64(bitPattern: value)

@@ -12,7 +12,7 @@ extension SnapshotCommand {
         func run() async throws {
             let file: String = try words.only(or: "snapshot status requires exactly one argument")
             let output = try global.output()
-            if let refusal = CtlInput.refusal(ofOpening: file) { throw CtlFailure(.error, refusal) }
+            if let reason = CtlInput.errorMessage(ofOpening: file) { throw CtlFailure(.error, reason) }
             let status: SnapshotArchive.Status
             do {
                 status = try SnapshotArchive.status(of: file)
@@ -71,7 +71,7 @@ extension SnapshotCommand {
             guard markCompacted == (bumpRevision ?? 0 > 0) else {
                 throw CtlFailure.arguments("--mark-compacted and a --bump-revision above 0 must be given together")
             }
-            if let refusal = CtlInput.refusal(ofOpening: file) { throw CtlFailure(.error, refusal) }
+            if let reason = CtlInput.errorMessage(ofOpening: file) { throw CtlFailure(.error, reason) }
             var settings = ControlPlaneSettings(dataFolder: dataDir ?? "\(name).etcd")
             settings.name = name
             settings.clusterToken = initialClusterToken

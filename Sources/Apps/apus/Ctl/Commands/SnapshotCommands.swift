@@ -27,10 +27,10 @@ struct SnapshotCommand: ParsableCommand {
             }
             let part: String = path + ".part"
             do {
-                try await session.client.snapshot { pieces in
+                try await session.client.snapshot { chunks in
                     var file = try SnapshotFile(part)
-                    while let piece = try await pieces.next() {
-                        try file.write(piece.blob, left: piece.remainingBytes)
+                    while let chunk = try await chunks.next() {
+                        try file.write(chunk.blob, left: chunk.remainingBytes)
                     }
                     try file.close()
                 }

@@ -15,7 +15,7 @@ struct ProxyExporter {
     /// Nil for standard output.
     let file: UpstreamFile?
     let logger: Logger
-    /// Whether the proxy is known to have read the file. Not at the start: an earlier run may have ended before its reload.
+    /// Whether the proxy has read the file. It starts false, because an earlier run may have ended before its reload.
     var isLoaded = false
 
     mutating func export() async throws {

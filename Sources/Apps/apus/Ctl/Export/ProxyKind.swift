@@ -1,6 +1,5 @@
 import ArgumentParser
 
-/// A proxy, and the syntax of its configuration.
 enum ProxyKind: String, CaseIterable, ExpressibleByArgument {
     case nginx
     case haproxy

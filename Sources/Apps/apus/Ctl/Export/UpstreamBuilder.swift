@@ -6,7 +6,7 @@ struct Upstream {
     struct Server {
         /// An IP address and a port.
         let address: String
-        /// Positive.
+        /// The weight, which is always positive.
         let weight: Int
     }
 
@@ -28,7 +28,7 @@ struct Upstream {
 /// Turns the registry into upstreams. No registration, whatever it contains, can make the configuration invalid.
 struct UpstreamBuilder {
     let directory: ServiceDirectory
-    /// Empty for all.
+    /// The services to export; empty for all.
     private let services: [String]
     private let logger: Logger
     private var addresses = HostAddresses()

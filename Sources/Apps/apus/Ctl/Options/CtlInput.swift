@@ -1,7 +1,6 @@
 import ApusText
 import Foundation
 
-/// Reads standard input, from a terminal or a pipe.
 enum CtlInput {
     /// Reads a line from the terminal without echo, or from a pipe.
     ///
@@ -36,7 +35,7 @@ enum CtlInput {
     }
 
     /// Returns Go's error message if the file cannot be opened, and otherwise nil.
-    static func refusal(ofOpening path: String) -> String? {
+    static func errorMessage(ofOpening path: String) -> String? {
         let file = open(path, O_RDONLY)
         guard file < 0 else {
             close(file)

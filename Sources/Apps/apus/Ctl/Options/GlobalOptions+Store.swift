@@ -15,7 +15,7 @@ extension GlobalOptions {
             (settings.patience, settings.startsAnywhere) = (EtcdClientSettings().patience, true)
             return EtcdStore(try EtcdClient(endpointList, settings: settings, logger: logger), logger: logger)
         } catch let failure as CtlFailure {
-            throw ServerFlaw(failure.message, isUsage: postgresURL() == nil)
+            throw CommandError(failure.message, isUsage: postgresURL() == nil)
         }
     }
 

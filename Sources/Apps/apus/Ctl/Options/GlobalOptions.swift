@@ -113,7 +113,7 @@ struct GlobalOptions: ParsableArguments {
         let trustsAll = isSet(insecureSkipTlsVerify, "INSECURE_SKIP_TLS_VERIFY")
         guard authority != nil || certificate != nil || key != nil || trustsAll else { return nil }
         for path in [authority, certificate, key].compactMap(\.self) {
-            if let refusal = CtlInput.refusal(ofOpening: path) { throw CtlFailure.arguments(refusal) }
+            if let reason = CtlInput.errorMessage(ofOpening: path) { throw CtlFailure.arguments(reason) }
         }
         guard (certificate == nil) == (key == nil) else {
             throw CtlFailure.arguments("--cert and --key must be used together")

@@ -11,8 +11,8 @@ struct CtlTable {
             ([titles[column]] + rows.joined().map { $0[column] }).map(\.count).max() ?? 0
         }
         let rule = "+" + widths.map { String(repeating: "-", count: $0 + 2) + "+" }.joined() + "\n"
-        func row(_ cells: [String], _ place: (String, Int) -> String) -> String {
-            "|" + zip(cells, widths).map { " \(place($0, $1)) |" }.joined() + "\n"
+        func row(_ cells: [String], _ align: (String, Int) -> String) -> String {
+            "|" + zip(cells, widths).map { " \(align($0, $1)) |" }.joined() + "\n"
         }
         let head = row(titles.map { $0.uppercased() }) { cell, width in
             let left = (width - cell.count) / 2

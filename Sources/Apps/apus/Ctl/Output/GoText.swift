@@ -43,8 +43,8 @@ enum GoText {
     static func notANumber(_ text: String, _ function: String = "ParseInt", radix: Int = 10) -> String {
         let digits = text.drop { "+-".contains($0) }
         let isNumber = !digits.isEmpty && digits.allSatisfy { $0.hexDigitValue.map { $0 < radix } ?? false }
-        let flaw = isNumber ? "value out of range" : "invalid syntax"
-        return "strconv.\(function): parsing \(quoted(Data(text.utf8))): \(flaw)"
+        let reason = isNumber ? "value out of range" : "invalid syntax"
+        return "strconv.\(function): parsing \(quoted(Data(text.utf8))): \(reason)"
     }
 
     /// As Go prints a duration: `2.536707ms`.

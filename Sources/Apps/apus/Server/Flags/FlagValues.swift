@@ -7,18 +7,18 @@ struct FlagValues {
     /// Given flags that have no effect, each with the reason.
     let withoutEffect: [String]
 
-    /// - Throws: `ServerFlaw` for the first invalid value, or a flag that is not supported and unsafe to ignore.
-    init(_ given: GivenValues) throws(ServerFlaw) {
+    /// - Throws: `CommandError` for the first invalid value, or a flag that is not supported and unsafe to ignore.
+    init(_ given: GivenValues) throws(CommandError) {
         self.given = given
         var withoutEffect: [String] = []
         for flag in given.flags {
             let value = given[flag.name]!
-            if let complaint = flag.complaint(value.text) { throw ServerFlaw("\(value.source): \(complaint)") }
+            if let reason = flag.validationError(value.text) { throw CommandError("\(value.source): \(reason)") }
             guard !flag.isStandard(value.text) else { continue }
             switch flag.effect {
             case .used: break
             case .none(let why): withoutEffect.append("\(value.source) (\(why))")
-            case .refused(let why): throw ServerFlaw("\(value.source): not supported; \(why)")
+            case .unsupported(let why): throw CommandError("\(value.source): not supported; \(why)")
             }
         }
         self.withoutEffect = withoutEffect

@@ -1,4 +1,3 @@
-/// The given flags, with their values and sources.
 struct GivenValues: Sendable, Equatable {
     struct Value: Sendable, Equatable {
         var text: String
@@ -8,7 +7,7 @@ struct GivenValues: Sendable, Equatable {
 
     /// Whether they come from a --config-file, which replaces flags and environment.
     var isOfFile = false
-    /// By flag name.
+    /// The values, by the name of their flag.
     private(set) var values: [String: Value] = [:]
 
     subscript(name: String) -> Value? { values[name] }
@@ -17,6 +16,6 @@ struct GivenValues: Sendable, Equatable {
         values[flag.name] = Value(text: flag.plain(text), source: source)
     }
 
-    /// In the order of the help.
+    /// The flags that were given, in the order of the help.
     var flags: [ServerFlag] { ServerFlag.all.filter { values[$0.name] != nil } }
 }

@@ -6,20 +6,20 @@ struct ServerArguments: Sendable, Equatable {
     private(set) var wantsHelp = false
     private(set) var wantsVersion = false
 
-    /// - Throws: `ServerFlaw` for an unknown flag, a missing value, or a word that is not a flag.
-    init(_ words: [String]) throws(ServerFlaw) {
+    /// - Throws: `CommandError` for an unknown flag, a missing value, or a word that is not a flag.
+    init(_ words: [String]) throws(CommandError) {
         if let first = words.first, ["gateway", "grpc-proxy"].contains(first) {
-            throw ServerFlaw(
+            throw CommandError(
                 "'\(first)' is not supported; use etcd's own program for it, which works with nodes of Apus")
         }
         var rest = words[...]
         while let next = rest.popFirst() {
             let word = Self.dashed(next)
             guard word.hasPrefix("-"), word != "-" else {
-                throw ServerFlaw("'\(word)' is not a flag; write Boolean flags as --flag=true")
+                throw CommandError("'\(word)' is not a flag; write Boolean flags as --flag=true")
             }
             if word == "--" {
-                if let extra = rest.first { throw ServerFlaw("'\(extra)' is not a flag") }
+                if let extra = rest.first { throw CommandError("'\(extra)' is not a flag") }
                 return
             }
             let body = word.dropFirst(word.hasPrefix("--") ? 2 : 1)
@@ -34,7 +34,8 @@ struct ServerArguments: Sendable, Equatable {
         return rest.startIndex == word.startIndex ? word : "--\(rest)"
     }
 
-    private mutating func take(_ name: String, _ inline: String?, _ rest: inout ArraySlice<String>) throws(ServerFlaw) {
+    private mutating func take(_ name: String, _ inline: String?, _ rest: inout ArraySlice<String>) throws(CommandError)
+    {
         switch name {
         case "h", "help": wantsHelp = true
         case "version": wantsVersion = true
@@ -49,14 +50,14 @@ struct ServerArguments: Sendable, Equatable {
 
     private func value(
         of name: String, _ inline: String?, _ rest: inout ArraySlice<String>
-    ) throws(ServerFlaw) -> String {
+    ) throws(CommandError) -> String {
         if let inline { return inline }
-        guard let next = rest.popFirst() else { throw ServerFlaw("--\(name) needs a value: --\(name)=…") }
+        guard let next = rest.popFirst() else { throw CommandError("--\(name) needs a value: --\(name)=…") }
         return next
     }
 
-    private static func unknown(_ name: String) -> ServerFlaw {
+    private static func unknown(_ name: String) -> CommandError {
         let hint = ServerFlag.nearest(to: name).map { "; did you mean --\($0)?" } ?? ""
-        return ServerFlaw("--\(name) is not a flag of apus server\(hint) (`apus server --help` lists all)")
+        return CommandError("--\(name) is not a flag of apus server\(hint) (`apus server --help` lists all)")
     }
 }

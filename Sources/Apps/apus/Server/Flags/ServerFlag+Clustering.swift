@@ -34,22 +34,22 @@ extension ServerFlag {
                 """),
         ServerFlag(
             name: "discovery",
-            help: "Find the nodes with a discovery service.", effect: .refused(writeTheCluster)),
-        ServerFlag(name: "discovery-srv", help: "Find the nodes with DNS.", effect: .refused(writeTheCluster)),
+            help: "Find the nodes with a discovery service.", effect: .unsupported(writeTheCluster)),
+        ServerFlag(name: "discovery-srv", help: "Find the nodes with DNS.", effect: .unsupported(writeTheCluster)),
         ServerFlag(
             name: "discovery-endpoints",
-            help: "Find the nodes with a discovery service.", effect: .refused(writeTheCluster)),
+            help: "Find the nodes with a discovery service.", effect: .unsupported(writeTheCluster)),
         ServerFlag(
             name: "discovery-token",
-            help: "Find the nodes with a discovery service.", effect: .refused(writeTheCluster)),
+            help: "Find the nodes with a discovery service.", effect: .unsupported(writeTheCluster)),
         ServerFlag(
             name: "proxy", kind: .choice(["off", "readonly", "on"]), standard: "off",
             help: "Forward requests to a cluster.",
-            effect: .refused(
+            effect: .unsupported(
                 "a node serves its own data, and would respond from an empty store; give clients the cluster's URLs")),
         ServerFlag(
             name: "force-new-cluster", kind: .truth, standard: "false",
             help: "Create a cluster of one node from its data.",
-            effect: .refused("restore a snapshot into a new data directory instead: `apus ctl snapshot restore`")),
+            effect: .unsupported("restore a snapshot into a new data directory instead: `apus ctl snapshot restore`")),
     ]
 }

@@ -1,5 +1,5 @@
 extension ServerFlag {
-    /// `apus dialects` has them too.
+    /// The flags of the compatibility APIs, which `apus dialects` has too.
     static let dialects: [ServerFlag] = [
         ServerFlag(
             name: "dialects",

@@ -28,14 +28,14 @@ extension ServerFlag {
             help: "Certificate authorities for the nodes' certificates, PEM.", aliases: ["peer-ca-file"]),
         ServerFlag(
             name: "peer-client-cert-file",
-            help: "Separate certificate for connections to other nodes.", effect: .refused(oneForBoth)),
+            help: "Separate certificate for connections to other nodes.", effect: .unsupported(oneForBoth)),
         ServerFlag(
             name: "peer-client-key-file",
-            help: "Private key of that certificate.", effect: .refused(oneForBoth)),
+            help: "Private key of that certificate.", effect: .unsupported(oneForBoth)),
         ServerFlag(
             name: "peer-auto-tls", kind: .truth, standard: "false",
             help: "Create self-signed certificates at the first start.",
-            effect: .refused(
+            effect: .unsupported(
                 "use --peer-cert-file and --peer-key-file: nodes could not verify self-signed certificates")),
         ServerFlag(
             name: "self-signed-cert-validity", kind: .number(1...100, unit: "years"), standard: "1",
@@ -59,7 +59,7 @@ extension ServerFlag {
                 + "are rejected on the loopback, which prevents DNS rebinding."),
         ServerFlag(
             name: "client-crl-file",
-            help: "Revocation list for client certificates.", effect: .refused(notChecked)),
+            help: "Revocation list for client certificates.", effect: .unsupported(notChecked)),
         ServerFlag(name: "client-cert-allowed-cn", kind: .names, help: "Accepted common names of client certificates."),
         ServerFlag(
             name: "client-cert-allowed-hostname", kind: .names,
@@ -70,6 +70,6 @@ extension ServerFlag {
             help: "Accepted host names and addresses (SAN) of nodes' certificates; not with --peer-cert-allowed-cn."),
         ServerFlag(
             name: "peer-crl-file",
-            help: "Revocation list for nodes' certificates.", effect: .refused(notChecked)),
+            help: "Revocation list for nodes' certificates.", effect: .unsupported(notChecked)),
     ]
 }

@@ -2,7 +2,7 @@ import ApusControlPlane
 import ApusText
 
 extension ServerFlag {
-    /// Without surrounding white space and quotes, which env files and argument lists of containers keep.
+    /// Removes surrounding white space and quotes, which env files and the argument lists of containers keep.
     static func unquoted(_ text: String) -> String {
         var text = text.trimmed
         for (first, last) in [("\"", "\""), ("'", "'"), ("\u{201C}", "\u{201D}"), ("\u{2018}", "\u{2019}")]
@@ -23,18 +23,18 @@ extension ServerFlag {
     }
 
     /// Why `text` is not a valid value of this flag; nil if it is.
-    func complaint(_ text: String) -> String? {
+    func validationError(_ text: String) -> String? {
         switch kind {
         case .text, .names, .anything: nil
         case .truth: Self.truth(text) == nil ? "'\(text)' is not true or false" : nil
-        case .number(let range, let unit): complaint(number: text, range, unit)
+        case .number(let range, let unit): validationError(number: text, range, unit)
         case .duration:
             GoDuration.parse(text) == nil && !text.isEmpty
                 ? "'\(text)' is not a duration such as 5s, 100ms or 1h30m" : nil
         case .choice(let choices):
             choices.contains(text) ? nil : "'\(text)' is not one of \(Self.quoted(choices))"
         case .urls:
-            text.isEmpty && standard.isEmpty ? nil : Self.complaint(urls: text)
+            text.isEmpty && standard.isEmpty ? nil : Self.validationError(urls: text)
         }
     }
 
@@ -57,7 +57,7 @@ extension ServerFlag {
         return text.first?.isNumber == true ? Int64(digits) : nil
     }
 
-    private func complaint(number text: String, _ range: ClosedRange<Int64>, _ unit: String) -> String? {
+    private func validationError(number text: String, _ range: ClosedRange<Int64>, _ unit: String) -> String? {
         guard let number = Self.integer(text) else {
             return "'\(text)' is not a whole number\(unit.isEmpty ? "" : " of \(unit)"), such as \(standard)"
         }
@@ -67,7 +67,7 @@ extension ServerFlag {
             : "\(text) is out of range; from \(range.lowerBound) to \(range.upperBound) \(unit)"
     }
 
-    private static func complaint(urls text: String) -> String? {
+    private static func validationError(urls text: String) -> String? {
         do {
             _ = try ServiceURL.list(text)
             return nil

@@ -23,7 +23,7 @@ struct ServerFlag: Sendable {
         /// Accepted for compatibility with etcd, with the reason in the log.
         case none(String)
         /// Unsafe to ignore: an error that says what to do instead.
-        case refused(String)
+        case unsupported(String)
     }
 
     let name: String
@@ -50,7 +50,7 @@ struct ServerFlag: Sendable {
         ("Tuning", tuning),
     ]
 
-    /// All of them, in the order of the help.
+    /// All flags, in the order of the help.
     static let all: [ServerFlag] = sections.flatMap { $0.flags } + ignored + former
 
     static let byName: [String: ServerFlag] = {

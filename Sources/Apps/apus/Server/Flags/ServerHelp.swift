@@ -66,7 +66,7 @@ enum ServerHelp {
         switch flag.effect {
         case .used: flag.help
         case .none(let why): "\(flag.help) No effect: \(why)."
-        case .refused(let why): "\(flag.help) Not supported: \(why)."
+        case .unsupported(let why): "\(flag.help) Not supported: \(why)."
         }
     }
 }

@@ -26,7 +26,6 @@ struct ServerOptions: Sendable {
     /// Warnings for the log.
     var remarks: [String] = []
 
-    /// The TLS files of the client or the peer listeners.
     struct TLSFiles: Sendable, Equatable {
         var certificate = ""
         var key = ""
@@ -48,11 +47,11 @@ struct ServerOptions: Sendable {
     }
 
     /// - Parameter readFile: returns the values of a --config-file.
-    /// - Throws: `ServerFlaw`, one line that names the flag and its value.
+    /// - Throws: `CommandError`, one line that names the flag and its value.
     init(
         _ arguments: ServerArguments, environment: [String: String],
-        readFile: (String) throws(ServerFlaw) -> GivenValues = ServerConfigFile.read
-    ) throws(ServerFlaw) {
+        readFile: (String) throws(CommandError) -> GivenValues = ServerConfigFile.read
+    ) throws(CommandError) {
         var given = arguments.given
         var remarks: [String] = []
         let path = ServerFlag.unquoted(arguments.configFile ?? environment["ETCD_CONFIG_FILE"] ?? "")
@@ -70,7 +69,7 @@ struct ServerOptions: Sendable {
         configFile = path
     }
 
-    init(_ given: GivenValues, remarks: [String] = []) throws(ServerFlaw) {
+    init(_ given: GivenValues, remarks: [String] = []) throws(CommandError) {
         let values = try FlagValues(given)
         self.remarks = remarks
         withoutEffect = values.withoutEffect

@@ -4,8 +4,8 @@ import Logging
 
 /// Opens the log destinations of etcd's --log-outputs.
 enum LogOutput {
-    /// - Throws: `ServerFlaw` for a file that cannot be written.
-    static func open(_ names: [String]) throws(ServerFlaw) -> @Sendable ([UInt8]) -> Void {
+    /// - Throws: `CommandError` for a file that cannot be written.
+    static func open(_ names: [String]) throws(CommandError) -> @Sendable ([UInt8]) -> Void {
         var descriptors: [Int32] = []
         for name in names {
             let descriptor: Int32
@@ -22,10 +22,10 @@ enum LogOutput {
     }
 
     /// Appends, so that a file can be rotated by copying and truncating it.
-    private static func open(file path: String) throws(ServerFlaw) -> Int32 {
+    private static func open(file path: String) throws(CommandError) -> Int32 {
         let descriptor = Foundation.open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
-            throw ServerFlaw("--log-outputs: '\(path)' cannot be written: \(String(cString: strerror(errno)))")
+            throw CommandError("--log-outputs: '\(path)' cannot be written: \(String(cString: strerror(errno)))")
         }
         return descriptor
     }

@@ -10,12 +10,12 @@ enum SelfSigned {
     /// - Returns: the paths of the certificate and of its key.
     static func files(
         in dataFolder: String, years: Int, names: [String]
-    ) throws(ServerFlaw) -> (certificate: String, key: String) {
+    ) throws(CommandError) -> (certificate: String, key: String) {
         let folder = "\(dataFolder)/fixtures/client"
         let paths = (certificate: "\(folder)/cert.pem", key: "\(folder)/key.pem")
         let parts = (certificate: "fixtures/client/cert.pem", key: "fixtures/client/key.pem")
         let installation = DataFolder(path: dataFolder).installation(wayOut: .withoutPart)
-        do { try DataFolder(path: dataFolder).checkParts() } catch { throw ServerFlaw("\(error)") }
+        do { try DataFolder(path: dataFolder).checkParts() } catch { throw CommandError("\(error)") }
         do {
             if let text = try? String(contentsOfFile: paths.certificate, encoding: .utf8),
                 let kept = try? Certificate(pemEncoded: text), kept.notValidAfter > Date(),
@@ -36,7 +36,7 @@ enum SelfSigned {
             try installation.add([.constant(parts.certificate), .constant(parts.key)])
             return paths
         } catch {
-            throw ServerFlaw("--auto-tls: cannot create a certificate in '\(folder)': \(error)")
+            throw CommandError("--auto-tls: cannot create a certificate in '\(folder)': \(error)")
         }
     }
 }

@@ -5,10 +5,10 @@ import NIOCore
 
 extension ServerOptions {
     /// Call this before the first start stores the addresses in the data directory, where flags cannot change them.
-    func checkPorts() throws(ServerFlaw) {
+    func checkPorts() throws(CommandError) {
         for (flag, urls) in listeners {
             for url in urls where !url.isUnix && url.port != 0 && Self.isTaken(url) {
-                throw ServerFlaw("\(flag): address already in use: \(url)")
+                throw CommandError("\(flag): address already in use: \(url)")
             }
         }
     }

@@ -1,8 +1,8 @@
 import ApusControlPlane
 
 extension ServerOptions {
-    /// - Throws: `ServerFlaw` for a certificate or a key that cannot be read.
-    func settings() throws(ServerFlaw) -> ControlPlaneSettings {
+    /// - Throws: `CommandError` for a certificate or a key that cannot be read.
+    func settings() throws(CommandError) -> ControlPlaneSettings {
         var settings: ControlPlaneSettings = member
         settings.listenClientURLs = listenClientURLs.map(\.description)
         settings.advertiseClientURLs = advertiseClientURLs.map(\.description)

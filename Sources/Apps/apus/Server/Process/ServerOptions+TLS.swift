@@ -4,7 +4,7 @@ import NIOSSL
 
 extension ServerOptions {
     /// Nil when no port needs it.
-    func clientTLS() throws(ServerFlaw) -> TLSConfiguration? {
+    func clientTLS() throws(CommandError) -> TLSConfiguration? {
         guard (listenClientURLs + listenMetricsURLs).contains(where: \.scheme.isSecure) else { return nil }
         if client.isEmpty, makesCertificate {
             let (certificate, key) = try SelfSigned.files(
@@ -16,7 +16,7 @@ extension ServerOptions {
         return try Self.configuration(client, tls, "--cert-file", "--key-file", "--trusted-ca-file")
     }
 
-    func peerTLS() throws(ServerFlaw) -> TLSConfiguration? {
+    func peerTLS() throws(CommandError) -> TLSConfiguration? {
         guard (listenPeerURLs + initialAdvertisePeerURLs).contains(where: \.scheme.isSecure) else { return nil }
         return try Self.configuration(peer, tls, "--peer-cert-file", "--peer-key-file", "--peer-trusted-ca-file")
     }
@@ -25,7 +25,7 @@ extension ServerOptions {
     private static func configuration(
         _ files: TLSFiles, _ choices: TLSChoices, _ certificateFlag: String, _ keyFlag: String,
         _ authoritiesFlag: String
-    ) throws(ServerFlaw) -> TLSConfiguration {
+    ) throws(CommandError) -> TLSConfiguration {
         let chain = try read(certificateFlag) { try PEMFile(files.certificate).certificates() }
         let key = try read(keyFlag) { try PEMFile(files.key).privateKey() }
         var configuration = TLSConfiguration.makeServerConfiguration(
@@ -35,7 +35,7 @@ extension ServerOptions {
                 certificate: files.certificate, key: files.key
             ).callback
         } catch {
-            throw ServerFlaw(
+            throw CommandError(
                 "\(keyFlag): '\(files.key)' does not match the first certificate in '\(files.certificate)': \(error)"
                     .replacing("\n", with: " "))
         }
@@ -58,19 +58,19 @@ extension ServerOptions {
         return configuration
     }
 
-    private static func read<Value>(_ flag: String, _ body: () throws -> Value) throws(ServerFlaw) -> Value {
+    private static func read<Value>(_ flag: String, _ body: () throws -> Value) throws(CommandError) -> Value {
         do {
             return try body()
         } catch {
-            throw ServerFlaw("\(flag): \(error)")
+            throw CommandError("\(flag): \(error)")
         }
     }
 
-    private static func ciphers(_ names: [String]) throws(ServerFlaw) -> [NIOTLSCipher] {
-        try names.filter { !tls13.contains($0) }.map { (name: String) throws(ServerFlaw) -> NIOTLSCipher in
+    private static func ciphers(_ names: [String]) throws(CommandError) -> [NIOTLSCipher] {
+        try names.filter { !tls13.contains($0) }.map { (name: String) throws(CommandError) -> NIOTLSCipher in
             if let cipher = tls12[name] { return cipher }
             let known = (tls12.keys.sorted() + tls13).joined(separator: ", ")
-            throw ServerFlaw("--cipher-suites: '\(name)' is not supported; use one of \(known)")
+            throw CommandError("--cipher-suites: '\(name)' is not supported; use one of \(known)")
         }
     }
 

@@ -25,7 +25,7 @@ enum ServerProcess {
         return Logger(label: label)
     }
 
-    /// - Throws: `ServerFlaw`, one line for the operator.
+    /// - Throws: `CommandError`, one line for the operator.
     static func run(_ options: ServerOptions) async throws {
         Allocator.useOneHeap()
         let output = try LogOutput.open(options.log.outputs)
@@ -39,7 +39,7 @@ enum ServerProcess {
             try ConfigKeyPart(options)?.check()
             let server = try ControlPlaneServer(options.settings(), logger: logger)
             try options.checkPorts()
-            // No stop is reported: a failed member shuts down gracefully too, and a stopped one endangers the quorum.
+            // No stop is reported: a failed member also shuts down gracefully, and any stop endangers the quorum.
             let first: [any Service] = reloadHandlers(options) + TelemetryExporter.fromEnvironment(reportsStop: false)
             var configuration = ServiceGroupConfiguration(
                 services: first, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
@@ -58,13 +58,13 @@ enum ServerProcess {
             configuration.maximumCancellationDuration = .seconds(10)
             let group = ServiceGroup(configuration: configuration)
             try await HangupSignal.handling(logger: logger) { try await group.run() }
-        } catch let flaw as ServerFlaw {
-            throw flaw
+        } catch let error as CommandError {
+            throw error
         } catch let error as IOError {
-            throw ServerFlaw(Self.line(error, options))
+            throw CommandError(Self.line(error, options))
         } catch {
             let line = "\(error)".replacing("\n", with: " ")
-            throw ServerFlaw(line, isUsage: (error as? ControlPlaneError)?.code == .badSettings)
+            throw CommandError(line, isUsage: (error as? ControlPlaneError)?.code == .badSettings)
         }
     }
 

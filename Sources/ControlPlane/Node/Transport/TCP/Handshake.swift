@@ -74,29 +74,29 @@ struct Hello: Equatable {
 /// The response to a `Hello`.
 struct Welcome: Equatable {
     /// The reason for rejecting the connection, or nil if it is accepted.
-    let refusal: String?
+    let rejection: String?
     /// Whether the connecting node was removed from the cluster.
     let isRemoved: Bool
 
     private enum Verdict: UInt8 {
-        case refused = 0
+        case rejected = 0
         case welcome = 1
         case removed = 2
     }
 
-    private var verdict: Verdict { isRemoved ? .removed : refusal == nil ? .welcome : .refused }
+    private var verdict: Verdict { isRemoved ? .removed : rejection == nil ? .welcome : .rejected }
 
     func encoded() -> [UInt8] {
         var writer = ByteWriter()
         writer.write(raw: Hello.magic.array)
         writer.write(Hello.version)
         writer.write(verdict.rawValue)
-        writer.write(refusal ?? "")
+        writer.write(rejection ?? "")
         return writer.bytes
     }
 
-    init(refusal: String? = nil, isRemoved: Bool = false) {
-        self.refusal = refusal
+    init(rejection: String? = nil, isRemoved: Bool = false) {
+        self.rejection = rejection
         self.isRemoved = isRemoved
     }
 
@@ -108,12 +108,12 @@ struct Welcome: Equatable {
                 throw NodeError(.wrongPeer, "it does not speak this protocol")
             }
             let version = try reader.read(UInt8.self)
-            let verdict = Verdict(rawValue: try reader.read(UInt8.self)) ?? .refused
+            let verdict = Verdict(rawValue: try reader.read(UInt8.self)) ?? .rejected
             let text = try reader.readString()
             guard version == Hello.version || verdict != .welcome else {
                 throw NodeError(.wrongPeer, "it responded with protocol version \(version)")
             }
-            refusal = verdict == .welcome ? nil : text
+            rejection = verdict == .welcome ? nil : text
             isRemoved = verdict == .removed
         } catch let error as ByteReader.Malformed {
             throw NodeError(.wrongPeer, "malformed response", cause: error)

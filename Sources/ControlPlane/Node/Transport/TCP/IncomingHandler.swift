@@ -33,7 +33,7 @@ final class IncomingHandler: ChannelInboundHandler {
     func channelActive(context: ChannelHandlerContext) {
         guard hub.opened(self) else {
             let limit = hub.settings.maximumConnections
-            return refuse(NodeError(.overloaded, "this node has reached its limit of \(limit) connections"))
+            return reject(NodeError(.overloaded, "this node has reached its limit of \(limit) connections"))
         }
         let handler = NIOLoopBound(self, eventLoop: context.eventLoop)
         deadline = context.eventLoop.scheduleTask(in: TimeAmount(hub.settings.handshakeTimeout)) {
@@ -47,11 +47,11 @@ final class IncomingHandler: ChannelInboundHandler {
         do {
             if hello == nil { try hub.tls?.check(context) }
             while self.context != nil, let frame = try frames.next() {
-                if let hello { try take(frame, from: hello) } else { try greet(frame) }
+                if let hello { try handleFrame(frame, from: hello) } else { try handleHello(frame) }
             }
         } catch {
             hub.rejected(peerName, "\(error)")
-            if hello == nil { refuse(error) } else { close() }
+            if hello == nil { reject(error) } else { close() }
         }
     }
 
@@ -81,13 +81,13 @@ final class IncomingHandler: ChannelInboundHandler {
         context?.close(promise: nil)
     }
 
-    private func greet(_ frame: [UInt8]) throws {
+    private func handleHello(_ frame: [UInt8]) throws {
         let hello = try Hello(decoding: frame)
-        if let rejection = hub.refusal(of: hello) {
+        if let rejection = hub.rejection(of: hello) {
             throw rejection
         }
         self.hello = hello
-        if hello.lane == .inquiry { return introduce() }
+        if hello.lane == .inquiry { return respondToInquiry() }
         deadline?.cancel()
         frames = frames.allowing(hub.settings.maximumFrameBytes)
         hub.greeted(self, hello)
@@ -95,7 +95,7 @@ final class IncomingHandler: ChannelInboundHandler {
     }
 
     /// Responds to an inquiry. The handshake timeout still applies.
-    private func introduce() {
+    private func respondToInquiry() {
         guard let context, let about = hub.about else { return }
         write(Welcome())
         let handler = NIOLoopBound(self, eventLoop: context.eventLoop)
@@ -111,7 +111,7 @@ final class IncomingHandler: ChannelInboundHandler {
         }
     }
 
-    private func take(_ frame: [UInt8], from hello: Hello) throws {
+    private func handleFrame(_ frame: [UInt8], from hello: Hello) throws {
         if hello.lane == .inquiry { throw NodeError(.wrongPeer, "unexpected data") }
         if hello.lane == .calls {
             let call = try PeerCall(decoding: frame)
@@ -127,9 +127,9 @@ final class IncomingHandler: ChannelInboundHandler {
         received.append(message)
     }
 
-    private func refuse(_ reason: any Error) {
+    private func reject(_ reason: any Error) {
         let error = reason as? NodeError
-        write(Welcome(refusal: error?.message ?? "\(reason)", isRemoved: error?.code == .removed))
+        write(Welcome(rejection: error?.message ?? "\(reason)", isRemoved: error?.code == .removed))
         close()
     }
 

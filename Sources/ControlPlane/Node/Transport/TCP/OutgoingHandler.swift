@@ -28,12 +28,12 @@ final class OutgoingHandler: ChannelInboundHandler {
                 guard !isWelcome else { throw NodeError(.wrongPeer, "unexpected data") }
                 let welcome = try Welcome(decoding: frame)
                 try link.checkCertificate(context)
-                if let rejection = welcome.refusal { return link.refused(rejection, isRemoved: welcome.isRemoved) }
+                if let rejection = welcome.rejection { return link.rejected(rejection, isRemoved: welcome.isRemoved) }
                 isWelcome = true
                 link.welcomed(on: context.channel)
             }
         } catch {
-            link.refused("\(error)")
+            link.rejected("\(error)")
             context.close(promise: nil)
         }
     }
@@ -44,7 +44,7 @@ final class OutgoingHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        if let reason = TCPTransportTLS.explain(error) { link.distrusted(reason) }
+        if let reason = TCPTransportTLS.explain(error) { link.tlsFailed(reason) }
         context.close(promise: nil)
     }
 }

@@ -31,8 +31,8 @@ final class PeerLink {
     private var lost: UInt64 = 0
     private var lastError: String?
     /// The last configuration error that was logged, to avoid repeating it.
-    private var lastComplaint: String?
-    private var isLossTold = false
+    private var lastWarning: String?
+    private var isLossReported = false
 
     init(to peer: Member, lane: Lane, hub: TCPHub) {
         self.peer = peer
@@ -76,7 +76,7 @@ final class PeerLink {
         let waiting = queuedBytes + unsent.readableBytes
         guard waiting == 0 || waiting + content.count <= hub.settings.maximumQueueBytes else {
             lose()
-            closeIfStuck()
+            closeIfStalled()
             return false
         }
         unsent.writeFrame(content)
@@ -84,7 +84,7 @@ final class PeerLink {
     }
 
     func flush() {
-        guard case .open(let channel) = state, unsent.readableBytes > 0, !closeIfStuck() else { return }
+        guard case .open(let channel) = state, unsent.readableBytes > 0, !closeIfStalled() else { return }
         if queuedBytes == 0 { queuedSince = .now() }
         let count = unsent.readableBytes
         queuedBytes += count
@@ -93,13 +93,13 @@ final class PeerLink {
         channel.writeAndFlush(buffer).assumeIsolated().whenComplete { [self] _ in
             queuedBytes -= count
             queuedSince = .now()
-            if queuedBytes == 0 { isLossTold = false }
+            if queuedBytes == 0 { isLossReported = false }
         }
     }
 
     /// Closes a connection that made no progress for `sendTimeout`, since the peer's host may be gone.
     @discardableResult
-    private func closeIfStuck() -> Bool {
+    private func closeIfStalled() -> Bool {
         guard queuedBytes > 0, NIODeadline.now() - queuedSince >= TimeAmount(hub.settings.sendTimeout) else {
             return false
         }
@@ -110,12 +110,12 @@ final class PeerLink {
 
     private func lose() {
         lost += 1
-        if isLossTold { return }
-        isLossTold = true
-        tellLoss()
+        if isLossReported { return }
+        isLossReported = true
+        reportLoss()
     }
 
-    private func tellLoss() {
+    private func reportLoss() {
         hub.events(lane == .calls ? .callsLost(peer.id) : .unreachable(peer.id))
     }
 
@@ -169,28 +169,28 @@ final class PeerLink {
         state = .open(channel)
         failures = 0
         lastError = nil
-        lastComplaint = nil
-        isLossTold = false
+        lastWarning = nil
+        isLossReported = false
         flush()
     }
 
     func checkCertificate(_ context: ChannelHandlerContext) throws { try hub.tls?.check(context) }
 
     /// The handshake failed: the peer is the wrong one, or rejects this node.
-    func refused(_ reason: String, isRemoved: Bool = false) {
+    func rejected(_ reason: String, isRemoved: Bool = false) {
         if isRemoved { hub.events(.removed(by: peer.id, reason: reason)) }
         needsCorrection("a peer rejects this node", reason)
         channel?.close(promise: nil)
     }
 
-    func distrusted(_ reason: String) { needsCorrection("no TLS connection with a peer", reason) }
+    func tlsFailed(_ reason: String) { needsCorrection("no TLS connection with a peer", reason) }
 
     /// Handles a configuration error, which needs an operator: logs it once, and retries with the maximum backoff.
     private func needsCorrection(_ what: Logger.Message, _ reason: String) {
         failures = 30
         // Log on one lane only, and ignore the reason: one cause may appear as an alert or as a lost connection.
-        if lastComplaint != "\(what)", lane == .messages {
-            lastComplaint = "\(what)"
+        if lastWarning != "\(what)", lane == .messages {
+            lastWarning = "\(what)"
             hub.logger.error(what, metadata: ["node": "\(hub.id)", "peer": "\(peer)", "reason": "\(reason)"])
         }
         lastError = reason
@@ -211,12 +211,12 @@ final class PeerLink {
         let wait = backoff()
         failures += 1
         let link = NIOLoopBound(self, eventLoop: hub.eventLoop)
-        state = .waiting(hub.eventLoop.scheduleTask(in: wait) { link.value.connectAgain() })
-        isLossTold = true
-        tellLoss()
+        state = .waiting(hub.eventLoop.scheduleTask(in: wait) { link.value.reconnect() })
+        isLossReported = true
+        reportLoss()
     }
 
-    private func connectAgain() {
+    private func reconnect() {
         guard case .waiting = state else { return }
         state = .idle
         // The snapshot lane reconnects only when there is a chunk to send.

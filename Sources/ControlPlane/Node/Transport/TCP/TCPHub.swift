@@ -120,7 +120,7 @@ final class TCPHub {
     }
 
     /// Returns the reason to reject `hello`, or nil to accept it.
-    func refusal(of hello: Hello) -> NodeError? {
+    func rejection(of hello: Hello) -> NodeError? {
         if hello.lane == .inquiry {
             return about == nil ? NodeError(.wrongPeer, "this node does not respond to inquiries") : nil
         }

@@ -28,7 +28,7 @@ extension TCPTransport {
                 channel.eventLoop.makeCompletedFuture {
                     if let tls { try channel.pipeline.syncOperations.addHandler(tls.clientHandler(for: host)) }
                     try channel.pipeline.syncOperations.addHandler(
-                        InquiryHandler(answer: response, limit: limit, tls: tls))
+                        InquiryHandler(promise: response, limit: limit, tls: tls))
                 }
             }
             .connect(host: host, port: port)
@@ -45,15 +45,15 @@ private final class InquiryHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    private let answer: EventLoopPromise<[UInt8]>
+    private let promise: EventLoopPromise<[UInt8]>
     private let limit: Int
     private let tls: TCPTransportTLS.Contexts?
     private var frames = PeerFrameReader(maximumBytes: Hello.maximumBytes)
     private var isWelcome = false
 
-    init(answer: EventLoopPromise<[UInt8]>, limit: Int, tls: TCPTransportTLS.Contexts?) {
+    init(promise: EventLoopPromise<[UInt8]>, limit: Int, tls: TCPTransportTLS.Contexts?) {
         self.tls = tls
-        self.answer = answer
+        self.promise = promise
         self.limit = limit
     }
 
@@ -69,23 +69,23 @@ private final class InquiryHandler: ChannelInboundHandler {
         frames.append(&bytes)
         do {
             while let frame = try frames.next() {
-                if isWelcome { return answer.succeed(frame) }
+                if isWelcome { return promise.succeed(frame) }
                 try tls?.check(context)
-                if let rejection = try Welcome(decoding: frame).refusal { throw NodeError(.wrongPeer, rejection) }
+                if let rejection = try Welcome(decoding: frame).rejection { throw NodeError(.wrongPeer, rejection) }
                 isWelcome = true
                 frames = frames.allowing(limit)
             }
         } catch {
-            answer.fail(error)
+            promise.fail(error)
         }
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        answer.fail(NodeError(.wrongPeer, "the connection closed before the response"))
+        promise.fail(NodeError(.wrongPeer, "the connection closed before the response"))
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        answer.fail(TCPTransportTLS.explain(error).map { NodeError(.wrongPeer, $0, cause: error) } ?? error)
+        promise.fail(TCPTransportTLS.explain(error).map { NodeError(.wrongPeer, $0, cause: error) } ?? error)
         context.close(promise: nil)
     }
 }

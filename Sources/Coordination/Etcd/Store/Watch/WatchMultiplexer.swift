@@ -22,7 +22,7 @@ final class WatchMultiplexer: Sendable {
     private let logger: Logger
     private let state = Locked(State())
     /// Wakes the stream's task when there is a request to send, or a first watch.
-    private let news = Channel<Bool>(capacity: 1)
+    private let wakeUps = Channel<Bool>(capacity: 1)
     private let time = TimeSource.continuous
 
     init(client: EtcdClient, logger: Logger) {
@@ -38,7 +38,7 @@ final class WatchMultiplexer: Sendable {
             if state.isClosed { throw Self.closed }
             return state.table.add(request, at: time.now())
         }
-        _ = news.trySend(true)
+        _ = wakeUps.trySend(true)
         let watch = CoordinationWatch(next: { try await self.next(id) }, cancel: { self.remove(id) })
         do {
             let limit = Deadline(after: client.settings.callTimeout, from: time.now())
@@ -70,7 +70,7 @@ final class WatchMultiplexer: Sendable {
             try Task.checkCancellation()
             switch state.withLock({ $0.table.take(id, at: time.now()) }) {
             case .batch(let batch):
-                _ = news.trySend(true)
+                _ = wakeUps.trySend(true)
                 return batch
             case .over(let failure): throw failure ?? CancellationError()
             case .nothing: break
@@ -120,7 +120,7 @@ final class WatchMultiplexer: Sendable {
             return [state.waiting.removeValue(forKey: id), state.opening.removeValue(forKey: id)]
         }
         for continuation in woken { continuation?.resume() }
-        _ = news.trySend(true)
+        _ = wakeUps.trySend(true)
     }
 
     // MARK: Streams
@@ -130,7 +130,7 @@ final class WatchMultiplexer: Sendable {
         defer { close() }
         var failures = 0
         while true {
-            while state.withLock({ $0.table.isEmpty }) { _ = try await news.receive() }
+            while state.withLock({ $0.table.isEmpty }) { _ = try await wakeUps.receive() }
             let error: any Error
             do {
                 try await serve { failures = 0 }
@@ -171,7 +171,7 @@ final class WatchMultiplexer: Sendable {
                         while let request = self.state.withLock({ $0.table.nextRequest(at: self.time.now()) }) {
                             try await call.requests.send(request)
                         }
-                    } while try await self.news.receive() != nil
+                    } while try await self.wakeUps.receive() != nil
                 }
                 defer { group.cancelAll() }
                 while let response = try await call.replies.next() {
@@ -193,7 +193,7 @@ final class WatchMultiplexer: Sendable {
             case .behind(let seen): try await checkHistory(since: seen)
             }
         }
-        if !effects.isEmpty { _ = news.trySend(true) }
+        if !effects.isEmpty { _ = wakeUps.trySend(true) }
     }
 
     /// Ends all watches if a linearizable read shows that the whole control plane, not just a lagging member, is behind

@@ -1,6 +1,5 @@
 import ApusJSON
 
-/// Posts a message with one embed to a webhook of Discord.
 struct DiscordReceiver: HTTPReceiver {
     private static let limits: [String: Int] = ["content": 2000, "title": 256, "message": 4096]
     private static let textFields: [String] = ["content", "title", "message", "username", "avatar_url"]

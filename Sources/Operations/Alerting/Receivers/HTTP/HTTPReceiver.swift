@@ -17,7 +17,6 @@ extension HTTPReceiver {
     func check(_ body: [UInt8]) throws {}
 }
 
-/// One request of an `HTTPReceiver`.
 struct ReceiverRequest: Sendable {
     let url: String
     let body: [UInt8]
@@ -34,7 +33,6 @@ extension ReceiverRequest {
 }
 
 extension Secret {
-    /// Returns this base URL with a path appended.
     func url(path: String) throws -> String {
         let base: String = try value()
         return base + (base.hasSuffix("/") ? "" : "/") + path

@@ -45,7 +45,6 @@ struct HTTPSender: Sendable {
         }
     }
 
-    /// Reads only `connectionFields`.
     init(connection fields: PolicyFields?) throws {
         tls = try ReceiverTLS(fields?["tls_config"])
         proxy = try fields.flatMap { try ReceiverProxy($0) }

@@ -3,7 +3,6 @@ import ApusJSON
 import ApusPromQL
 import ApusText
 
-/// Creates and closes alerts with Opsgenie's Alert API.
 struct OpsgenieReceiver: HTTPReceiver {
     private static let limits: [String: Int] = ["message": 130]
     private static let textFields: [String] = [

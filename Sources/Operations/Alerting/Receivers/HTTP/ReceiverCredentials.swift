@@ -41,7 +41,6 @@ indirect enum ReceiverCredentials: Sendable {
 
     static func basic(_ user: String, _ password: String?) -> String { "Basic " + "\(user):\(password ?? "")".base64 }
 
-    /// Returns the value of the `Authorization` header.
     func authorization() async throws -> String? {
         switch self {
         case .login(let user, let password): return Self.basic(try user?.value() ?? "", try password?.value())

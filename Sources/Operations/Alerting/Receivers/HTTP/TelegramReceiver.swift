@@ -1,7 +1,6 @@
 import ApusDocuments
 import ApusJSON
 
-/// Sends a message with the Bot API of Telegram.
 struct TelegramReceiver: HTTPReceiver {
     private static let maxMessageScalars: Int = 4096
     static let fields: [String] = [

@@ -17,7 +17,7 @@ struct PrometheusText: Sendable {
     static let maxSamples: Int = 200_000
 
     private(set) var lines: [Line] = []
-    /// By the name of the family.
+    /// The metadata of each metric family, by name.
     private(set) var metadata: [String: MetricMetadata] = [:]
 
     /// Creates the page of a scrape that failed.

@@ -4,7 +4,6 @@ import ApusTelemetryStore
 /// Turns the pages of one target into series as Prometheus does, and ends those that a page no longer has. Times are Unix
 /// milliseconds.
 struct ScrapeState: Sendable {
-    /// The lines of one histogram.
     private struct Histogram {
         let labels: Labels
         var lines: [(labels: Labels, value: Double)] = []

@@ -27,7 +27,7 @@ struct LegacySession: Sendable {
             throw ChannelError.operationUnsupported
         }
         let service = RPCService(LinkMessage.service) { service in
-            service.on(LegacyMessage.open) { try shakeHands($0) }
+            service.on(LegacyMessage.open) { try performHandshake($0) }
             service.on(LinkMessage.call) { try await call($0, on: channel, from: source) }
         }
         var settings = FrameSettings()
@@ -35,7 +35,7 @@ struct LegacySession: Sendable {
         try FrameServer([service], settings: settings, logger: logger).serve(channel)
     }
 
-    private func shakeHands(_ greeting: [UInt8]) throws -> [UInt8] {
+    private func performHandshake(_ greeting: [UInt8]) throws -> [UInt8] {
         guard state.withLock({ $0.cipher == nil }) else { throw Problem.badRequest("The link is already open.") }
         let handshake = LinkCipher.Handshake(key)
         guard let cipher = handshake.finish(greeting, asCaller: false) else {

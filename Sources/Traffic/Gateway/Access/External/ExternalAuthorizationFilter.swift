@@ -29,17 +29,17 @@ struct ExternalAuthorizationFilter: RequestFilter {
             }
             subject.isPartial = request.bodyBytes > check.maxBodyBytes
             guard !subject.isPartial || check.allowsPartialBody else {
-                return .answer(OwnResponse(.payloadTooLarge(limit: check.maxBodyBytes)))
+                return .reply(LocalReply(.payloadTooLarge(limit: check.maxBodyBytes)))
             }
             subject.body = request.heldBody.map { Array($0.readableBytesView.prefix(check.maxBodyBytes)) } ?? []
         }
         guard let message = check.message(about: subject), let (head, body) = encode(message, for: request) else {
-            return .answer(OwnResponse(.badRequest("This request cannot be passed to the authorization service.")))
+            return .reply(LocalReply(.badRequest("This request cannot be passed to the authorization service.")))
         }
         // Overload never fails open, since clients can cause it.
         guard let sent = request.worker.detachedRequest(from: request.peer, isHTTP2: check.style == .envoyGRPC) else {
-            return .answer(
-                OwnResponse(.unavailable("Too many requests wait for authorization.", retryAfter: .seconds(1))))
+            return .reply(
+                LocalReply(.unavailable("Too many requests wait for authorization.", retryAfter: .seconds(1))))
         }
         sent.head = head
         sent.forwarded = request.forwarded

@@ -38,15 +38,15 @@ private struct PolicyFilter: RequestFilter {
     func inspect(_ request: Request) -> Verdict {
         guard let authorizer = authorizers[request.peer.listener] else { return .pass }
         guard let facts = facts(of: request) else {
-            return .answer(
-                OwnResponse(.badRequest("The method must be in upper case, and the path must be unambiguous.")))
+            return .reply(
+                LocalReply(.badRequest("The method must be in upper case, and the path must be unambiguous.")))
         }
         if let provider {
             let matches = authorizer.customMatches(facts).contains { $0.provider == provider.name }
             return matches ? provider.filter.inspect(request) : .pass
         }
         return authorizer.decide(facts).enforced.isAllowed
-            ? .pass : .answer(OwnResponse(.forbidden("RBAC: access denied")))
+            ? .pass : .reply(LocalReply(.forbidden("RBAC: access denied")))
     }
 
     /// Also normalizes the request's path to the one that is authorized. Returns nil for a malformed request.

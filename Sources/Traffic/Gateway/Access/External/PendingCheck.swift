@@ -69,7 +69,7 @@ final class PendingCheck: ExchangeObserver {
             }
             request.editResponse(grant.clientChanges)
             return .pass
-        case .deny(let reply) where reply.isFailure: return failed(with: OwnResponse(reply, to: request))
+        case .deny(let reply) where reply.isFailure: return failed(with: LocalReply(reply, to: request))
         case .deny(var denial):
             if denial.status == 401, let url = check.signInURL, !request.isGRPC {
                 let location = url + (url.hasSuffix("=") ? URLCoding.escape(subject.url) : "")
@@ -78,14 +78,14 @@ final class PendingCheck: ExchangeObserver {
                     denial.headers.filter { $0.name == "set-cookie" } + [.init(name: "location", value: location)]
                 denial.body = []
             }
-            return .answer(OwnResponse(denial, to: request))
+            return .reply(LocalReply(denial, to: request))
         case nil:
             let problem = Problem(status: check.statusOnError, detail: "The authorization service is unavailable.")
-            return failed(with: OwnResponse(problem))
+            return failed(with: LocalReply(problem))
         }
     }
 
-    private func failed(with reply: OwnResponse) -> Verdict {
+    private func failed(with reply: LocalReply) -> Verdict {
         request.worker.logFailure([
             "detail": "external authorization failed, and the request is \(check.failsOpen ? "allowed" : "denied")",
             "status": "\(sent.status)", "route": "\(request.forwarding?.label ?? "none")",
@@ -93,7 +93,7 @@ final class PendingCheck: ExchangeObserver {
         ])
         // A 4xx local reply means that the client's request is at fault, which is no reason to fail open.
         let isRejected = response.map { $0.isOwn && (400..<500).contains($0.status) } == true
-        return check.failsOpen && !isRejected ? .pass : .answer(reply)
+        return check.failsOpen && !isRejected ? .pass : .reply(reply)
     }
 }
 
@@ -109,7 +109,7 @@ private final class ClientHeaderEditor: ExchangeObserver {
     }
 }
 
-extension OwnResponse {
+extension LocalReply {
     /// Passes a denial on. A gRPC client, which cannot follow a redirect, gets an error status.
     init(_ denial: ExternalResponse, to request: Request) {
         let status = request.isGRPC && denial.status < 400 ? 401 : denial.status

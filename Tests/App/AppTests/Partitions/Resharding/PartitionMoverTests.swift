@@ -59,8 +59,8 @@ struct PartitionMoverTests {
             // A target of 0.2.0 sends no `arriving`.
             let source = MoveSource(first, registry: runtime.store)
             try await source.begin(first.set.catalog)
-            let refusal = await source.respond(to: MoveRequest(version: first.set.catalog.version, target: 2)).failure
-            #expect(refusal == "the owner of partition 2 runs an earlier release; upgrade it")
+            let failure = await source.respond(to: MoveRequest(version: first.set.catalog.version, target: 2)).failure
+            #expect(failure == "the owner of partition 2 runs an earlier release; upgrade it")
 
             try await bank.query("INSERT INTO deposits VALUES (7, \(staying))", at: 2)
             try await bank.write(["INSERT INTO deposits VALUES (7, \(moving))"], for: moving)

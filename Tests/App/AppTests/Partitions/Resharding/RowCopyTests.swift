@@ -158,7 +158,7 @@ struct RowCopyTests {
         }
     }
 
-    @Test func `reshard refuses a component with workflows, and changes nothing`() async throws {
+    @Test func `reshard rejects a component with workflows, and changes nothing`() async throws {
         let bank = PartitionedBank(
             try await CopyBench.fixture(Self.schema([Self.notes], adding: WorkflowWorker.migrations), onServer: false))
         try await bank.run { _ in }
@@ -169,7 +169,7 @@ struct RowCopyTests {
         #expect(bank.output == "Nothing to do. The partitions are: 1.\n")
     }
 
-    @Test func `reshard refuses rows that refer to a local row which the new partition lacks`() async throws {
+    @Test func `reshard rejects rows that refer to a local row which the new partition lacks`() async throws {
         let tables: [SQLQuery] = [
             "CREATE TABLE kinds (name TEXT PRIMARY KEY)",
             "CREATE TABLE notes (author TEXT NOT NULL, kind TEXT REFERENCES kinds)",

@@ -15,7 +15,7 @@ struct SimulatedRow: Equatable {
 final class SimulatedStorage {
     final class Fence {
         var epoch: Int = 0
-        /// Transactions take turns.
+        /// Transactions are serialized.
         var busyUntil: Int = 0
         /// The IDs of the owners that have written, in order.
         var writers: [Int] = []
@@ -49,7 +49,7 @@ final class SimulatedStorage {
     var log: [Int]?
     /// Differs each time that the log is begun.
     var logID: Int = 0
-    /// By the number of the source.
+    /// The cursors by the number of their source.
     var cursors: [Int: Cursor] = [:]
     /// Until this time, an order is in the home's queue.
     var queuedUntil: Int = 0
@@ -77,7 +77,7 @@ final class SimulatedCluster {
     let leases: SimulatedLeases
     let failover: SimulatedFailover
     var catalog: PartitionCatalog = PartitionCatalog(components: [])
-    /// By number, including removed partitions.
+    /// The storages in the order of their numbers, including those of removed partitions.
     var storages: [SimulatedStorage] = [SimulatedStorage(1)]
     var registry: [SimulatedOwner] = []
     /// The partitions that a cancellation has dropped without their servers.

@@ -32,7 +32,7 @@ final class SimulatedOwner {
     private var isOnItsServer: Bool { storage.run == run || world.bug == .ownerNotBoundToServer }
 
     func raise(_ fence: SimulatedStorage.Fence, failed: @escaping Step, then: @escaping Step) {
-        world.after(turn(at: fence, lasting: world.draw(1, 8))) { [self] in
+        world.after(commitDelay(at: fence, lasting: world.draw(1, 8))) { [self] in
             guard fence.epoch < epoch || world.bug == .epochReused else { return world.after(1, in: scope, failed) }
             fence.epoch = epoch
             cluster.recordWriter(id, of: fence)
@@ -57,7 +57,7 @@ final class SimulatedOwner {
         if world.fault(oneIn: 100) { return world.after(1, in: task, failed) }
         let isLate: Bool = world.fault(.commitAfterTimeout, oneIn: 25)
         if isLate { world.after(1, in: task, failed) }
-        world.after(turn(at: fence, lasting: world.draw(1, isLate ? 500 : 8))) { [self] in
+        world.after(commitDelay(at: fence, lasting: world.draw(1, isLate ? 500 : 8))) { [self] in
             let isUnchecked = world.bug == .noEpochCheck || world.bug == .onlyControlFenced && database == nil
             guard fence.epoch == epoch && isOnItsServer || isUnchecked else {
                 world.count(.fencedCommit)
@@ -95,14 +95,14 @@ final class SimulatedOwner {
         let own: PartitionSnapshot = storage.snapshot
         var others: [Int: PartitionSnapshot] = [:]
         var asked: Set<Int> = []
-        func survey() {
+        func readSnapshots() {
             let rest: [Int] = SlotRepair.witnesses(of: number, in: process.catalog).filter { asked.insert($0).inserted }
             guard !rest.isEmpty else { return apply(SlotRepair(of: number, own, others: others, in: process.catalog)) }
             for peer in rest where !world.fault(oneIn: 3) {
                 others[peer] = cluster.storages[peer - 1].snapshot
                 process.learn(others[peer]?.catalog)
             }
-            world.after(world.draw(1, 8), in: scope, survey)
+            world.after(world.draw(1, 8), in: scope, readSnapshots)
         }
         func apply(_ repair: SlotRepair) {
             guard !repair.isEmpty, world.bug != .noRepair else { return then() }
@@ -120,7 +120,7 @@ final class SimulatedOwner {
             }
         }
         process.learn(own.catalog)
-        process.refresh(in: scope, failed: survey, then: survey)
+        process.refresh(in: scope, failed: readSnapshots, then: readSnapshots)
     }
 
     /// Follows `Partition.checkSlots`.
@@ -150,7 +150,7 @@ final class SimulatedOwner {
     }
 
     /// Returns the time until a transaction commits that begins now.
-    private func turn(at fence: SimulatedStorage.Fence, lasting duration: Int) -> Int {
+    private func commitDelay(at fence: SimulatedStorage.Fence, lasting duration: Int) -> Int {
         fence.busyUntil = max(fence.busyUntil, world.now) + duration
         return fence.busyUntil - world.now
     }

@@ -30,8 +30,7 @@ import Testing
             """
     }
 
-    @Test func `Prometheus writes to the console, both answer alike, and a scrape stores the same series`() async throws
-    {
+    @Test func `after a remote write the console responds like Prometheus, and scrapes the same series`() async throws {
         try await ScrapeBench.targets.serving(ports: 2) { ports in
             try await APIBench.run { console in
                 let (folder, port) = (try TemporaryDirectory(), try await freePorts(1)[0])

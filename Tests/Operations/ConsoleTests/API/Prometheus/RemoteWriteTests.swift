@@ -27,7 +27,7 @@ struct RemoteWriteTests {
         return field(1, content + field(number, sample.bytes))
     }
 
-    /// As one literal.
+    /// Encodes the bytes in Snappy's format, as a single uncompressed literal.
     private static func snappy(_ bytes: [UInt8]) -> [UInt8] {
         var writer = ByteWriter()
         writer.writeVariable(UInt64(bytes.count))
@@ -36,7 +36,7 @@ struct RemoteWriteTests {
         return writer.bytes + bytes
     }
 
-    @Test func `what cannot be stored is counted and gets 400, and the rest is kept`() async throws {
+    @Test func `samples that cannot be stored are counted and get 400, and the rest is kept`() async throws {
         try await APIBench.run { bench in
             let (now, name) = (bench.store.nowUnixNanoseconds / 1_000_000 - 1000, "__name__=a.b")
             let good: [UInt8] = Self.snappy(Self.series([name, "c.d=e"], 1, at: now))

@@ -1,11 +1,11 @@
-# Any one part of the shop: its label `component` says which.
+# The template for one part of the shop, which the label `component` selects.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: shop}
 spec:
   selector: {matchLabels: {app.kubernetes.io/name: shop}}
   strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}
-  # A pod answers its probes a moment before the others have seen it in the registry.
+  # A pod passes its probes a moment before the others have seen it in the registry.
   minReadySeconds: 2
   template:
     metadata:

@@ -22,7 +22,7 @@ extension DataLayout {
         let partitions = try await PartitionSet(existing: self, settings: settings)
         defer { partitions.control.close() }
         // After a failover of the first partition, another one may have a newer catalog.
-        try await partitions.survey(partitions.catalog.members.map(\.number))
+        try await partitions.readSnapshots(partitions.catalog.members.map(\.number))
         try await partitions.refresh()
         let changes: [(number: Int, location: DataLocation)] = try await locations.sorted { $0.key < $1.key }
             .mapConcurrently { change in

@@ -49,7 +49,8 @@ struct ReshardCanceller {
 
     /// Returns the catalog once it is halted, or once the resharding has ended by itself.
     private func halt() async throws -> PartitionCatalog {
-        let found: [Int: PartitionSnapshot] = try await partitions.survey(partitions.catalog.members.map(\.number))
+        let found: [Int: PartitionSnapshot] = try await partitions.readSnapshots(
+            partitions.catalog.members.map(\.number))
         var catalog: PartitionCatalog = try await partitions.refresh()
         guard catalog.isResharding else { return catalog }
         for number in found.keys.sorted() {

@@ -28,9 +28,10 @@ public struct ReshardOptions: ParsableArguments, Sendable {
             discussion: "With --cancel: give up an unreachable new partition, and the writes that it has taken."))
     public var acceptLoss: Bool = false
 
+    /// Creates the options for the argument parser. Use them as an `@OptionGroup`.
     public init() {}
 
-    /// - Throws: `ValidationError` for a number that is out of range, or flags that exclude each other.
+    /// Throws `ValidationError` for a number that is out of range, or flags that exclude each other.
     public func validate() throws {
         guard remove.allSatisfy({ $0 > 1 }) else {
             throw ValidationError("--remove: give a number from 2; partition 1 has the catalog, and cannot be removed")

@@ -25,7 +25,7 @@ struct ReshardPlanner {
                 }
             }
         }
-        found = try await partitions.survey(partitions.catalog.members.map(\.number))
+        found = try await partitions.readSnapshots(partitions.catalog.members.map(\.number))
         catalog = try await partitions.refresh()
     }
 

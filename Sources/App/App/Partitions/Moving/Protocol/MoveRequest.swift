@@ -5,13 +5,13 @@ struct MoveRequest: Codable, Sendable, Equatable {
     struct Response: Codable, Sendable, Equatable {
         /// All slots that are `left` to the target. The log has their last change.
         var left: Set<Int> = []
-        /// Those of `arrived` whose events the source has published.
+        /// The slots in `arrived` whose events the source has published.
         var published: Set<Int> = []
         /// Whether the partition is at rest, and may be removed if the plan says so.
         var isFinished: Bool = false
         /// The reason why the request has failed. As an error, it would open the breaker that the component's calls share.
         var failure: String?
-        /// Those of `arriving` whose rows the source no longer has, because the target had confirmed them.
+        /// The slots in `arriving` whose rows the source no longer has, because the target had confirmed them.
         var lost: Set<Int>?
     }
 

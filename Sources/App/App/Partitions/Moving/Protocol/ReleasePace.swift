@@ -16,7 +16,7 @@ struct ReleasePace: Sendable {
     /// Whether even the longest delay is being tried.
     var isStalled: Bool { failures / Self.attemptsPerLevel == Self.delays.count - 1 }
 
-    /// Adds a release to the request. The slots take turns, so that a busy one does not block the others.
+    /// Adds a release to the request. It rotates through the slots, so that a busy slot does not block the others.
     mutating func ask(for arriving: Set<Int>, in request: inout MoveRequest) {
         let slots: [Int] = arriving.sorted()
         request.delayMilliseconds = Self.delays[failures / Self.attemptsPerLevel]

@@ -2,7 +2,7 @@ import Foundation
 
 /// Logs what changes at the source of a move, by triggers that exist only during the move.
 ///
-/// Writers take turns, so the sequence numbers have no gaps and are in the order of the commits. The entry 0 identifies the
+/// Writers are serialized, so the sequence numbers have no gaps and are in commit order. Entry 0 identifies the
 /// triggers. It changes whenever they are installed, because changes may have been missed before, and targets then start again.
 enum ChangeCapture {
     struct Page: Sendable {

@@ -18,7 +18,7 @@ struct GroupCopy: Sendable {
     /// The two sides have the same tables and columns, in the same order.
     let source: StoredGroup
     private(set) var target: StoredGroup
-    /// For each table.
+    /// The locator of each table.
     let locators: [RowLocator]
 
     /// - Parameter component: must have passed `checkSchema`.

@@ -4,7 +4,7 @@ extension PartitionRows {
     /// The partitioned tables of one database. Its reads and writes fail once the schema is no longer the one that it describes.
     struct Component: Sendable {
         let stored: StoredDatabase
-        /// For an owner it is the fenced database.
+        /// The database, which is fenced if this process owns the partition.
         let database: any SQLDatabase
         let groups: [StoredGroup]
         /// The group and the name of each applied migration.

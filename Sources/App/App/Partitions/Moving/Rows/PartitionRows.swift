@@ -1,6 +1,6 @@
 /// The partitioned tables in all databases of one partition.
 struct PartitionRows: Sendable {
-    /// In the order of the layout.
+    /// The components, in the order of the layout.
     private(set) var components: [Component]
 }
 

@@ -11,7 +11,7 @@ struct RowLocator: Sendable {
         var form: Form = .value
     }
 
-    /// The characters or bytes of a value that tell rows without a key apart.
+    /// The number of characters or bytes of a value that are used to distinguish rows without a key.
     private static let prefixLength: Int = 48
 
     /// The first is the ID.
@@ -87,7 +87,7 @@ struct RowLocator: Sendable {
         return [SQLQuery(joining: terms, with: " AND ")]
     }
 
-    /// Returns the bytes of a row of a table without an index, as far as its key tells them.
+    /// Returns the size of a row of a table without an index, as far as it can be derived from the key.
     func estimatedSize(of key: RowKey) -> Int {
         zip(parts, key.values).reduce(0) { $0 + ($1.0.form == .length ? Int.decode($1.1) ?? 0 : 0) }
     }

@@ -1,9 +1,9 @@
 extension StoredGroup {
     /// The IDs at the front of a list that one transaction handles.
     struct Page: Sendable {
-        /// Those whose rows fit in the page.
+        /// The IDs whose rows fit in the page.
         var whole: [RowID] = []
-        /// Those that must be handled row by row.
+        /// The IDs that must be handled row by row.
         var large: [RowID] = []
     }
 

@@ -1,4 +1,4 @@
-/// Those of some `PartitionedTables` that one database has, under the names in its catalog.
+/// The tables of one `PartitionedTables` group that exist in a database, under the names in its catalog.
 ///
 /// Each statement is for one ID, so its text and plan never vary. PostgreSQL gets many as one statement over arrays.
 struct StoredGroup: Sendable {

@@ -1,0 +1,135 @@
+import ApusSQL
+
+extension AuditExcerpt {
+    /// Adds the records that one database has for a range of order IDs.
+    mutating func readRecords(in range: AuditRange, of database: AuditDatabase, _ connection: any SQLConnection) throws
+    {
+        guard let part = database.part else { return }
+        let condition = range.condition(on: ["order_id"])
+        if database.tables.contains("retention_marks") {
+            watermarks[part] = try connection.queryValue(
+                "SELECT order_id FROM retention_marks ORDER BY order_id DESC LIMIT 1", as: String.self)
+        }
+        switch part {
+        case .user, .auth, .mail, .dashboard: break
+        case .order: try readOrders(in: range, of: database, connection)
+        case .inventory:
+            reservations = try Self.records("reservations", lines: "reservation_lines", where: condition, connection)
+        case .payment:
+            charges = try connection.query("SELECT order_id, state FROM charges WHERE \(condition)", as: Charge.self)
+            ledger = try connection.query(
+                "SELECT order_id, amount, currency FROM ledger WHERE \(condition) ORDER BY order_id, kind"
+            ).map(LedgerEntry.init)
+        case .cart:
+            checkouts = try Self.records(
+                "checkouts", lines: "checkout_lines", userColumn: "user_id", where: condition, connection)
+        }
+    }
+
+    private mutating func readOrders(in range: AuditRange, of database: AuditDatabase, _ connection: any SQLConnection)
+        throws
+    {
+        let byID = range.condition(on: ["id"])
+        let byOrderID = range.condition(on: ["order_id"])
+        let lines: [String: [SQLRow]] = try Dictionary(
+            grouping: connection.query(
+                "SELECT order_id, product_id, quantity, total FROM order_lines WHERE \(byOrderID)")
+        ) { try $0.decode(at: 0) }
+        for var order in try Self.orders(where: byID, connection) {
+            for line in lines[order.id] ?? [] {
+                order.quantities[try line.decode(at: 1), default: 0].add(try line.decode(at: 2))
+                order.lineTotal.add(try line.decode(at: 3))
+            }
+            orders.append(order)
+        }
+        for row in try connection.query("SELECT id, phase FROM apus_sagas WHERE \(byID)") {
+            let saga = try Saga(id: row.decode(at: 0), phase: row.decode(at: 1))
+            // The saga of a refund is checked with the refund, which may be in another range.
+            if database.tables.contains("refunds"), let order = RefundSaga.orderID(of: saga.id),
+                try connection.queryOne("SELECT 1 FROM refunds WHERE order_id = \(order)") != nil
+            {
+                continue
+            }
+            sagas.append(saga)
+        }
+        if database.tables.contains("refunds") {
+            for row in try connection.query(
+                """
+                SELECT order_id, ended_at, (SELECT phase FROM apus_sagas WHERE apus_sagas.id = refunds.order_id || '.refund'),
+                    refunds.*
+                FROM refunds WHERE \(byOrderID)
+                """)
+            {
+                refunds[try row.decode(at: 0)] = try RefundState(row, at: 0)
+            }
+        }
+        if database.tables.contains("order_drafts") {
+            for row in try connection.query("SELECT order_id, user_id FROM order_drafts WHERE \(byOrderID)") {
+                drafts[try row.decode(at: 0)] = try row.decode(at: 1, as: String.self)
+            }
+        }
+    }
+
+    /// Returns orders without their lines.
+    static func orders(where condition: SQLQuery, _ connection: any SQLConnection) throws -> [Order] {
+        try connection.query(
+            "SELECT id, user_id, status, total, currency, idempotency_key, reason FROM orders WHERE \(condition)"
+        ).map { row in
+            let reason: String = try row.decode(at: 6, as: String?.self) ?? ""
+            return try Order(
+                id: row.decode(at: 0), userID: row.decode(at: 1), status: row.decode(at: 2), total: row.decode(at: 3),
+                currency: row.decode(at: 4), idempotencyKey: row.decode(at: 5), lineTotal: 0, quantities: [:],
+                isDuplicate: reason.hasPrefix(Refund.duplicateReason),
+                claimsRefund: reason.hasPrefix(Refund.reasonPrefix))
+        }
+    }
+
+    /// Returns those of `ids` that have an account. A deleted account keeps its row.
+    static func users(among ids: [String], _ connection: any SQLConnection) throws -> Set<String> {
+        let rows = try connection.query(each: ids) { "SELECT id FROM users WHERE id = \($0)" }
+        return Set(try rows.joined().map { try $0.decode(at: 0, as: String.self) })
+    }
+
+    /// - Parameter clauses: the part of the statement after `FROM products`.
+    static func products(_ clauses: SQLQuery = "ORDER BY position, id", in connection: any SQLConnection) throws
+        -> [Product]
+    {
+        try connection.query("SELECT id, initial, available, reserved, sold FROM products \(clauses)", as: Product.self)
+    }
+
+    /// Returns reservations or checkouts with their lines.
+    private static func records(
+        _ table: SQLQuery, lines linesTable: SQLQuery, userColumn: SQLQuery = "NULL", where condition: SQLQuery,
+        _ connection: any SQLConnection
+    ) throws -> [WorkingRecords.Record] {
+        var lines: [String: Quantities] = [:]
+        for row in try connection.query("SELECT order_id, product_id, quantity FROM \(linesTable) WHERE \(condition)") {
+            lines[try row.decode(at: 0), default: [:]][try row.decode(at: 1), default: 0].add(try row.decode(at: 2))
+        }
+        return try connection.query("SELECT order_id, state, \(userColumn) FROM \(table) WHERE \(condition)").map {
+            let id: String = try $0.decode(at: 0)
+            return try WorkingRecords.Record(
+                orderID: id, state: $0.decode(at: 1), userID: $0.decode(at: 2, as: String?.self),
+                quantities: lines[id] ?? [:])
+        }
+    }
+}
+
+extension AuditExcerpt.LedgerEntry {
+    /// - Parameter row: the columns `order_id`, `amount` and `currency`, in this order.
+    init(_ row: SQLRow) throws {
+        self.init(orderID: try row.decode(at: 0), amount: try row.decode(at: 1), currency: try row.decode(at: 2))
+    }
+}
+
+extension AuditExcerpt.RefundState {
+    /// Decodes `order_id`, `ended_at` and the saga's phase, from `index` on, and `restock` by its name.
+    ///
+    /// Returns nil if an outer join has found no refund.
+    init?(_ row: SQLRow, at index: Int) throws {
+        guard row.values[index] != .null else { return nil }
+        self.init(
+            isOpen: row.values[index + 1] == .null, phase: try row.decode(at: index + 2), restocks: Refund.restocks(row)
+        )
+    }
+}

@@ -1,0 +1,172 @@
+import ApusApp
+import ApusChannels
+import ApusSites
+import ServiceLifecycle
+
+/// Publishes this site's orders, and repairs them after a network partition or a restore.
+extension SiteOrders {
+    private struct Repair: Codable, Sendable {
+        let chore: OrderCopies.Chore
+        let copy: OrderCopy
+    }
+
+    /// Only the buyer's partition can tell whether an order is lost.
+    private var repair: PartitionedMethod<Repair, NoContent> {
+        PartitionedMethod(
+            RPCMethod("shop.SiteOrders.Repair", .idempotent), in: partition, service: Orders.name,
+            client: client, key: { $0.copy.order.userID },
+            work: { repair in
+                switch repair.chore {
+                case .check: try await check(repair.copy)
+                case .refund: try await refundDuplicate(repair.copy)
+                }
+                return NoContent()
+            })
+    }
+
+    /// Runs the sagas once the inventory has written off what a restore has lost.
+    func delaying(_ sagas: any Service) -> any Service { sagas.starting { try await stockIsKnown.value } }
+
+    func publishRefund(of id: String, in orders: OrderStore, reason: String, restocks: Bool) async throws {
+        guard var found = try await orders.database.transaction({ try OrderStore.find(id, in: $0) }) else { return }
+        found.order.status = .cancelled
+        found.order.reason = reason
+        try await copies.publish(OrderCopy(found.order, key: found.key, home: site.name, restocks: restocks))
+    }
+
+    func forget(_ user: String) async throws { try await copies.forget(user) }
+    func whyMissing(_ id: String) async throws -> Problem? { try await OrderCopies.whyMissing(id, in: copies.database) }
+
+    func serve(in app: ComponentContext, waitingRoom: WaitingRoom) {
+        app.router.get(RouterPath(LocalSite.path)) { [site] _, _ in try Response.json(site.summary) }
+        var publishing = manager.services.flatMap { service in
+            app.sweeps("replicating orders", at: site) { try await publish(after: $0, in: service.store) }
+        }
+        publishing.append(
+            app.repeatingWhileActive("replicating the outcomes of orders", every: RowSweep.interval) {
+                try await publishEnds()
+            })
+        let mending = app.repeatingWhileActive("repairing orders", every: .milliseconds(500)) {
+            // The first partition distributes the repairs of all partitions.
+            guard partition?.number ?? 1 == 1 else { return }
+            try await perform(.check)
+            try await perform(.refund)
+        }
+        let place = PartitionedMethod<Request, Reply>(
+            RPCMethod("shop.SiteOrders.PlaceForwarded"), in: partition, service: Orders.name,
+            client: client, key: { $0.user },
+            work: { request in
+                try await replica.admit()
+                return try await waitingRoom.admit { try await take(request) }
+            })
+        let rpc = RPCService("shop.SiteOrders") { service in
+            for method in Self.placeMethods { service.on(method) { try await place($0) } }
+            if partition != nil {
+                service.on(place.forwarded) { try await place.receive($0) }
+                service.on(repair.forwarded) { try await repair.receive($0) }
+            }
+            service.on(Self.lostMethod) { _ in
+                guard replica.hasCaughtUp else { return Losses() }
+                try await perform(.check)
+                // Reruns are read first, so that an order found lost meanwhile is in one of the two results.
+                let reruns = try await copies.reruns()
+                return Losses(areKnown: true, pieces: try await copies.lostUnits(), reruns: reruns)
+            }
+        }
+        app.serve(rpc)
+        app.serve(replica, running: [mending] + publishing)
+    }
+
+    private func publish(after last: String, in store: OrderStore) async throws -> [String] {
+        let ids: [String] = try await store.database.query(
+            "SELECT id FROM orders WHERE id > \(last) ORDER BY id LIMIT \(RowSweep.pageRows)", as: String.self)
+        let published = try await copies.stages(of: ids)
+        try await publish(ids.filter { published[$0] == nil }, in: store)
+        return ids
+    }
+
+    private func publishEnds() async throws {
+        var ended = try await copies.pending()
+        if let partition { ended = ended.filter { partition.serves($0.value) } }
+        // An open order can end at any time, without a request.
+        if !ended.isEmpty { site.activity.record() }
+        for service in manager.services where !ended.isEmpty {
+            for id in try await service.store.openIDs(upTo: .max) { ended[id] = nil }
+        }
+        let ids = ended.keys.sorted()
+        for start in stride(from: 0, to: ids.count, by: RowSweep.pageRows) {
+            try await withThrowingDiscardingTaskGroup { [ended] group in
+                for id in ids[start...].prefix(RowSweep.pageRows) {
+                    group.addTask { try await publish([id], in: manager.service(of: ended[id] ?? "").store) }
+                }
+            }
+        }
+    }
+
+    /// Publishes copies without a partition pass. A moving row may be stale, but never replaces a later stage.
+    private func publish(_ ids: [String], in store: OrderStore) async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            for id in ids {
+                group.addTask {
+                    guard let (order, key) = try await store.database.read({ try OrderStore.find(id, in: $0) }) else {
+                        return
+                    }
+                    try await copies.publish(OrderCopy(order, key: key, home: site.name))
+                }
+            }
+        }
+    }
+
+    private func perform(_ chore: OrderCopies.Chore) async throws {
+        var last = ""
+        while case let page = try await copies.copies(toDo: chore, after: last), let end = page.last {
+            site.activity.record()
+            for copy in page { _ = try await repair(Repair(chore: chore, copy: copy)) }
+            last = end.order.id
+        }
+    }
+
+    /// Reconciles an order with its copy. The copy wins if this site has lost the order or reached another outcome.
+    private func check(_ copy: OrderCopy) async throws {
+        let id = copy.order.id
+        // A transaction reads from the primary, because a replica might not have the order yet.
+        let own = try await manager.service(of: copy.order.userID).store.database.transaction {
+            try OrderStore.find(id, in: $0)?.order
+        }
+        let stage = own.map { OrderCopy.Stage($0.status, reason: $0.reason) }
+        if stage == .pending, copy.stage != .pending {
+            // A restored saga runs again, but its customer may have seen the cancellation and placed a new order.
+            guard let reason = copy.order.reason, copy.order.status == .cancelled else { return }
+            return try await manager.service(of: copy.order.userID).store.recordRejection(reason, of: id)
+        }
+        if let own, let stage, stage > copy.stage {
+            return try await copies.publish(OrderCopy(own, key: copy.key, home: site.name))
+        }
+        let isLost = own == nil || (stage == .cancelled && copy.stage == .confirmed)
+        if stage == .confirmed, copy.stage == .duplicate {
+            try await refund(copy.order, reason: copy.order.reason, restock: copy.restock)
+        }
+        try await copies.checked(copy, isLost: isLost)
+        guard isLost else { return }
+        logger.warning("an order that this site had lost came back from another site", metadata: ["order": "\(id)"])
+        if copy.stage == .pending { try await copies.publish(copy.abandoned) }
+    }
+
+    /// Refunds a duplicate order. The cart is not restored, because the original order has bought it.
+    private func refundDuplicate(_ copy: OrderCopy) async throws {
+        guard let original = try await copies.original(of: copy), original != copy.order.id else { return }
+        try await refund(copy.order, reason: "\(Refund.duplicateReason)\(original).")
+    }
+
+    private func refund(_ order: Order, reason: String?, restock: Bool? = nil) async throws {
+        let request: Refund.Request = Refund.Request(
+            order: order, reason: reason, requestedBy: "site \(site.name)", restock: restock)
+        do {
+            guard try await manager.refund(request) else { return }
+            logger.notice("refunding an order to agree with the other sites", metadata: ["order": "\(order.id)"])
+        } catch let problem as Problem where problem.slug == "order-cancelled" {
+            // An earlier release has refunded it, and stopped before it published that.
+            try await publish([order.id], in: manager.service(of: order.userID).store)
+        }
+    }
+}
