@@ -41,7 +41,7 @@ export PATH := $(shell scripts/prepare --path)
 # The package that benchmarks measure.
 UNPACKED = $(or $(PACKAGE),.build/unpacked)
 
-.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test test-system prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-bookings bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format reference lint tidy clean
+.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test test-system prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-bookings bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format reference docs lint tidy clean
 
 help:
 	@echo 'Run:'
@@ -56,6 +56,7 @@ help:
 	@echo '  test-system         the tests with real servers and clients, which `scripts/prepare test` installs'
 	@echo '  format              format the Swift sources'
 	@echo '  reference           generate the pages of commands, variables and metrics in docs/reference'
+	@echo '  docs                build the API reference of ApusApp and ApusTesting with DocC, in .build/docs'
 	@echo '  lint                lint the sources and the scripts'
 	@echo '  tidy                check the package layout and the lint rules of the project'
 	@echo '  smoke               place orders with curl, as docs/shop/shop.md does'
@@ -326,6 +327,11 @@ reference:
 	scripts/build --product apus
 	scripts/build --product shop
 	scripts/reference
+
+docs:
+	@scripts/prepare
+	scripts/build --target ApusTesting
+	scripts/docs
 
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Tests Examples Benchmarks/*
