@@ -185,7 +185,7 @@ bench-anomaly:
 # Fails if a target is missed, so `make bench` runs it last.
 bench-bookings:
 	@scripts/prepare bench
-	Benchmarks/Apps/bookings/run.py
+	Benchmarks/Programs/bookings/run.py
 
 # TRACES names a clone of Caffeine, whose simulator has public traces. The last table is a simulated day with each defence.
 bench-cache:
@@ -224,7 +224,7 @@ bench-telemetry: unpacked
 
 # Fails if a figure grows with the orders.
 bench-growth: unpacked
-	Benchmarks/Apps/growth/run.py "$(UNPACKED)"
+	Benchmarks/Programs/growth/run.py "$(UNPACKED)"
 
 bench-grpc:
 	@scripts/prepare bench
@@ -254,12 +254,12 @@ bench-log:
 # Beside a prototype in Go, and beside an earlier commit, which is built once.
 bench-orders:
 	@scripts/prepare bench
-	Benchmarks/Apps/orders/orderspeers.py
-	Benchmarks/Apps/orders/run.py
+	Benchmarks/Programs/orders/orderspeers.py
+	Benchmarks/Programs/orders/run.py
 
 profile-orders:
 	@scripts/prepare profile
-	Benchmarks/Apps/orders/ordersprofile.py
+	Benchmarks/Programs/orders/ordersprofile.py
 
 bench-mesh: unpacked
 	@scripts/prepare bench
@@ -276,7 +276,7 @@ bench-rpc:
 # Fails if a target is missed. PROGRAMS names a directory with shop and apus, which are otherwise built.
 bench-scale:
 	@scripts/prepare bench
-	Benchmarks/Apps/scale/run.py $(if $(PROGRAMS),--programs "$(PROGRAMS)")
+	Benchmarks/Programs/scale/run.py $(if $(PROGRAMS),--programs "$(PROGRAMS)")
 
 # What the shard layer adds to a read, and one PostgreSQL server beside four.
 bench-shards:

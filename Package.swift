@@ -500,7 +500,7 @@ house.adapter(
     ],
     using: [.argumentParser, .httpTypes, .lifecycle, .nioCore, .nioEmbedded, .nioPosix])
 
-house.enter("Sources/Apps")
+house.enter("Sources/Programs")
 house.library(
     "ShopLoad", on: ["Primitives", "Channels", "Resilience", "Text", "HTTP", "Security", "RPC", "Deployment", "App"],
     using: [.argumentParser, .nioCore, .nioPosix])

@@ -18,7 +18,7 @@ import tempfile
 import uuid
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
-import Apps.orders.run as orders
+import Programs.orders.run as orders
 from Support.programs import build_swift, free_port, medians, run
 
 STATEMENTS = {

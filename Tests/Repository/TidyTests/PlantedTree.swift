@@ -85,7 +85,7 @@ struct PlantedTree {
             house.platform(
                 "Gateway", on: ["Primitives", "KV"],
                 using: [.logging, .nioCore])
-            house.enter("Sources/Apps")
+            house.enter("Sources/Programs")
             house.app("Shop", product: "shop", on: ["RPC"])
             house.enter("Tests/Support")
             house.support("TestSupport", on: ["Primitives"])
@@ -116,7 +116,7 @@ struct PlantedTree {
         ("Sources/Services/RPC/Call.swift", "public import ApusResilience\nimport Logging\nimport Foundation\n"),
         ("Sources/Traffic/Gateway/Proxy.swift", "import ApusKV\nimport NIOCore\n"),
         ("Sources/Coordination/Etcd/Etcd.swift", "import ApusKV\n"),
-        ("Sources/Apps/Shop/Shop.swift", "import ApusRPC\n\n@main struct Shop {}\n"),
+        ("Sources/Programs/Shop/Shop.swift", "import ApusRPC\n\n@main struct Shop {}\n"),
         ("Tests/Support/TestSupport/Poll.swift", "func poll() async throws { try await Task.sleep(for: .zero) }\n"),
         ("Tests/Coordination/KVTests/StoreTests.swift", "import ApusKV\nimport TestSupport\nimport Testing\n"),
         ("Tests/Programs/Prove/Prove.swift", "import ApusKV\n\n@main struct Prove {}\n"),

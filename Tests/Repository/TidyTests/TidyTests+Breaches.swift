@@ -44,7 +44,7 @@ extension TidyTests {
         Plant("xctest", test, "import XCTest\n"),
         Plant("map", "docs/concepts/architecture.md", PlantedTree.map.replacing(PlantedTree.row("Gateway"), with: "")),
         Plant("file-name", "Sources/Traffic/Gateway/Store.swift", "struct Store {}\n"),
-        Plant("main-file", "Sources/Apps/Shop/main.swift", "print(1)\n"),
+        Plant("main-file", "Sources/Programs/Shop/main.swift", "print(1)\n"),
     ]
 
     private static let clocks =

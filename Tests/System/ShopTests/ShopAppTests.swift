@@ -71,7 +71,7 @@ struct ShopAppTests {
     }
 
     @Test func `the code matches its contract`() async throws {
-        let file = ForeignProgram.repository.appending(path: "Sources/Apps/Shop/contract.json")
+        let file = ForeignProgram.repository.appending(path: "Sources/Programs/Shop/contract.json")
         try await Shop.checkContract(at: file.path)
     }
 

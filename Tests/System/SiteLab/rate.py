@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[3] / "Benchmarks"))
-from Apps.orders.run import RAMP_SECONDS, load
+from Programs.orders.run import RAMP_SECONDS, load
 from network import Network, isolate
 from sites import CHEAP_HASHES, Site, audit, run, write_map
 from support import NAMES, PATIENCE_SECONDS, PORT, Failure, check, eventually, now, request, side_by_side

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints where the time of one order goes, on all cores, while 64 buyers order. Needs wrk, perf, and the right to use it.
 
-usage: Benchmarks/Apps/orders/ordersprofile.py [--seconds N] [--now PROGRAM]
+usage: Benchmarks/Programs/orders/ordersprofile.py [--seconds N] [--now PROGRAM]
 
 A sample in the kernel counts for the call that led there; any other for the code that it is in. The floor of a step is
 what it costs in three requests for one product: an order has three requests, too, and all its work besides.
@@ -19,7 +19,7 @@ import tempfile
 import time
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
-import Apps.orders.run as orders
+import Programs.orders.run as orders
 
 HERTZ = 2000
 KERNEL = [

@@ -1,7 +1,7 @@
 // The Shop's durable work for an order, done in batches: the same tables, indexes and cryptography, a database for each
 // service, every commit synced, and three HTTP requests. It has no gateway, policies, traces, mails or failures.
 //
-// usage: goorders serve|buy FLAGS; see Benchmarks/Apps/orders/orderspeers.py
+// usage: goorders serve|buy FLAGS; see Benchmarks/Programs/orders/orderspeers.py
 package main
 
 import (

@@ -24,9 +24,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
-import Apps.orders.run as orders
+import Programs.orders.run as orders
 import cpucaps
-from Apps.orders.orderspeers import MAILS_PER_ORDER, Figures, alternate
+from Programs.orders.orderspeers import MAILS_PER_ORDER, Figures, alternate
 from Data.sql.run import postmaster
 from scaledshop import ScaledShop, scaled_shop
 from Support.programs import tree_cpu_seconds

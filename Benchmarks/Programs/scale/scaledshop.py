@@ -13,7 +13,7 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-import Apps.orders.run as orders
+import Programs.orders.run as orders
 from Data.sql.run import postgres
 from Support.programs import free_port, serving
 

@@ -10,6 +10,6 @@ enum ApusSources {
         if let build = bin.path.range(of: "/.build", options: .backwards) {
             candidates.append(String(bin.path[..<build.lowerBound]))
         }
-        return candidates.first { FileManager.default.fileExists(atPath: "\($0)/Sources/Apps/apus") }
+        return candidates.first { FileManager.default.fileExists(atPath: "\($0)/Sources/Programs/apus") }
     }
 }

@@ -27,8 +27,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
-from Apps.orders.orderspeers import Figures, Load, database
-from Apps.orders.run import build_now
+from Programs.orders.orderspeers import Figures, Load, database
+from Programs.orders.run import build_now
 from Data.sql.run import quietly
 from Support.programs import HERE, build_go, free_port, median, resident_kib, serving, tree_cpu_seconds
 
@@ -118,7 +118,7 @@ def count_mails(data: str, url: str | None) -> int:
 
 def book(port: int, token: str, row: Row, seconds: int) -> dict[str, int]:
     """Returns how many requests succeeded, were rejected by the step, and failed."""
-    command = ["wrk", "-t1", f"-c{row.buyers}", f"-d{seconds}", f"--timeout={REQUEST_TIMEOUT_SECONDS}", "-s", f"{HERE}/Apps/bookings/book.lua",
+    command = ["wrk", "-t1", f"-c{row.buyers}", f"-d{seconds}", f"--timeout={REQUEST_TIMEOUT_SECONDS}", "-s", f"{HERE}/Programs/bookings/book.lua",
                f"http://127.0.0.1:{port}", "--", token, str(row.taken)]
     output = subprocess.check_output(command, text=True, timeout=seconds + MAX_WAIT_SECONDS)
     return {name: int(count) for name, count in re.findall(r"(\w+)=(\d+)", output)}
@@ -184,7 +184,7 @@ def main() -> int:
     if max_files < (needed := max(row.buyers for row in rows.values()) + 100):
         sys.exit(f"the hard limit of open files is {max_files}, and must be at least {needed}")
     resource.setrlimit(resource.RLIMIT_NOFILE, (max_files, max_files))
-    tickets, goorders = arguments.tickets or build_now("tickets"), build_go("Apps/orders/goorders")
+    tickets, goorders = arguments.tickets or build_now("tickets"), build_go("Programs/orders/goorders")
     # Inherited settings would replace the defaults, and could send the bookings to a database that is in use.
     for variable in list(os.environ):
         if variable.startswith(("APUS_", "OTEL_", "DATABASE_URL", "BROKER_URL")):

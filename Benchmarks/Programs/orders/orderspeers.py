@@ -25,7 +25,7 @@ from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
-import Apps.orders.run as orders
+import Programs.orders.run as orders
 from Support.programs import HERE, build_go, free_port, median, process_tree, tree_cpu_seconds, wait_for_port
 from Data.sql.run import postgres, postmaster
 
@@ -178,7 +178,7 @@ def main() -> None:
     parser.add_argument("--now", help="a shop that is built already")
     parser.add_argument("--before", default="bd0e8345", help="a commit, or a shop that is built already")
     arguments = parser.parse_args()
-    now, goorders = arguments.now or orders.build_now(), build_go("Apps/orders/goorders")
+    now, goorders = arguments.now or orders.build_now(), build_go("Programs/orders/goorders")
 
     def loads(buyers: list[int]) -> list[Load]:
         return [Load(goorders, engine, count, arguments.seconds, arguments.warm_up) for engine in arguments.on for count in buyers]

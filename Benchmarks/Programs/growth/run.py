@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks that the shop's memory, start time and audit stay flat as its orders grow, with retention on. Prints a Markdown table.
 
-usage: Benchmarks/Apps/growth/run.py PACKAGE [--small ORDERS] [--large ORDERS] [--buyers N] [--starts N] [--retention DURATION]
+usage: Benchmarks/Programs/growth/run.py PACKAGE [--small ORDERS] [--large ORDERS] [--buyers N] [--starts N] [--retention DURATION]
 
 PACKAGE is the directory of an unpacked package, with bin/shop. Each size gets a new shop, in which a fixed set of buyers orders as fast
 as it can. A figure is flat if it grows by at most a quarter, or by no more than its noise. The audit's time and the files count for
@@ -25,8 +25,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
-from Apps.orders.run import accepted, change
-from Apps.scale.scaledshop import ENVIRONMENT, wait_for
+from Programs.orders.run import accepted, change
+from Programs.scale.scaledshop import ENVIRONMENT, wait_for
 from Support.programs import free_port, resident_kib
 
 MAX_GROWTH: float = 1.25

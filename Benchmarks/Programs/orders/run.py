@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the shop under `shop bench`: in overload, with its auditor, and while it exports telemetry. Prints Markdown tables.
 
-usage: Benchmarks/Apps/orders/run.py [--seconds N] [--rounds N] [--buyers N] [--now PROGRAM] [--only PART]
+usage: Benchmarks/Programs/orders/run.py [--seconds N] [--rounds N] [--buyers N] [--now PROGRAM] [--only PART]
 
 Each round starts `shop run` on a new folder, and ends with `shop audit`. CPU is user and system time of the whole shop, gateway
 included. Each figure is the median of the rounds. orderspeers.py compares the shop's rate and latency with those of its peers.
