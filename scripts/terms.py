@@ -35,8 +35,9 @@ class Terms:
     def __init__(self, root: str) -> None:
         self.exempt: set[str] = {row[0] for row in read_rows(Path(root, "scripts/lint-exempt.txt"))}
         self.exempt |= {"scripts/terms.py", "scripts/released-names.txt"}
-        self.released: dict[str, tuple[str, ...]] = {
-            row[0]: tuple(row[1:]) or ("",) for row in read_rows(Path(root, "scripts/released-names.txt"))}
+        self.released: dict[str, tuple[str, ...]] = {}
+        for name, *paths in read_rows(Path(root, "scripts/released-names.txt")):
+            self.released[name] = self.released.get(name, ()) + tuple(paths or [""])
 
     def violations(self, path: str, text: str) -> Iterator[tuple[int, str]]:
         """Yields the offset and a message for each rejected word in a file's name or text."""

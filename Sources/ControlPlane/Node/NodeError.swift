@@ -81,7 +81,7 @@ extension NodeError {
     /// The error for `async` callers.
     var thrown: any Error { code == .cancelled ? CancellationError() : self }
 
-    init(_ rejection: Refusal, leader: Member?) {
+    init(_ rejection: RaftError, leader: Member?) {
         let soon = RetryAdvice.after(.milliseconds(100))
         switch rejection.code {
         case .noLeader: self.init(.noLeader, rejection.message, retry: soon)

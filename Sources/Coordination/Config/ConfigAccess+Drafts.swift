@@ -54,7 +54,7 @@ extension ConfigAccess {
         try await edit(path, .publish, needing: [.publish], write) { edit in
             let draft = try await takeDraft(in: &edit)
             guard draft.baseVersion == edit.version else {
-                throw ConfigRefusal(
+                throw ConfigError(
                     .conflict,
                     "\(path) is at version \(edit.release.version), but the draft is based on \(draft.baseVersion): discard it and begin again"
                 )
@@ -66,7 +66,7 @@ extension ConfigAccess {
     private func takeDraft(in edit: inout FileEdit) async throws -> StoredDraft {
         let key = ManagedKeys.draft(of: edit.path)
         guard let kv = try await edit.transaction.get(key) else {
-            throw ConfigRefusal(.notFound, "\(edit.path) has no draft")
+            throw ConfigError(.notFound, "\(edit.path) has no draft")
         }
         edit.transaction.delete(.key(key))
         return try kv.decoded()

@@ -22,9 +22,9 @@ extension ConfigAccess {
                     at: target.deletingLastPathComponent(), withIntermediateDirectories: true)
                 try DiskFolder.replace(fileAt: target.path, with: file.bytes)
             } catch let error as DiskError {
-                throw ConfigRefusal.invalid("cannot write \(target.path): \(error)")
+                throw ConfigError.invalid("cannot write \(target.path): \(error)")
             } catch {
-                throw ConfigRefusal.invalid("cannot write \(target.path): \(ErrorText.reason(error))")
+                throw ConfigError.invalid("cannot write \(target.path): \(ErrorText.reason(error))")
             }
             return file.path
         }

@@ -12,12 +12,12 @@ extension ConfigAccess {
         _ write: ConfigWrite = ConfigWrite()
     ) async throws -> String? {
         try Self.check(holder, as: "holder")
-        guard !permissions.isEmpty else { throw ConfigRefusal.invalid("a grant needs a permission") }
+        guard !permissions.isEmpty else { throw ConfigError.invalid("a grant needs a permission") }
         let subject = "\(holder): \(permissions.map(\.rawValue).sorted().joined(separator: ", "))"
         return try await changeAccess(.grant, subject, in: namespace, write) { list in
             let known = list.holders.first { $0.value.holder == holder }?.key
             guard known != nil || list.holders.count < AccessList.maximumHolders else {
-                throw ConfigRefusal.invalid("there are \(AccessList.maximumHolders) holders already")
+                throw ConfigError.invalid("there are \(AccessList.maximumHolders) holders already")
             }
             let token = (0..<24).map { _ in UInt8.random(in: 0 ... .max) }.hexDigits
             list.holders[known ?? AccessList.hash(token), default: ConfigGrant(holder: holder)].permissions[namespace] =
@@ -32,7 +32,7 @@ extension ConfigAccess {
         try await changeAccess(.revoke, holder, in: namespace, write) { list in
             guard let hash = list.holders.first(where: { $0.value.holder == holder })?.key,
                 list.holders[hash]?.permissions.removeValue(forKey: namespace) != nil
-            else { throw ConfigRefusal(.notFound, "\(holder) has no grant in namespace \(namespace)") }
+            else { throw ConfigError(.notFound, "\(holder) has no grant in namespace \(namespace)") }
             if list.holders[hash]?.permissions.isEmpty == true { list.holders[hash] = nil }
         }
     }
@@ -42,7 +42,7 @@ extension ConfigAccess {
         try await changeAccess(.open, namespace, in: namespace, write) { list in
             list.protected.remove(namespace)
             guard list.isOpen(namespace) else {
-                throw ConfigRefusal.invalid("all namespaces are protected: open * first")
+                throw ConfigError.invalid("all namespaces are protected: open * first")
             }
         }
     }
@@ -55,7 +55,7 @@ extension ConfigAccess {
     }
 
     private func requireAdministrator() throws {
-        guard case .administrator = caller else { throw ConfigRefusal(.denied, "only an administrator manages grants") }
+        guard case .administrator = caller else { throw ConfigError(.denied, "only an administrator manages grants") }
     }
 
     private func changeAccess<Value>(

@@ -37,7 +37,7 @@ extension ConfigAccess {
     func release(_ path: ConfigPath, version: Int) async throws -> ConfigRelease {
         try require([.read], in: path.scope.namespace)
         guard let kv = try await manager.store.get(ManagedKeys.version(version, of: path, .content)) else {
-            throw ConfigRefusal(.notFound, "\(path) has no version \(version), or it is no longer kept")
+            throw ConfigError(.notFound, "\(path) has no version \(version), or it is no longer kept")
         }
         return try kv.decoded()
     }

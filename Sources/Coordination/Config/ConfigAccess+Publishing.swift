@@ -34,10 +34,10 @@ extension ConfigAccess {
     ) async throws -> Int {
         try await edit(path, .publish, needing: [.edit, .publish], write) { edit in
             guard edit.release.format ?? ConfigFormat(fileName: path.name) == .properties else {
-                throw ConfigRefusal.invalid("single items are set in .properties files; publish \(path) as a whole")
+                throw ConfigError.invalid("single items are set in .properties files; publish \(path) as a whole")
             }
             guard edit.release.gray == nil else {
-                throw ConfigRefusal(.conflict, "\(path) has a canary release: promote or abort it first")
+                throw ConfigError(.conflict, "\(path) has a canary release: promote or abort it first")
             }
             let text = try PropertiesFile(edit.published()?.text.withoutByteOrderMark ?? "").setting(key, to: value)
             return try edit.publish(edit.document(text, secret: secret))
@@ -47,7 +47,7 @@ extension ConfigAccess {
     /// Deletes a file. `rollback` can restore it.
     public func delete(_ path: ConfigPath, _ write: ConfigWrite = ConfigWrite()) async throws {
         _ = try await edit(path, .delete, needing: [.edit, .publish], write) { edit in
-            guard edit.release.exists else { throw ConfigRefusal(.notFound, "there is no file \(path)") }
+            guard edit.release.exists else { throw ConfigError(.notFound, "there is no file \(path)") }
             return try edit.publish(nil)
         }
     }
@@ -79,7 +79,7 @@ extension ConfigAccess {
     }
 
     private func canaryDocument(of release: ConfigRelease) throws -> ConfigDocument {
-        guard let gray = release.gray else { throw ConfigRefusal(.notFound, "\(release.path) has no canary release") }
+        guard let gray = release.gray else { throw ConfigError(.notFound, "\(release.path) has no canary release") }
         return gray.document
     }
 }

@@ -111,7 +111,7 @@ extension ConfigAccess {
     func open(_ document: ConfigDocument, at path: ConfigPath) throws -> ConfigDocument.Body {
         if document.isSecret { try require([.read], in: path.scope.namespace, secret: true) }
         if let body = document.body(at: path, keyring: manager.keyring) { return body }
-        throw ConfigRefusal(.noKey, "\(path) is secret: the key file that it was published with is required")
+        throw ConfigError(.noKey, "\(path) is secret: the key file that it was published with is required")
     }
 
     private func files(of releases: [ConfigRelease], for audience: ConfigAudience) throws -> [ConfigFile] {

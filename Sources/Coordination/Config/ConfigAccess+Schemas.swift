@@ -31,7 +31,7 @@ extension ConfigAccess {
             do {
                 try ConfigSchema.check(file.format.documents(in: file.text, isStored: true).joined(), against: schema)
             } catch {
-                throw ConfigRefusal.invalid(
+                throw ConfigError.invalid(
                     "\(error.message), in the published \(file.path)", line: error.line, key: error.key)
             }
         }

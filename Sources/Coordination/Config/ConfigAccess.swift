@@ -1,6 +1,6 @@
 /// One caller's access to the config center. Each call checks permissions, so a revocation applies immediately.
 ///
-/// Methods throw `ConfigRefusal`, or the store's `CoordinationError`. The synchronous ones read the manager's cache,
+/// Methods throw `ConfigError`, or the store's `CoordinationError`. The synchronous ones read the manager's cache,
 /// which includes its own writes and works while the store is unavailable. Writes to a file return its new version.
 public struct ConfigAccess: Sendable {
     enum Caller {
@@ -33,7 +33,7 @@ public struct ConfigAccess: Sendable {
         guard let missing = permissions.first(where: { !may($0, in: namespace, secret: secret) }) else { return }
         _ = try manager.contents
         let what = "\(missing.rawValue)\(secret ? " secrets" : "") in namespace \(namespace)"
-        guard let holder else { throw ConfigRefusal(.unauthenticated, "a valid token is required to \(what)") }
-        throw ConfigRefusal(.denied, "\(holder) has no permission to \(what)")
+        guard let holder else { throw ConfigError(.unauthenticated, "a valid token is required to \(what)") }
+        throw ConfigError(.denied, "\(holder) has no permission to \(what)")
     }
 }

@@ -26,7 +26,7 @@ public struct ConfigFile: Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(path), version \(version)" }
 
     /// Returns the items with those of the documents for these profiles.
-    package func items(profiles: [String]) throws(ConfigRefusal) -> [ConfigItem] {
+    package func items(profiles: [String]) throws(ConfigError) -> [ConfigItem] {
         // Most files have no profile-specific documents, and need not be parsed again.
         guard text.lowercased().contains("profile") else { return items }
         return ConfigFormat.merge(try format.documents(in: text, isStored: true), profiles: profiles)
@@ -36,7 +36,7 @@ public struct ConfigFile: Hashable, Sendable, CustomStringConvertible {
     ///
     /// A file with a document for a platform is not merged. Spring's clients check the condition again, and one on another
     /// platform would ignore the whole file.
-    package func sources(profiles: [String], platform: CloudPlatform) throws(ConfigRefusal) -> [[ConfigItem]] {
+    package func sources(profiles: [String], platform: CloudPlatform) throws(ConfigError) -> [[ConfigItem]] {
         guard text.lowercased().contains("platform"),
             case let documents = try format.documents(in: text, isStored: true),
             documents.joined().contains(where: \.item.isPlatformCondition)
@@ -70,9 +70,9 @@ public struct ConfigDraft: Hashable, Sendable {
 public struct ConfigWrite: Hashable, Sendable {
     /// A note for the audit log; at most 1,000 bytes.
     public var note: String
-    /// The version that the file must be at (0: it must not exist); otherwise `ConfigRefusal` `.conflict`.
+    /// The version that the file must be at (0: it must not exist); otherwise `ConfigError` `.conflict`.
     public var expecting: Int?
-    /// The `ConfigFile.md5` that the file must have; otherwise `ConfigRefusal` `.conflict`.
+    /// The `ConfigFile.md5` that the file must have; otherwise `ConfigError` `.conflict`.
     public var expectingMD5: String?
     /// A fencing token that the write's transaction checks. A stale one throws `CoordinationError` `.fenced`.
     public var fence: FencingToken?

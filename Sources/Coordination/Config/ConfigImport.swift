@@ -45,7 +45,7 @@ public struct ConfigImport: Sendable {
 
     /// Checks all files, then publishes those that differ, one by one.
     ///
-    /// - Throws: `ConfigRefusal` `.invalid` with a line for each bad file; then nothing is published.
+    /// - Throws: `ConfigError` `.invalid` with a line for each bad file; then nothing is published.
     public func run(as access: ConfigAccess, note: String = "") async throws -> [Outcome] {
         var (outcomes, errors) = ([Outcome](), [String]())
         var sources: [ConfigPath: String] = [:]
@@ -57,7 +57,7 @@ public struct ConfigImport: Sendable {
             let format: ConfigFormat = ConfigFormat(fileName: path.name)
             do {
                 if let other = sources.updateValue(file, forKey: path) {
-                    throw ConfigRefusal.invalid("\(other) is \(path) too")
+                    throw ConfigError.invalid("\(other) is \(path) too")
                 }
                 let content: ConfigFileContent = try LocalFile.content(at: "\(folder)/\(file)", format: format)
                 let edit = try await access.rehearse(path, needing: isDryRun ? [.read] : [.edit, .publish])
@@ -65,7 +65,7 @@ public struct ConfigImport: Sendable {
                 if content.text.isEmpty, content.original == nil,
                     published?.text.isEmpty == false || published?.isBinary == true
                 {
-                    throw ConfigRefusal.invalid("the file is empty; to remove its settings, delete \(path)")
+                    throw ConfigError.invalid("the file is empty; to remove its settings, delete \(path)")
                 }
                 let document = try edit.document(content, secret: isSecret)
                 let isSame =
@@ -74,7 +74,7 @@ public struct ConfigImport: Sendable {
                 let state: Outcome.State = isSame ? .unchanged : edit.version == 0 ? .new : .changed
                 outcomes.append(Outcome(file: file, path: path, state: state, warning: content.warning))
                 if !isSame { changes.append((path, content, edit.version)) }
-            } catch let rejection as ConfigRefusal where rejection.code == .invalid {
+            } catch let rejection as ConfigError where rejection.code == .invalid {
                 // The root of a repository also has files that no client needs, such as a large picture.
                 if format == .text, !file.contains("/") {
                     outcomes.append(Outcome(file: file, state: .skipped, warning: rejection.description))
@@ -84,10 +84,10 @@ public struct ConfigImport: Sendable {
             }
         }
         guard errors.isEmpty else {
-            throw ConfigRefusal.invalid((["nothing was imported"] + errors).joined(separator: "\n"))
+            throw ConfigError.invalid((["nothing was imported"] + errors).joined(separator: "\n"))
         }
         guard outcomes.contains(where: { $0.state != .skipped }) else {
-            throw ConfigRefusal.invalid("\(folder) has no settings files")
+            throw ConfigError.invalid("\(folder) has no settings files")
         }
         for (path, content, version) in changes where !isDryRun {
             try await access.publish(content, to: path, secret: isSecret, ConfigWrite(note: note, expecting: version))
@@ -100,11 +100,11 @@ public struct ConfigImport: Sendable {
         var (pending, found, count) = ([""], [String](), 0)
         while let prefix = pending.popLast() {
             guard let names = try? FileManager.default.contentsOfDirectory(atPath: "\(folder)/\(prefix)") else {
-                throw ConfigRefusal.invalid("\(folder)/\(prefix) is not a readable directory")
+                throw ConfigError.invalid("\(folder)/\(prefix) is not a readable directory")
             }
             count += names.count
             guard count <= Self.maximumEntries else {
-                throw ConfigRefusal.invalid("\(folder) has more than \(Self.maximumEntries) entries")
+                throw ConfigError.invalid("\(folder) has more than \(Self.maximumEntries) entries")
             }
             for name in names
             where !name.hasPrefix(".") && !name.hasSuffix("~") && !["__MACOSX", "Thumbs.db"].contains(name) {

@@ -11,7 +11,7 @@ extension ConfigKeyring {
     }
 
     /// Reads a file with one key a line; see `init(keys:)`.
-    public init(file: String) throws(ConfigRefusal) {
+    public init(file: String) throws(ConfigError) {
         do {
             try self.init(keys: LocalFile.text(at: file, format: .text).lines.map(\.trimmed).filter { !$0.isEmpty })
         } catch {
@@ -22,7 +22,7 @@ extension ConfigKeyring {
     /// AES-256-GCM, bound to the path of each file. The first key encrypts and all decrypt: to rotate, put a new one first.
     ///
     /// - Throws: `.invalid` if there is no key, or if one is not 32 bytes in Base64.
-    public init(keys: [String]) throws(ConfigRefusal) {
+    public init(keys: [String]) throws(ConfigError) {
         let raw = keys.compactMap { Data(base64Encoded: $0) }.filter { $0.count == 32 }
         guard let first = raw.first, raw.count == keys.count else {
             throw .invalid("expected keys of 32 bytes in Base64, as `apus ctl config keygen` makes them")

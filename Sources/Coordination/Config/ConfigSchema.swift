@@ -17,7 +17,7 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
     private static let maxPatternBytes = 8192
 
     /// - Throws: `.invalid`, with the line.
-    public init(_ text: String, format: ConfigFormat = .yaml) throws(ConfigRefusal) {
+    public init(_ text: String, format: ConfigFormat = .yaml) throws(ConfigError) {
         let located = try format.documents(in: text).flatMap(\.self)
         guard !located.isEmpty else { throw .invalid("a schema is YAML, JSON or properties with at least one key") }
         if let bad = located.first(where: { Rule($0.item.value) == nil }) {
@@ -40,7 +40,7 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
     }
 
     /// Validates the items. Host settings (`HostKey`) are validated even without a schema.
-    static func check(_ items: some Sequence<LocatedItem>, against schema: Self?) throws(ConfigRefusal) {
+    static func check(_ items: some Sequence<LocatedItem>, against schema: Self?) throws(ConfigError) {
         let rules = (schema?.items ?? []).map { (key: $0.key, rule: Rule($0.value)) }
         let exact = Dictionary(rules.map { ($0.key, $0.rule) }) { $1 }
         let patterns = rules.filter { isPattern($0.key) }

@@ -47,7 +47,7 @@ extension ConfigAccess {
     ) async throws -> Value {
         try Self.check(namespace, as: "namespace")
         guard write.note.utf8.count <= Self.maximumNoteBytes else {
-            throw ConfigRefusal.invalid("the note has more than \(Self.maximumNoteBytes) bytes")
+            throw ConfigError.invalid("the note has more than \(Self.maximumNoteBytes) bytes")
         }
         for _ in 0..<Self.attempts {
             var transaction = begin(action, subject, note: write.note)
@@ -64,7 +64,7 @@ extension ConfigAccess {
             .conflict, "too many concurrent changes to \(subject)", retry: .after(.milliseconds(100)))
     }
 
-    static func check(_ name: String, as role: String) throws(ConfigRefusal) {
+    static func check(_ name: String, as role: String) throws(ConfigError) {
         guard (1...maximumNameBytes).contains(name.utf8.count), !name.unicodeScalars.contains(where: \.isInvisible)
         else {
             throw .invalid("the \(role) must be 1 to \(maximumNameBytes) bytes without control characters")

@@ -50,10 +50,10 @@ struct FileEdit {
 
     func check(_ write: ConfigWrite) throws {
         if let expected = write.expecting, expected != version, expected != release.version {
-            throw ConfigRefusal(.conflict, "\(path) is at version \(release.version), not \(expected)")
+            throw ConfigError(.conflict, "\(path) is at version \(release.version), not \(expected)")
         }
         if let md5 = write.expectingMD5, try md5.lowercased() != published()?.md5 ?? "" {
-            throw ConfigRefusal(.conflict, "\(path) has changed: its MD5 is not the expected one")
+            throw ConfigError(.conflict, "\(path) has changed: its MD5 is not the expected one")
         }
     }
 
@@ -77,7 +77,7 @@ struct FileEdit {
             ? ConfigDocument(format: format, sealed: seal(body)) : ConfigDocument(format: format, plain: body)
         let size = try ConfigLayout.encode(document).count
         guard size <= Self.maximumStoredBytes else {
-            throw ConfigRefusal.invalid(
+            throw ConfigError.invalid(
                 "the file takes \(size) bytes with its \(body.items.count) keys, the limit is \(Self.maximumStoredBytes); split it"
             )
         }
@@ -125,12 +125,12 @@ struct FileEdit {
     private func seal(_ body: ConfigDocument.Body) throws -> Data {
         try access.require([.read], in: path.scope.namespace, secret: true)
         guard let keyring = access.manager.keyring else {
-            throw ConfigRefusal(.noKey, "\(path) is secret: a key file is required to encrypt it")
+            throw ConfigError(.noKey, "\(path) is secret: a key file is required to encrypt it")
         }
         return try keyring.seal(Data(ConfigLayout.encode(body).array), path)
     }
 
-    private static func check(_ rule: GrayRule) throws(ConfigRefusal) {
+    private static func check(_ rule: GrayRule) throws(ConfigError) {
         guard rule != GrayRule(), (0...100).contains(rule.percent) else {
             throw .invalid("a canary release needs tags, instances, or a share from 1 to 100 percent")
         }

@@ -5,15 +5,15 @@ import Foundation
 /// Settings files on this machine.
 package enum LocalFile {
     /// - Parameter path: `-` is the standard input.
-    package static func text(at path: String, format: ConfigFormat) throws(ConfigRefusal) -> String {
+    package static func text(at path: String, format: ConfigFormat) throws(ConfigError) -> String {
         try content(at: path, format: format, needsText: true).text
     }
 
     /// Reads a file, or the standard input for `-`. A `.text` file can have any bytes, unless `needsText` is set.
     package static func content(at path: String, format: ConfigFormat, needsText: Bool = false)
-        throws(ConfigRefusal) -> ConfigFileContent
+        throws(ConfigError) -> ConfigFileContent
     {
-        let bytes: [UInt8] = try ConfigRefusal.rethrowing(DocumentFile.bytes, path)
+        let bytes: [UInt8] = try ConfigError.rethrowing(DocumentFile.bytes, path)
         let unicode: String? = try? TextFile.decode(bytes)
         guard format == .text, !needsText else {
             let guess: String = "read as ISO 8859-1; if it is in another encoding, convert it to UTF-8"

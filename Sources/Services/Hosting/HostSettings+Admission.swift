@@ -16,7 +16,7 @@ extension HostSettings {
                 maximumLimit: settings.maxConcurrentRequests, tolerance: 2))
     }
 
-    /// The settings with each limit clamped to its valid range, and an entry in `complaints` for each that changed.
+    /// The settings with each limit clamped to its valid range, and an entry in `warnings` for each that changed.
     var clamped: HostSettings {
         var settings = self
         settings.clamp("maxConcurrentRequests", \.maxConcurrentRequests, into: HostKey.concurrency)
@@ -44,6 +44,6 @@ extension HostSettings {
         guard !range.contains(given) else { return }
         let moved = min(max(given, range.lowerBound), range.upperBound)
         self[keyPath: path] = moved
-        complaints.append("\(name): \(given) is out of range, using \(moved)")
+        warnings.append("\(name): \(given) is out of range, using \(moved)")
     }
 }

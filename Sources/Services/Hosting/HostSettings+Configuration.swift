@@ -24,7 +24,7 @@ extension HostSettings {
             port = number
             processVariables.providesPort = true
         }
-        complaints += plain.warnings
+        warnings += plain.warnings
         processVariables.instance = scoped.text("instance")
         processVariables.namesControlPlane = scoped.text("endpoints") != nil
     }
@@ -38,12 +38,12 @@ extension HostSettings {
     /// `drainTimeoutSeconds`, `leaseTTLSeconds`, `logLevel`, `configNamespace`, `configEnvironment`, `configTags`,
     /// `configSnapshotFolder`, `tlsCertFile`, `tlsKeyFile`, `tlsClientCaFile`. Empty values are ignored, and so are
     /// those that Kubernetes sets (`APUS_PORT=tcp://…` for a service called `apus`). An invalid value is reported in
-    /// `complaints`, and the default applies.
+    /// `warnings`, and the default applies.
     public init(_ config: ConfigReader) {
         self.init(config) { $0 }
     }
 
-    /// - Parameter name: returns the name of a key for `complaints`.
+    /// - Parameter name: returns the name of a key for `warnings`.
     private init(_ config: ConfigReader, name: @escaping (String) -> String) {
         self.init()
         var reader = Reader(config: config, name: name)
@@ -88,7 +88,7 @@ extension HostSettings {
         configOptions.snapshotFolder = reader.text("configSnapshotFolder")
         let tags = reader.text("configTags")?.split { $0 == "," || $0.isWhitespace } ?? []
         configOptions.audience.tags = Set(tags.map(String.init))
-        complaints = reader.warnings
+        warnings = reader.warnings
     }
 
     /// `maxBodyBytes` is `APUS_MAX_BODY_BYTES` in the environment.

@@ -130,7 +130,8 @@ public struct HostSettings: Sendable {
     var processVariables: ProcessVariables = ProcessVariables()
 
     /// Invalid values in the configuration; logged at startup.
-    public internal(set) var complaints: [String] = []
+    public internal(set) var warnings: [String] = []
+    @available(*, deprecated, renamed: "warnings") public var complaints: [String] { warnings }
 
     public init() {}
 }

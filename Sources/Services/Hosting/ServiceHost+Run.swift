@@ -32,7 +32,7 @@ extension ServiceHost {
         live.beginLogging()
         watchConsumers()
         let logger = logger
-        for warning in settings.complaints {
+        for warning in settings.warnings {
             logger.warning("invalid setting", metadata: ["setting": "\(warning)"])
         }
         if ownStore != nil, settings.processVariables.namesControlPlane {

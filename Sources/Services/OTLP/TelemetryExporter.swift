@@ -32,13 +32,13 @@ public struct TelemetryExporter: Service {
     package static func fromEnvironment(reportsStop: Bool) -> [any Service] {
         var settings = TelemetrySettings(environment: ProcessInfo.processInfo.environment)
         settings.reportsStop = reportsStop
-        return settings.destinations.isEmpty && settings.complaints.isEmpty
+        return settings.destinations.isEmpty && settings.warnings.isEmpty
             ? [] : [TelemetryExporter(settings: settings)]
     }
 
     /// Exports until graceful shutdown or cancellation, and then sends what is left within `flushTimeout`.
     public func run() async throws {
-        for warning in settings.complaints {
+        for warning in settings.warnings {
             logger.warning("invalid setting", metadata: ["setting": "\(warning)"])
         }
         let clients = sink == nil ? connect() : [:]

@@ -25,7 +25,7 @@ extension TelemetrySettings {
         )
         service = variables.text("OTEL_SERVICE_NAME") ?? service
         resource = facts.sorted { $0.key < $1.key }.map { TelemetryAttribute($0.key, $0.value) }
-        complaints = variables.warnings
+        warnings = variables.warnings
     }
 }
 

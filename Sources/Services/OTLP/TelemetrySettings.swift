@@ -40,7 +40,8 @@ public struct TelemetrySettings: Sendable {
     /// The resource attributes of the process, besides its service and instance.
     public var resource: [TelemetryAttribute] = []
     /// Warnings about invalid environment variables, whose settings keep their defaults. The exporter logs them.
-    public internal(set) var complaints: [String] = []
+    public internal(set) var warnings: [String] = []
+    @available(*, deprecated, renamed: "warnings") public var complaints: [String] { warnings }
 
     public init() {}
 

@@ -34,7 +34,7 @@ public struct ProbeSchedule: Sendable {
     /// Returns the next actions; call it once per `SiteTiming.interval`. It opens at most one connection, and closes
     /// any that has had no response for twice `SiteTiming.silence`.
     public mutating func tick(at now: MonotonicTime, latency: Duration?) -> [Action] {
-        let timeout = timing.patience(latency: latency)
+        let timeout = timing.responseTimeout(latency: latency)
         let prompt = connections.filter { $0.hasResponded && now - $0.time <= timeout }.prefix(Self.steadyConnections)
         let closing = connections.filter { connection in
             let isSpare = prompt.count == Self.steadyConnections && !prompt.contains { $0.number == connection.number }
@@ -52,7 +52,9 @@ public struct ProbeSchedule: Sendable {
             connections[next].pending += 1
             actions.append(.probe(connection: connections[next].number))
         }
-        let viable = connections.count { now - $0.time <= ($0.hasResponded ? timeout : timing.patience(latency: nil)) }
+        let viable = connections.count {
+            now - $0.time <= ($0.hasResponded ? timeout : timing.responseTimeout(latency: nil))
+        }
         if viable < Self.steadyConnections {
             opened += 1
             connections.append(Connection(number: opened, time: now))

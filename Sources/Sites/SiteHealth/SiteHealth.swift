@@ -89,7 +89,8 @@ public struct SiteHealth: Sendable {
 
     /// Returns whether an endpoint's responses arrive with their usual delay.
     public func isPrompt(_ endpoint: DoorID, at now: MonotonicTime) -> Bool {
-        trips[endpoint].map { now - $0.lastSuccess <= timing.patience(latency: $0.latency) + $0.latency } ?? false
+        trips[endpoint].map { now - $0.lastSuccess <= timing.responseTimeout(latency: $0.latency) + $0.latency }
+            ?? false
     }
 
     func slack(for latency: Duration) -> Duration { min(latency * 2, timing.silence / 4) }

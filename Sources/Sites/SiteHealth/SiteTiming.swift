@@ -15,5 +15,7 @@ public struct SiteTiming: Sendable, Equatable {
     public init() {}
 
     /// How long a response may take before its connection is suspected of being dead.
-    public func patience(latency: Duration?) -> Duration { max(interval * 3, (latency ?? .zero) * 3) }
+    public func responseTimeout(latency: Duration?) -> Duration { max(interval * 3, (latency ?? .zero) * 3) }
+    @available(*, deprecated, renamed: "responseTimeout(latency:)")
+    public func patience(latency: Duration?) -> Duration { responseTimeout(latency: latency) }
 }

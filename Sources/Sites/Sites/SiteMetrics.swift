@@ -29,7 +29,7 @@ extension SiteNetwork {
     }
 }
 
-extension SiteDoor {
+extension SiteEndpoint {
     /// Samples the drill and the replication until the task is cancelled.
     func recordMetrics() async {
         let start: MonotonicTime = network.time.now()

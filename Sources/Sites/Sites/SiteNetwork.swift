@@ -11,7 +11,7 @@ public import ServiceLifecycle
 ///
 /// ```swift
 /// let network = SiteNetwork(try SiteMap(contentsOf: "sites.yaml"), local: "lisbon", logger: logger)
-/// // Run it as a `Service`, beside a `SiteDoor` if this process serves other sites.
+/// // Run it as a `Service`, beside a `SiteEndpoint` if this process serves other sites.
 /// if network.view["oslo"]?.condition == .up { try await network.call(Stock.borrow, request, at: "oslo") }
 /// ```
 public final class SiteNetwork: Service {

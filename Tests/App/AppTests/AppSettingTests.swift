@@ -47,7 +47,7 @@ struct AppSettingTests {
             ("maxCents", "7", "10001"), ("share", "-0.25", "1.5"), ("wait", "2s", "91s"), ("open", "true", "maybe"),
         ] {
             _ = try await access.set(key, to: valid, in: path)
-            await #expect(throws: ConfigRefusal.self) { try await access.set(key, to: invalid, in: path) }
+            await #expect(throws: ConfigError.self) { try await access.set(key, to: invalid, in: path) }
         }
         try await config.refresh()
         #expect(cents.value == 7)

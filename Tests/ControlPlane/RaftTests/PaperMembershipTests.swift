@@ -108,7 +108,7 @@ import Testing
         var node = try jointLeader()
         node.accept(2, from: 3, 4)
         #expect(node.raft.configuration.isJoint)
-        #expect(throws: Refusal.self) { try node.run { _ = try $0.propose(change(.addVoter(NodeID(9)))) } }
+        #expect(throws: RaftError.self) { try node.run { _ = try $0.propose(change(.addVoter(NodeID(9)))) } }
         try node.run { _ = try $0.propose(.leaveJoint) }
         #expect(node.raft.configuration == Configuration(3, 4, 5))
     }
@@ -268,8 +268,8 @@ import Testing
     }
 }
 
-func rejection(_ body: () throws -> Void) -> Refusal.Code? {
-    do { try body() } catch { return (error as? Refusal)?.code }
+func rejection(_ body: () throws -> Void) -> RaftError.Code? {
+    do { try body() } catch { return (error as? RaftError)?.code }
     return nil
 }
 

@@ -50,7 +50,7 @@ struct Transcript {
             if try !build(command, words), try !ask(command, words), try !drive(command, words) {
                 throw Mistake(text: "no such command: \(line)")
             }
-        } catch let error as Refusal {
+        } catch let error as RaftError {
             record(["refused: \(error)"])
         }
         recordReadies()

@@ -5,7 +5,7 @@ import Testing
 
 struct PostgresQueueTests {
     @Test func `a job overtakes only those within its head start`() {
-        let caller = PostgresJob.Caller(begin: { true }, answer: { _ in }, isCancelled: Locked(false))
+        let caller = PostgresJob.Caller(begin: { true }, resume: { _ in }, isCancelled: Locked(false))
         var queue = PostgresQueue()
         for seconds in [2_000, 0, 0, 1_000] {
             queue.append(
@@ -16,7 +16,7 @@ struct PostgresQueueTests {
     }
 
     @Test func `a retry does not overtake older retries`() {
-        let caller = PostgresJob.Caller(begin: { true }, answer: { _ in }, isCancelled: Locked(false))
+        let caller = PostgresJob.Caller(begin: { true }, resume: { _ in }, isCancelled: Locked(false))
         let jobs: [PostgresJob] = (0..<5).map { _ in
             PostgresJob(work: .body { _ in }, route: .init(lane: .turn, writes: true), caller: caller)
         }

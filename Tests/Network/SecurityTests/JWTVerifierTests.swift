@@ -41,11 +41,11 @@ struct JWTVerifierTests {
             #expect(try await verifier.verify(token).subject == "ada")
             let parts = token.split(separator: ".")
             for wrong in ["\(parts[0]).\(otherPayload).\(parts[2])", "\(parts[0]).\(parts[1]).AAAA"] {
-                await #expect(throws: TokenRefusal.signature, "\(algorithm)") { try await verifier.verify(wrong) }
+                await #expect(throws: TokenError.signature, "\(algorithm)") { try await verifier.verify(wrong) }
             }
         }
         for (name, token) in issued.invalid {
-            await #expect(throws: TokenRefusal.self, "\(name)") { try await verifier.verify(token) }
+            await #expect(throws: TokenError.self, "\(name)") { try await verifier.verify(token) }
         }
     }
 
@@ -63,9 +63,9 @@ struct JWTVerifierTests {
     @Test func `a token needs an expiry and a bounded length, but no key ID`() async throws {
         let verifier = verifier { set }
         #expect(try await verifier.verify(token(header: #"{"alg":"ES256"}"#)).issuer == "issuer")
-        await #expect(throws: TokenRefusal.noExpiry) { try await verifier.verify(token(#""sub":"a""#)) }
+        await #expect(throws: TokenError.noExpiry) { try await verifier.verify(token(#""sub":"a""#)) }
         let long = try token(#""exp":4e9,"a":"\#(String(repeating: "a", count: JSONWebToken.maxLength))""#)
-        await #expect(throws: TokenRefusal.malformed) { try await verifier.verify(long) }
+        await #expect(throws: TokenError.malformed) { try await verifier.verify(long) }
     }
 
     @Test func `a copy with stricter rules rejects what the original has accepted`() async throws {
@@ -76,7 +76,7 @@ struct JWTVerifierTests {
         copies[1].issuers = ["other"]
         copies[2].algorithms = [.rs256]
         copies[3].requiresAccessTokenHeader = true
-        for copy in copies { await #expect(throws: TokenRefusal.self) { try await copy.verify(token) } }
+        for copy in copies { await #expect(throws: TokenError.self) { try await copy.verify(token) } }
     }
 
     @Test func `a token ends when its key is replaced under the same ID`() async throws {
@@ -89,7 +89,7 @@ struct JWTVerifierTests {
         _ = try await verifier.verify(token)
         try JSONEncoder().encode(Self().set).write(to: folder.url.appending(path: "keys"))
         time.advance(by: .seconds(JSONWebKeySet.maxAgeSeconds))
-        await #expect(throws: TokenRefusal.signature) { try await verifier.verify(token) }
+        await #expect(throws: TokenError.signature) { try await verifier.verify(token) }
         withExtendedLifetime(folder) {}
     }
 

@@ -26,7 +26,7 @@ struct StepRunnerTests {
         try await config.refresh()
         let changeManager = ChangeDesk(
             ConsoleSources(store: store, config: config), author: Healer.author, logger: logger)
-        runner = StepRunner(deployment: nil, registry: store, desk: changeManager)
+        runner = StepRunner(deployment: nil, registry: store, changeManager: changeManager)
     }
 
     private func run(_ steps: HealingStep...) async throws {

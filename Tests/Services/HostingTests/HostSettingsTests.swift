@@ -22,7 +22,7 @@ import Testing
         #expect(settings.leaseTTLSeconds == 3)
         #expect(settings.logLevel == .debug)
         #expect(settings.maxHeaderBytes == HostSettings().maxHeaderBytes)
-        #expect(settings.complaints.isEmpty)
+        #expect(settings.warnings.isEmpty)
         #expect(HostSettings(environment: ["APUS_RPC_PORT": "9090"]).rpcPort == 9090)
         #expect(HostSettings(environment: [:]).rpcPort == nil)
     }
@@ -36,9 +36,9 @@ import Testing
     ])
     func `an invalid value is reported, and the default applies`(key: String, value: String) {
         let settings = settings([AbsoluteConfigKey([key]): ConfigValue(stringLiteral: value)])
-        #expect(settings.complaints.count == 1)
-        #expect(settings.complaints.first?.contains(key) == true)
-        #expect(settings.complaints.first?.contains(value) == true)
+        #expect(settings.warnings.count == 1)
+        #expect(settings.warnings.first?.contains(key) == true)
+        #expect(settings.warnings.first?.contains(value) == true)
         let standard = HostSettings()
         #expect(settings.port == standard.port && settings.maxBodyBytes == standard.maxBodyBytes)
         #expect(settings.requestTimeout == standard.requestTimeout && settings.logLevel == standard.logLevel)
@@ -73,7 +73,7 @@ import Testing
         #expect(settings.port == 8080 && settings.host == "0.0.0.0" && settings.zone == nil)
         #expect(settings.maxBodyBytes == HostSettings().maxBodyBytes)
         #expect(settings.requestTimeout == .milliseconds(2500) && settings.leaseTTLSeconds == 7)
-        #expect(settings.logLevel == .warning && settings.complaints.isEmpty)
+        #expect(settings.logLevel == .warning && settings.warnings.isEmpty)
     }
 
     @Test func `the variables that Kubernetes sets for a service of the same name are ignored`() {
@@ -83,18 +83,18 @@ import Testing
             "APUS_PORT_8080_TCP_PORT": "8080", "APUS_PORT_8080_TCP_ADDR": "10.96.0.12", "APUS_ZONE": "a",
         ])
         #expect(settings.port == 0 && settings.host == "127.0.0.1" && settings.zone == "a")
-        #expect(settings.complaints.isEmpty)
+        #expect(settings.warnings.isEmpty)
         let provider = EnvironmentVariablesProvider(environmentVariables: ["SHOP_PORT": "tcp://10.96.0.12:8080"])
         let own = HostSettings(ConfigReader(provider: provider).scoped(to: "shop"))
-        #expect(own.port == 0 && own.complaints.isEmpty)
+        #expect(own.port == 0 && own.warnings.isEmpty)
     }
 
     @Test func `an invalid variable is reported with its value and the expected form`() {
         let settings = HostSettings(environment: ["APUS_MAX_BODY_BYTES": "1MiB", "APUS_LOG_LEVEL": "loud"])
-        #expect(settings.complaints.count == 2)
+        #expect(settings.warnings.count == 2)
         #expect(
-            settings.complaints.first?.contains(#"APUS_MAX_BODY_BYTES: "1MiB" is not a whole number"#) == true)
-        #expect(settings.complaints.last?.contains("APUS_LOG_LEVEL") == true)
-        #expect(settings.complaints.last?.contains("trace, debug, info") == true)
+            settings.warnings.first?.contains(#"APUS_MAX_BODY_BYTES: "1MiB" is not a whole number"#) == true)
+        #expect(settings.warnings.last?.contains("APUS_LOG_LEVEL") == true)
+        #expect(settings.warnings.last?.contains("trace, debug, info") == true)
     }
 }

@@ -202,7 +202,7 @@ import Testing
             let text = try await bench.get("/quick").bodyText
             #expect(text == "done")
             #expect(
-                bench.host.settings.complaints == [
+                bench.host.settings.warnings == [
                     "maxConcurrentRequests: 0 is out of range, using 1",
                     "minConcurrentRequests: -7 is out of range, using 1",
                     "maxConnections: 0 is out of range, using 1", "leaseTTLSeconds: 0 is out of range, using 1",

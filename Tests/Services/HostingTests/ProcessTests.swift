@@ -39,7 +39,7 @@ struct ProcessTests {
     @Test func `PORT applies after APUS_PORT`() {
         #expect(HostSettings(environment: ["PORT": "81", "APUS_PORT": "0"]).port == 0)
         #expect(HostSettings(environment: ["PORT": "81", "APUS_PORT": "tcp://10.0.0.1:80"]).port == 81)
-        #expect(HostSettings(environment: ["PORT": "http"]).complaints.first?.hasPrefix("PORT: ") == true)
+        #expect(HostSettings(environment: ["PORT": "http"]).warnings.first?.hasPrefix("PORT: ") == true)
     }
 
     @Test(arguments: [false, true])

@@ -25,7 +25,7 @@ struct TelemetrySettingsTests {
         #expect(settings.destinations[.metrics]?.headers == ["authorization": "Basic YQ==", "b": ""])
         #expect(
             settings.service == "a" && settings.resource == [.init("zone", "east")] && settings.sampling.share == 0.25)
-        #expect(settings.complaints.isEmpty)
+        #expect(settings.warnings.isEmpty)
     }
 
     @Test(arguments: [
@@ -38,8 +38,8 @@ struct TelemetrySettingsTests {
         let settings = TelemetrySettings(
             environment: ["OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:1"].merging([name: value]) { $1 })
         #expect(
-            settings.complaints.count == 1 && settings.complaints[0].hasPrefix(name)
-                && !settings.complaints[0].contains(value))
+            settings.warnings.count == 1 && settings.warnings[0].hasPrefix(name)
+                && !settings.warnings[0].contains(value))
         #expect(settings.sampling == TraceSampling())
     }
 }

@@ -39,7 +39,7 @@ extension Simulation {
         try settle(node)
     }
 
-    private func submitOperation(_ operation: Operation, of index: Int, to node: SimulatedNode) throws(Refusal) {
+    private func submitOperation(_ operation: Operation, of index: Int, to node: SimulatedNode) throws(RaftError) {
         let sequence = clients[index].sequence
         guard operation.input != .read else {
             nextRead += 1

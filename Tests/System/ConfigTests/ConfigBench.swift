@@ -72,6 +72,6 @@ func running(_ services: [any Service], _ body: () async throws -> Void) async t
 
 func configError<Value>(
     sourceLocation: SourceLocation = #_sourceLocation, _ body: () async throws -> Value
-) async -> ConfigRefusal? {
-    await #expect(throws: ConfigRefusal.self, sourceLocation: sourceLocation) { _ = try await body() }
+) async -> ConfigError? {
+    await #expect(throws: ConfigError.self, sourceLocation: sourceLocation) { _ = try await body() }
 }

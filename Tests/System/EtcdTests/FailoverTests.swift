@@ -152,7 +152,7 @@ import Testing
     func watchesEndWhenNoMemberServesThem() async throws {
         let server = try await EtcdServer(.etcd())
         var settings = EtcdClientSettings()
-        settings.watchPatience = .milliseconds(500)
+        settings.watchRetryTimeout = .milliseconds(500)
         try await EtcdStore.with(server.endpoints, settings: settings) { store in
             var events = try await store.watch(.key("a")).makeAsyncIterator()
             try await server.members[0].kill()

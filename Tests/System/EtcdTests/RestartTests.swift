@@ -50,7 +50,9 @@ import Testing
         try member.start()
         try await eventually { (try? await page("/livez", of: member)) == "ok\n" }
         var settings = EtcdClientSettings()
-        (settings.dialTimeout, settings.patience, settings.callTimeout) = (.milliseconds(200), .zero, .seconds(60))
+        (settings.dialTimeout, settings.unreachableTimeout, settings.callTimeout) = (
+            .milliseconds(200), .zero, .seconds(60)
+        )
         try await EtcdStore.with([member.clientURL], settings: settings) { store in
             let error = try await #require(throws: CoordinationError.self) { try await store.put("a", "1") }
             #expect(!error.mayHaveHappened && error.message.contains("has not joined"), "\(error)")

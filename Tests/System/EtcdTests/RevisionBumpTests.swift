@@ -40,7 +40,9 @@ import Testing
 
     private func withStore(_ body: @Sendable (EtcdStore) async throws -> Void) async throws {
         var settings = EtcdClientSettings()
-        (settings.callTimeout, settings.patience, settings.watchPatience) = (.seconds(60), .seconds(60), .seconds(60))
+        (settings.callTimeout, settings.unreachableTimeout, settings.watchRetryTimeout) = (
+            .seconds(60), .seconds(60), .seconds(60)
+        )
         try await EtcdStore.with(server.endpoints, settings: settings, logger: ServicesOverEtcdTests.quiet, body)
     }
 

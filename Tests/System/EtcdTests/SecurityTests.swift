@@ -26,7 +26,7 @@ import Testing
     func unreachableEndpoints() async throws {
         let ports = try await freePorts(2)
         var settings = EtcdClientSettings()
-        settings.patience = .zero
+        settings.unreachableTimeout = .zero
         settings.startsAnywhere = false
         try await EtcdStore.with(ports.map { "http://127.0.0.1:\($0)" }, settings: settings) { store in
             let error = try await #require(throws: CoordinationError.self) { try await store.put("a", "1") }
@@ -51,7 +51,7 @@ import Testing
                 "--trusted-ca-file", folder.file("ca.pem"),
             ])
         var settings = EtcdClientSettings()
-        settings.patience = .zero
+        settings.unreachableTimeout = .zero
         settings.serverName = "localhost"
         settings.tls = try TestCertificates.forClient(own: (TestCertificates.client, TestCertificates.clientKey))
         try await EtcdStore.with(server.endpoints, settings: settings) { store in

@@ -201,12 +201,12 @@ import Testing
         let tokens = try [10, 900].map { try claims(lifetime: $0).signed(with: key, keyID: "k1") }
         for token in tokens + tokens { #expect(try await verifier.caller(token: token).subject == "user-1") }
         clock.advance(seconds: 10)
-        await #expect(throws: Problem.invalidToken(TokenRefusal.expired.detail)) {
+        await #expect(throws: Problem.invalidToken(TokenError.expired.detail)) {
             try await verifier.caller(token: tokens[0])
         }
         published.withLock { $0 = "k2" }
         time.advance(by: .seconds(600))
-        await #expect(throws: Problem.invalidToken(TokenRefusal.unknownKey.detail)) {
+        await #expect(throws: Problem.invalidToken(TokenError.unknownKey.detail)) {
             try await verifier.caller(token: tokens[1])
         }
     }

@@ -75,7 +75,7 @@ final class SiteWorld: Sendable {
     ) {
         for site in sites {
             let network = SiteNetwork(map ?? self.map, local: site, settings: settings, logger: .silent)
-            let endpoint = SiteDoor(
+            let endpoint = SiteEndpoint(
                 network, index: index, store: store(site), exposing: exposing, mirroring: SiteMirror(settings: ["app"]),
                 logger: .silent
             ) { [reports, healthChecks] in

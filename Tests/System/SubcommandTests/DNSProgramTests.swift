@@ -86,7 +86,9 @@ import Testing
     private static func site(_ name: String, of map: SiteMap, isReady: @escaping @Sendable () -> Bool) async throws {
         let logger = Logger(label: name) { _ in SwiftLogNoOpLogHandler() }
         let (network, store) = (SiteNetwork(map, local: name, logger: logger), EmbeddedStore(logger: logger))
-        let endpoint = SiteDoor(network, store: store, exposing: [], logger: logger) { SiteReport(isReady: isReady()) }
+        let endpoint = SiteEndpoint(network, store: store, exposing: [], logger: logger) {
+            SiteReport(isReady: isReady())
+        }
         async let _ = store.run()
         async let _ = network.run()
         try await endpoint.run()

@@ -49,7 +49,7 @@ struct AppEnvironment: Sendable {
     var publicHost: HostSettings {
         get throws {
             var settings = HostSettings(environment: variables.values)
-            if let warning = settings.complaints.first {
+            if let warning = settings.warnings.first {
                 throw AppError.invalid(warning.replacing(", using the default", with: ""))
             }
             if variables["APUS_PORT"] == nil, variables["PORT"] == nil { settings.port = 8080 }

@@ -61,11 +61,11 @@ package final class LoginVerifier: Sendable {
                 if let caller = try await Caller.anonymously({ try await verify(text, environment) }) { return caller }
             }
             if case .failure(let error) = parsed {
-                if error as? TokenRefusal == .malformed { return .anonymous }
+                if error as? TokenError == .malformed { return .anonymous }
                 throw error
             }
             warn("a token has another issuer", found: [name], expected: issuers.flatMap(\.rules.names))
-            throw TokenRefusal.issuer
+            throw TokenError.issuer
         } catch {
             throw TokenVerifier.problem(for: error, realm: nil)
         }
@@ -78,14 +78,14 @@ package final class LoginVerifier: Sendable {
         guard claims.audiences.contains(where: rules.audiences.contains) else {
             warn(
                 "a token of \(rules.names[0]) has another audience", found: claims.audiences, expected: rules.audiences)
-            throw TokenRefusal.audience
+            throw TokenError.audience
         }
         if rules.usesTokenVerifier {
             let tokens: JWTVerifier = JWTVerifier(
                 issuer: rules.names[0], audiences: rules.audiences, keys: issuers[index].keys, clock: environment.clock)
             return try await (index, key, claims, TokenVerifier(tokens).caller(for: text))
         }
-        guard claims.hasValidTypes else { throw TokenRefusal.malformed }
+        guard claims.hasValidTypes else { throw TokenError.malformed }
         var texts: [String: String] = claims.texts
         texts[Caller.machineClaim] = claims.isMachine ? "true" : nil
         texts[SessionSettings.componentClaim] = rules.component?.name
@@ -98,7 +98,7 @@ package final class LoginVerifier: Sendable {
         try token.claims.checkLifetime(atSeconds: environment.clock.seconds)
         guard let revocations = issuers[token.issuer].revocations else { return token.caller }
         guard let id = token.caller.sessionID, try await !revocations.contains(sessionID: id) else {
-            throw TokenRefusal.revoked
+            throw TokenError.revoked
         }
         return token.caller
     }

@@ -10,7 +10,7 @@ public struct TokenSettings: Sendable {
     public var furtherIssuer: (@Sendable () async throws -> String)?
     /// Whether a caller whose `scopes` are nil has all scopes instead of none.
     public var grantsAllScopesByDefault: Bool = false
-    /// Returns the caller for verified claims and their `sid`, or `anonymous` if they name no user. It may throw `TokenRefusal`.
+    /// Returns the caller for verified claims and their `sid`, or `anonymous` if they name no user. It may throw `TokenError`.
     public var identify: @Sendable (JWTClaims, _ sessionID: String?) throws -> Caller = { claims, _ in
         guard let user = claims.subject, !user.isEmpty else { return .anonymous }
         return Caller(user: user, scopes: claims.scopes, claims: claims.texts)

@@ -68,7 +68,7 @@ public final class TokenVerifier: Sendable {
             }
             return caller
         } catch {
-            if !needsUser, error as? TokenRefusal == .malformed { return .anonymous }
+            if !needsUser, error as? TokenError == .malformed { return .anonymous }
             throw Self.problem(for: error, realm: settings.realm)
         }
     }
@@ -79,8 +79,8 @@ public final class TokenVerifier: Sendable {
         let sessionID = claims[Caller.sessionClaim]
         let caller = try settings.identify(claims, sessionID)
         if let revocations = settings.revocations {
-            guard let sessionID else { throw TokenRefusal.malformed }
-            if try await revocations.contains(sessionID: sessionID) { throw TokenRefusal.revoked }
+            guard let sessionID else { throw TokenError.malformed }
+            if try await revocations.contains(sessionID: sessionID) { throw TokenError.revoked }
         }
         return (caller, claims)
     }
@@ -115,7 +115,7 @@ public final class TokenVerifier: Sendable {
                 retryAfter: .seconds(1))
         }
         return switch error {
-        case let rejection as TokenRefusal:
+        case let rejection as TokenError:
             Problem(
                 "invalid-token", status: 401, title: "Invalid Token",
                 detail: "The access token was rejected: \(rejection.detail).",

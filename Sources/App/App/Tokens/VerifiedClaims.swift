@@ -13,7 +13,7 @@ struct VerifiedClaims: Sendable {
 
     init(_ payload: [UInt8]) throws {
         let json: JSONValue? = try? JSONCoding.decode(JSONValue.self, from: payload)
-        guard case .object(let members)? = json else { throw TokenRefusal.malformed }
+        guard case .object(let members)? = json else { throw TokenError.malformed }
         for (name, value) in members { add(value, as: name) }
         let isSubjectValid: Bool = members["sub"].map { $0.stringValue != nil } ?? true
         hasValidTypes = isSubjectValid && members.keys.contains("nbf") == numbers.keys.contains("nbf")
@@ -40,7 +40,7 @@ struct VerifiedClaims: Sendable {
         return found.isEmpty ? nil : found.flatMap(\.self)
     }
 
-    func checkLifetime(atSeconds now: Int64) throws(TokenRefusal) {
+    func checkLifetime(atSeconds now: Int64) throws(TokenError) {
         guard let expiry = numbers["exp"] else { throw .noExpiry }
         guard Double(now) < expiry else { throw .expired }
         guard numbers["nbf"] ?? 0 <= Double(now + Self.clockSkewSeconds) else { throw .notYetValid }

@@ -10,14 +10,14 @@ struct ConfigErrorMiddleware: RouterMiddleware {
     ) async throws -> Response {
         do {
             return try await next(request, context)
-        } catch let error as ConfigRefusal {
+        } catch let error as ConfigError {
             throw Problem(error)
         }
     }
 }
 
 extension Problem {
-    init(_ error: ConfigRefusal) {
+    init(_ error: ConfigError) {
         let detail = error.description
         switch error.code {
         case .invalid: self = .badRequest(detail)

@@ -54,7 +54,7 @@ struct NacosConfigKey: Hashable, Sendable {
             } else {
                 try await Self.inTime { try await caller.access.delete(path, ConfigWrite(note: Self.note)) }
             }
-        } catch let error as ConfigRefusal where error.code == .notFound {}
+        } catch let error as ConfigError where error.code == .notFound {}
     }
 
     /// Applies a timeout, because the request's own deadline allows for long polls and is minutes away.

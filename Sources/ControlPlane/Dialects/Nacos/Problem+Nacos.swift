@@ -7,7 +7,7 @@ extension Problem {
     init?(forNacos error: any Error) {
         switch error {
         case let problem as Problem: self = problem
-        case let error as ConfigRefusal: self.init(error)
+        case let error as ConfigError: self.init(error)
         case let error as CoordinationError: self = .unavailable("The store failed: \(error)")
         default: return nil
         }

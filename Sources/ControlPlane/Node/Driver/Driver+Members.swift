@@ -22,7 +22,7 @@ extension Driver {
         // Include every member's address, so that a joining node learns them all.
         var addresses = MemberTable(known.sorted)
         addresses.learn(MemberTable(resolved.members))
-        do throws(Refusal) {
+        do throws(RaftError) {
             let (term, index) = try raft.propose(
                 ConfigurationChange(resolved.steps, context: addresses.encoded()))
             self.changes.append(
@@ -35,7 +35,7 @@ extension Driver {
 
     func transferLeadership(to target: NodeID) -> NodeError? {
         if isEnded { return inbox.end ?? stopped }
-        do throws(Refusal) {
+        do throws(RaftError) {
             try raft.transferLeadership(to: target)
             return nil
         } catch {

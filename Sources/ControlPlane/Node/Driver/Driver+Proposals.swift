@@ -32,7 +32,7 @@ extension Driver {
                 count: min(Self.commandsPerBatch, Self.window - outstanding.count),
                 bytes: settings.raft.maximumMessageBytes)
             let commands = seal(batch, session)
-            do throws(Refusal) {
+            do throws(RaftError) {
                 _ = try raft.propose(commands)
             } catch {
                 guard handleRejection(batch, error) else { return }
@@ -61,7 +61,7 @@ extension Driver {
     }
 
     /// Fails the batch and returns true if the rejection is final. Otherwise the batch stays queued.
-    private func handleRejection(_ batch: [ProposalWaiter], _ rejection: Refusal) -> Bool {
+    private func handleRejection(_ batch: [ProposalWaiter], _ rejection: RaftError) -> Bool {
         switch rejection.code {
         case .storage, .invalid:
             queue.removeFirst(batch.count)

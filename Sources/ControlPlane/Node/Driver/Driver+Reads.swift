@@ -38,7 +38,7 @@ extension Driver {
             if waiters.isEmpty { continue }
             let id = ReadID(nextReadID)
             nextReadID &+= 1
-            do throws(Refusal) {
+            do throws(RaftError) {
                 try raft.read(id, mode: mode)
                 sentReads.append(ReadGroup(id: id, mode: mode, sentAt: now, waiters: waiters))
             } catch {

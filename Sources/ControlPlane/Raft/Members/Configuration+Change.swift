@@ -3,7 +3,7 @@ extension Configuration {
     /// Applies `change` to this non-joint configuration, and returns the final or the intermediate joint one.
     ///
     /// Adding or removing a single voter needs no joint configuration, because old and new majorities always overlap.
-    func applying(_ change: ConfigurationChange) throws(Refusal) -> Configuration {
+    func applying(_ change: ConfigurationChange) throws(RaftError) -> Configuration {
         var voters = Set(self.voters)
         var learners = Set(self.learners)
         for step in change.steps {
@@ -19,8 +19,8 @@ extension Configuration {
                 learners.remove(id)
             }
         }
-        guard !voters.isEmpty else { throw Refusal(.invalid, "a cluster needs at least one voter") }
-        guard !voters.union(learners).contains(NodeID(0)) else { throw Refusal(.invalid, "0 is not a valid node") }
+        guard !voters.isEmpty else { throw RaftError(.invalid, "a cluster needs at least one voter") }
+        guard !voters.union(learners).contains(NodeID(0)) else { throw RaftError(.invalid, "0 is not a valid node") }
         let isJoint = change.leaving == .explicit || voters.symmetricDifference(self.voters).count > 1
         guard isJoint else { return Configuration(voters: voters, learners: learners) }
         // A demoted voter becomes a learner only when the joint configuration is left.

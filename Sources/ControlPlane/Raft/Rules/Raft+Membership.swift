@@ -7,20 +7,20 @@ extension Raft {
     ///
     /// - Throws: `notLeader`; `transferring`; `storage`; `busy`; `changeUnderWay`; `invalid` if no voter would remain,
     ///   or there is no joint configuration to leave.
-    public mutating func propose(_ change: ConfigurationChange) throws(Refusal) -> (term: Term, index: LogIndex) {
+    public mutating func propose(_ change: ConfigurationChange) throws(RaftError) -> (term: Term, index: LogIndex) {
         guard role == .leader else {
-            throw Refusal(.notLeader, "only the leader can change members", leader: leader)
+            throw RaftError(.notLeader, "only the leader can change members", leader: leader)
         }
         try checkRoom(for: change.context.count)
         let isLeave = change.steps.isEmpty
         // One change at a time (section 6), and none before a commit in this term: an earlier leader's change could
         // still win, and the two majorities need not overlap (Ongaro's 2015 correction to dissertation, section 4.1).
         guard hasCommittedInTerm, log.configurationIndex <= commitIndex, isLeave || !configuration.isJoint else {
-            throw Refusal(
+            throw RaftError(
                 .changeUnderWay, "the change at index \(log.configurationIndex) is still in progress", leader: id)
         }
         guard !isLeave || configuration.isJoint else {
-            throw Refusal(.invalid, "the configuration is not joint", leader: id)
+            throw RaftError(.invalid, "the configuration is not joint", leader: id)
         }
         let next = isLeave ? configuration.leavingJoint : try configuration.applying(change)
         appendConfiguration(.configuration(next, context: change.context))

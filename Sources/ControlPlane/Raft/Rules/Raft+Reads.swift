@@ -3,11 +3,11 @@ extension Raft {
     /// Requests a linearizable read. The result arrives in `Ready.reads` or `Ready.refusedReads`.
     ///
     /// - Throws: `noLeader`; `busy` if `maximumPendingReads` are pending.
-    public mutating func read(_ id: ReadID, mode: ReadMode = .quorum) throws(Refusal) {
+    public mutating func read(_ id: ReadID, mode: ReadMode = .quorum) throws(RaftError) {
         guard reads.count < options.maximumPendingReads else {
-            throw Refusal(.busy, "\(reads.count) reads are in progress", leader: leader)
+            throw RaftError(.busy, "\(reads.count) reads are in progress", leader: leader)
         }
-        guard leader != nil else { throw Refusal(.noLeader, "no known leader in term \(term)") }
+        guard leader != nil else { throw RaftError(.noLeader, "no known leader in term \(term)") }
         guard role == .leader else { return reads.forward(id) }
         if mode == .lease, hasLease {
             readyReads.append(Ready.Read(id: id, index: commitIndex))

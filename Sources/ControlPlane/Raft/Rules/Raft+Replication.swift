@@ -6,8 +6,8 @@ extension Raft {
     ///
     /// - Throws: `noLeader`; `transferring`; `busy` at the limit of uncommitted or log bytes, and on a follower until
     ///   its term is durable; `storage` if the disk is full; `invalid` if `commands` is empty.
-    public mutating func propose(_ commands: [Bytes]) throws(Refusal) -> Proposed {
-        guard !commands.isEmpty else { throw Refusal(.invalid, "no commands to propose") }
+    public mutating func propose(_ commands: [Bytes]) throws(RaftError) -> Proposed {
+        guard !commands.isEmpty else { throw RaftError(.invalid, "no commands to propose") }
         guard role == .leader else { return try forward(commands) }
         let bytes = commands.reduce(0) { $0 + $1.count + Entry.overhead }
         try checkRoom(for: bytes)
@@ -16,10 +16,10 @@ extension Raft {
         return .appended(term: term, first: first)
     }
 
-    private mutating func forward(_ commands: [Bytes]) throws(Refusal) -> Proposed {
-        guard let leader else { throw Refusal(.noLeader, "no known leader in term \(term)") }
+    private mutating func forward(_ commands: [Bytes]) throws(RaftError) -> Proposed {
+        guard let leader else { throw RaftError(.noLeader, "no known leader in term \(term)") }
         // The proposal would wait in `heldMessages`, which is bounded by count but not by bytes.
-        guard isVoteDurable else { throw Refusal(.busy, "term \(term) is not on disk yet", leader: leader) }
+        guard isVoteDurable else { throw RaftError(.busy, "term \(term) is not on disk yet", leader: leader) }
         send(.proposal(commands), to: leader)
         return .forwarded(to: leader)
     }
@@ -30,19 +30,19 @@ extension Raft {
         _ = try? propose(commands)
     }
 
-    func checkRoom(for bytes: Int) throws(Refusal) {
+    func checkRoom(for bytes: Int) throws(RaftError) {
         if let transferTarget {
-            throw Refusal(.transferring, "leadership is being transferred to node \(transferTarget)", leader: id)
+            throw RaftError(.transferring, "leadership is being transferred to node \(transferTarget)", leader: id)
         }
-        guard isWritable else { throw Refusal(.storage, "the disk is full", leader: id) }
+        guard isWritable else { throw RaftError(.storage, "the disk is full", leader: id) }
         let uncommitted = uncommittedBytes
         guard uncommitted == 0 || uncommitted + bytes <= options.maximumUncommittedBytes else {
-            throw Refusal(
+            throw RaftError(
                 .busy, "\(uncommitted) bytes are uncommitted, the limit is \(options.maximumUncommittedBytes)",
                 leader: id)
         }
         guard log.bytes == 0 || log.bytes + bytes <= options.maximumLogBytes else {
-            throw Refusal(
+            throw RaftError(
                 .busy,
                 "the log has \(log.bytes) bytes, the limit is \(options.maximumLogBytes): waiting for a snapshot",
                 leader: id)

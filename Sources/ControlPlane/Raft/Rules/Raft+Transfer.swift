@@ -3,12 +3,12 @@ extension Raft {
     /// Transfers leadership to `target`. Proposals are rejected until it takes over or `electionTicks` have passed.
     ///
     /// - Throws: `notLeader`; `invalid` if `target` is this node, or not a voter of the new configuration.
-    public mutating func transferLeadership(to target: NodeID) throws(Refusal) {
+    public mutating func transferLeadership(to target: NodeID) throws(RaftError) {
         guard role == .leader else {
-            throw Refusal(.notLeader, "only the leader can transfer leadership", leader: leader)
+            throw RaftError(.notLeader, "only the leader can transfer leadership", leader: leader)
         }
         guard target != id, configuration.voters.contains(target), let position = peerPosition(of: target) else {
-            throw Refusal(.invalid, "node \(target) cannot become leader: it is not another voter", leader: id)
+            throw RaftError(.invalid, "node \(target) cannot become leader: it is not another voter", leader: id)
         }
         guard transferTarget != target else { return }
         transferTarget = target

@@ -10,7 +10,7 @@ extension ConfigFormat {
     /// - Parameter profiles: a document with `spring.config.activate.on-profile` applies only if it matches these. A
     ///   document with `on-cloud-platform` applies only if that is `none`.
     /// - Throws: `.invalid`, with the line.
-    public func items(in text: String, profiles: [String] = []) throws(ConfigRefusal) -> [ConfigItem] {
+    public func items(in text: String, profiles: [String] = []) throws(ConfigError) -> [ConfigItem] {
         Self.merge(try documents(in: text), profiles: profiles)
     }
 
@@ -26,7 +26,7 @@ extension ConfigFormat {
     /// The text of a file in UTF-8, UTF-16 or UTF-32. Properties can also be in ISO 8859-1, as in Java.
     ///
     /// - Throws: `.invalid`, also for keys or values that look like another legacy encoding, such as GBK.
-    public func text(of bytes: [UInt8]) throws(ConfigRefusal) -> String {
+    public func text(of bytes: [UInt8]) throws(ConfigError) -> String {
         do {
             return try TextFile.decode(bytes)
         } catch {
@@ -37,11 +37,11 @@ extension ConfigFormat {
     }
 
     /// - Parameter isStored: skips the checks for pasted characters, which an earlier release did not make.
-    func documents(in text: String, isStored: Bool = false) throws(ConfigRefusal) -> [[LocatedItem]] {
+    func documents(in text: String, isStored: Bool = false) throws(ConfigError) -> [[LocatedItem]] {
         guard text.utf8.count <= Self.maximumBytes else {
             throw .invalid("the file has \(text.utf8.count) bytes, the limit is \(Self.maximumBytes)")
         }
-        try ConfigRefusal.checkMarks(in: text)
+        try ConfigError.checkMarks(in: text)
         let text = text.withoutByteOrderMark
         guard self == .text || !text.hasPrefix("```") else {
             throw .invalid("remove the Markdown fence (```) around the file", line: 1)
@@ -61,19 +61,19 @@ extension ConfigFormat {
         return documents
     }
 
-    private func parse(_ text: String, checksPasting: Bool) throws(ConfigRefusal) -> [[LocatedItem]] {
+    private func parse(_ text: String, checksPasting: Bool) throws(ConfigError) -> [[LocatedItem]] {
         switch self {
         case .text: []
         case .properties:
             try Self.bounded(PropertiesFile(text, checksPasting: checksPasting).documents()).map {
-                document throws(ConfigRefusal) in
+                document throws(ConfigError) in
                 try document.items.expandingLists()
             }
-        case .json: [try ConfigRefusal.rethrowing(JSONDocument.read, text).flattened()]
+        case .json: [try ConfigError.rethrowing(JSONDocument.read, text).flattened()]
         case .yaml:
             try Self.bounded(
-                ConfigRefusal.rethrowing(checksPasting ? YAMLDocuments.readCheckingPasting : YAMLDocuments.read, text)
-            ).map { node throws(ConfigRefusal) in
+                ConfigError.rethrowing(checksPasting ? YAMLDocuments.readCheckingPasting : YAMLDocuments.read, text)
+            ).map { node throws(ConfigError) in
                 try node.flattened()
             }
         }
@@ -81,7 +81,7 @@ extension ConfigFormat {
 
     private static let maximumDocuments = 32
 
-    private static func bounded<Document>(_ documents: [Document]) throws(ConfigRefusal) -> [Document] {
+    private static func bounded<Document>(_ documents: [Document]) throws(ConfigError) -> [Document] {
         if documents.count <= maximumDocuments { return documents }
         throw .invalid("the file has \(documents.count) documents, the limit is \(maximumDocuments)")
     }

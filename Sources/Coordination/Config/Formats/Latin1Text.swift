@@ -5,7 +5,7 @@ enum Latin1Text {
     private static let pairs: Set<String> = ["ÇÃ", "ÇÕ", "ÄÄ", "ÖÖ", "ÉÉ", "«\u{A0}", "\u{A0}»", "é\u{A0}", "é»"]
 
     /// - Throws: `.invalid` with the first line, other than a comment, that is implausible in ISO 8859-1.
-    static func decode(_ bytes: [UInt8]) throws(ConfigRefusal) -> String {
+    static func decode(_ bytes: [UInt8]) throws(ConfigError) -> String {
         let text: String = String(String.UnicodeScalarView(bytes.map(Unicode.Scalar.init)))
         var isContinued: Bool = false
         for (index, line) in text.lines.enumerated() {

@@ -8,7 +8,7 @@ struct LocatedItem {
 
 extension ConfigNode {
     /// Returns the leaves of a document as items.
-    func flattened() throws(ConfigRefusal) -> [LocatedItem] {
+    func flattened() throws(ConfigError) -> [LocatedItem] {
         if case .scalar(_, let kind) = content, kind != .null {
             throw .invalid("expected keys with values (key: value), found a single value", line: line)
         }
@@ -18,7 +18,7 @@ extension ConfigNode {
         return items
     }
 
-    private func flatten(under prefix: String, into items: inout [LocatedItem]) throws(ConfigRefusal) {
+    private func flatten(under prefix: String, into items: inout [LocatedItem]) throws(ConfigError) {
         var lines: [String: Int] = [:]
         for member in members {
             guard !member.name.isEmpty else { throw .invalid("the key is empty", line: member.line) }
@@ -58,7 +58,7 @@ extension [LocatedItem] {
     }
 
     /// Expands Spring's shorthand in properties files, `hosts[]=a,b`.
-    func expandingLists() throws(ConfigRefusal) -> [LocatedItem] {
+    func expandingLists() throws(ConfigError) -> [LocatedItem] {
         var expanded: [LocatedItem] = []
         var keyBytes: Int = 0
         for located in self {
@@ -81,7 +81,7 @@ extension [LocatedItem] {
         return expanded
     }
 
-    func checkKeys() throws(ConfigRefusal) {
+    func checkKeys() throws(ConfigError) {
         for located in self {
             let (key, line) = (located.item.key, located.lines.lowerBound)
             guard !key.isEmpty else { throw .invalid("the key is empty", line: line) }

@@ -21,7 +21,7 @@ struct PropertiesFile {
     }
 
     /// Returns at least one document.
-    func documents() throws(ConfigRefusal) -> [Document] {
+    func documents() throws(ConfigError) -> [Document] {
         var (documents, items) = ([Document](), [LocatedItem]())
         var rest = lines.map { Scalars($0.unicodeScalars.drop(while: Self.isBlank)) }[...]
         while var part = rest.popFirst() {
@@ -53,7 +53,7 @@ struct PropertiesFile {
     }
 
     /// Returns the text with one item changed, added or (nil) removed. Keeps comments, order and conditional documents.
-    func setting(_ key: String, to value: String?) throws(ConfigRefusal) -> String {
+    func setting(_ key: String, to value: String?) throws(ConfigError) -> String {
         var lines = lines
         let new = value.map { [Self.line(key, $0)[...]] } ?? []
         let all = try documents()
@@ -66,7 +66,7 @@ struct PropertiesFile {
                 lines.replaceSubrange(old.lines.lowerBound - 1..<old.lines.upperBound, with: new)
             }
         } else if value == nil {
-            throw ConfigRefusal(.notFound, "no such key", key: key)
+            throw ConfigError(.notFound, "no such key", key: key)
         } else if key.contains("=") || key.trimmed != key {
             throw .invalid("a key has no = and no blanks at its ends; give key and value separately")
         } else {
@@ -93,13 +93,13 @@ struct PropertiesFile {
         }.joined()
     }
 
-    private func checkEdge(_ scalar: Unicode.Scalar?, line: Int) throws(ConfigRefusal) {
+    private func checkEdge(_ scalar: Unicode.Scalar?, line: Int) throws(ConfigError) {
         guard checksPasting, let scalar, let name = PastedCharacter.name(of: scalar) else { return }
         let escape: String = Self.escaped(String(scalar), marks: "")
         throw .invalid("\(name) would become part of the value; remove it, or write \(escape)", line: line)
     }
 
-    private func item(_ text: Scalars, line: Int) throws(ConfigRefusal) -> ConfigItem {
+    private func item(_ text: Scalars, line: Int) throws(ConfigError) -> ConfigItem {
         var rest = text
         while let next = rest.first, next != "=", next != ":", !Self.isBlank(next) {
             rest = rest.dropFirst(next == "\\" ? 2 : 1)
@@ -118,8 +118,8 @@ struct PropertiesFile {
             throw .invalid(
                 #"\u needs the four hexadecimal digits of a character; write a backslash as \\"#, line: line, key: key)
         }
-        try ConfigRefusal.checkMarks(in: key, line: line)
-        try ConfigRefusal.checkMarks(in: value, line: line)
+        try ConfigError.checkMarks(in: key, line: line)
+        try ConfigError.checkMarks(in: value, line: line)
         return ConfigItem(key: key, value: value)
     }
 

@@ -63,7 +63,7 @@ extension EtcdClient {
     ) async throws -> Reply {
         let start = TimeSource.continuous.now()
         var retries = CallAttempts(
-            method: method, count: endpoints.count, start: start, unreachableTimeout: settings.patience)
+            method: method, count: endpoints.count, start: start, unreachableTimeout: settings.unreachableTimeout)
         retries.end = Self.end(limit, from: start, standard: settings.callTimeout)
         if tokens.current.generation == 0, !isAuthentication { try await authenticate(since: 0) }
         while true {

@@ -26,9 +26,17 @@ public struct EtcdClientSettings: Sendable {
     /// The timeout of one attempt to connect to one endpoint.
     public var dialTimeout: Duration = .seconds(2)
     /// How long a call retries while no endpoint accepts connections; `zero` tries each once.
-    public var patience: Duration = .seconds(5)
+    public var unreachableTimeout: Duration = .seconds(5)
     /// How long watches retry while no endpoint serves them, before they end with `.unavailable`.
-    public var watchPatience: Duration = .seconds(10)
+    public var watchRetryTimeout: Duration = .seconds(10)
+    @available(*, deprecated, renamed: "unreachableTimeout") public var patience: Duration {
+        get { unreachableTimeout }
+        set { unreachableTimeout = newValue }
+    }
+    @available(*, deprecated, renamed: "watchRetryTimeout") public var watchPatience: Duration {
+        get { watchRetryTimeout }
+        set { watchRetryTimeout = newValue }
+    }
     /// Whether a member without a leader should fail a call immediately, so that the client tries the next one.
     public var requiresLeader = true
     /// Whether to start at a random endpoint rather than the first, which spreads clients over the cluster.

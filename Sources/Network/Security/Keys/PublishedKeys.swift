@@ -50,15 +50,15 @@ public final class PublishedKeys: Sendable {
 
     /// Returns the published key that signed the token, without checking the claims.
     ///
-    /// - Throws: `TokenRefusal`, `Unavailable`.
+    /// - Throws: `TokenError`, `Unavailable`.
     package func signer(of token: JSONWebToken) async throws -> JSONWebKeySet.Key {
         guard let algorithm = SignatureAlgorithm(rawValue: token.header.algorithm) else {
-            throw TokenRefusal.algorithm(notAmong: SignatureAlgorithm.allCases)
+            throw TokenError.algorithm(notAmong: SignatureAlgorithm.allCases)
         }
-        guard token.header.critical == nil else { throw TokenRefusal.type }
+        guard token.header.critical == nil else { throw TokenError.type }
         let candidates = try await keys(token.header.keyID).prefix(JWTVerifier.maxCandidates)
         guard let key = candidates.first(where: { $0.verifies(token, by: algorithm) }) else {
-            throw candidates.isEmpty ? TokenRefusal.unknownKey : .signature
+            throw candidates.isEmpty ? TokenError.unknownKey : .signature
         }
         return key.published
     }

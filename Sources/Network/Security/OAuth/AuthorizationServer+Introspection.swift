@@ -64,7 +64,7 @@ extension AuthorizationServer {
             let claims = try await verifier.verify(text)
             guard let id = claims["sid"], let client = claims.clientID, let subject = claims.subject else { return nil }
             return (OAuthGrant(id: id, clientID: client, subject: subject, scopes: claims.scopes ?? []), claims)
-        } catch is TokenRefusal {
+        } catch is TokenError {
             return nil
         } catch let error as PublishedKeys.Unavailable {
             throw error.cause ?? error

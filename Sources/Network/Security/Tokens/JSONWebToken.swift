@@ -33,7 +33,7 @@ package struct JSONWebToken {
     let content: [UInt8]
     let signature: [UInt8]
 
-    package init(_ text: String) throws(TokenRefusal) {
+    package init(_ text: String) throws(TokenError) {
         guard text.utf8.count <= Self.maxLength else { throw .malformed }
         let parts = text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
         guard parts.count == 3, let head = Base64URL.decode(parts[0]), let payload = Base64URL.decode(parts[1]),

@@ -18,7 +18,7 @@ public struct JWTClaims: Sendable {
     /// A top-level claim that is a text, an integer, a Boolean or a list of texts (joined by commas).
     public subscript(name: String) -> String? { texts[name] }
 
-    init(_ payload: [UInt8]) throws(TokenRefusal) {
+    init(_ payload: [UInt8]) throws(TokenError) {
         guard let members = try? JSONDecoder().decode([String: Value].self, from: Data(payload)) else {
             throw .malformed
         }
@@ -58,17 +58,17 @@ public struct JWTClaims: Sendable {
             }
         }
 
-        func text() throws(TokenRefusal) -> String {
+        func text() throws(TokenError) -> String {
             guard case .string(let text) = self else { throw .malformed }
             return text
         }
 
-        func list() throws(TokenRefusal) -> [String] {
+        func list() throws(TokenError) -> [String] {
             if case .strings(let texts) = self { texts } else { [try text()] }
         }
 
         /// Rounds up, which gives the same result as the exact time when compared with a clock of whole seconds.
-        func seconds() throws(TokenRefusal) -> Int64 {
+        func seconds() throws(TokenError) -> Int64 {
             switch self {
             case .integer(let number): number
             case .fraction(let number): Int64(exactly: number.rounded(.up)) ?? (number < 0 ? .min : .max)

@@ -36,11 +36,11 @@ public struct JWTVerifier: Sendable {
         (issuers, self.audiences, self.keys, self.clock) = ([issuer], audiences, keys, clock)
     }
 
-    /// - Throws: `TokenRefusal`, or `PublishedKeys.Unavailable` if the keys cannot be fetched.
+    /// - Throws: `TokenError`, or `PublishedKeys.Unavailable` if the keys cannot be fetched.
     public func verify(_ text: String) async throws -> JWTClaims {
         if let claims = try remembered(text) { return claims }
         let token = try JSONWebToken(text)
-        guard let issuer = token.claimedIssuer, issuers.contains(issuer) else { throw TokenRefusal.issuer }
+        guard let issuer = token.claimedIssuer, issuers.contains(issuer) else { throw TokenError.issuer }
         try check(token.header)
         let key = try await keys.signer(of: token)
         let claims = try JWTClaims(token.payload)
@@ -50,14 +50,14 @@ public struct JWTVerifier: Sendable {
     }
 
     /// Checks a cached token without waiting or verifying its signature. Returns nil if `verify` is needed.
-    package func remembered(_ text: String) throws(TokenRefusal) -> JWTClaims? {
+    package func remembered(_ text: String) throws(TokenError) -> JWTClaims? {
         guard let known = checked[text], keys.holds(known.key) else { return nil }
         try check(known.header)
         try check(known.claims)
         return known.claims
     }
 
-    private func check(_ header: JSONWebToken.Header) throws(TokenRefusal) {
+    private func check(_ header: JSONWebToken.Header) throws(TokenError) {
         guard algorithms.contains(where: { $0.rawValue == header.algorithm }) else {
             throw .algorithm(notAmong: algorithms)
         }
@@ -65,7 +65,7 @@ public struct JWTVerifier: Sendable {
         guard !requiresAccessTokenHeader || header.keyID != nil else { throw .unknownKey }
     }
 
-    private func check(_ claims: JWTClaims) throws(TokenRefusal) {
+    private func check(_ claims: JWTClaims) throws(TokenError) {
         let now = clock.seconds
         guard issuers.contains(claims.issuer) else { throw .issuer }
         guard claims.audiences.contains(where: audiences.contains) else { throw .audience }

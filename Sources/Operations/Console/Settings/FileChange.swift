@@ -44,7 +44,7 @@ extension FileRequest {
     private func requireDraftAsShown() async throws {
         let stored = try await visibleDraft()?.text
         guard stored?.split(whereSeparator: \.isNewline) == visit["text"].split(whereSeparator: \.isNewline) else {
-            throw ConfigRefusal(.conflict, "The draft has changed since it was shown. Review it again.")
+            throw ConfigError(.conflict, "The draft has changed since it was shown. Review it again.")
         }
     }
 

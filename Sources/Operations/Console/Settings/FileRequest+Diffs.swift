@@ -4,7 +4,7 @@ extension FileRequest {
     func reviewPage() async throws -> ConsolePage {
         let edit = try edit()
         guard edit.version == version else {
-            throw ConfigRefusal(
+            throw ConfigError(
                 .conflict,
                 "Somebody changed this file while you were editing. Review again to see what you would overwrite.")
         }

@@ -68,7 +68,7 @@ extension FileRequest {
     func visibleDraft() async throws -> ConfigDraft? {
         do {
             return try await access.draft(of: path).flatMap { isSecret || $0.isSecret ? nil : $0 }
-        } catch is ConfigRefusal {
+        } catch is ConfigError {
             return nil
         }
     }

@@ -57,7 +57,7 @@ struct FileRequest {
             return try await body()
         } catch {
             // The user now sees the conflict, and the next review shows what they would overwrite.
-            if (error as? ConfigRefusal)?.code == .conflict { edit.version = version }
+            if (error as? ConfigError)?.code == .conflict { edit.version = version }
             return .page(try PageFailure(error).shown(on: editorPage(edit)))
         }
     }

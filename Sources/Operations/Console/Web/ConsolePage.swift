@@ -41,7 +41,7 @@ public struct ConsolePage: Sendable {
 
 /// An error that a page can explain.
 struct PageFailure {
-    private static let statuses: [ConfigRefusal.Code: Int] = [
+    private static let statuses: [ConfigError.Code: Int] = [
         .invalid: 422, .unauthenticated: 403, .denied: 403, .notFound: 404, .conflict: 409,
     ]
 
@@ -51,7 +51,7 @@ struct PageFailure {
     /// - Throws: `error`, if it is unexpected.
     init(_ error: any Error) throws {
         switch error {
-        case let error as ConfigRefusal: (status, message) = (Self.statuses[error.code] ?? 500, error.description)
+        case let error as ConfigError: (status, message) = (Self.statuses[error.code] ?? 500, error.description)
         case let problem as Problem: (status, message) = (problem.status, problem.detail ?? problem.title)
         case let error as CoordinationError where error.code == .conflict: (status, message) = (409, error.message)
         case let error as CoordinationError:

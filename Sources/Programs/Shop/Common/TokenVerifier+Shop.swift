@@ -19,7 +19,7 @@ extension TokenVerifier {
         settings.identify = { claims, sessionID in
             guard let user = claims.subject, Identifiers.isRecordID(user), let sessionID,
                 Identifiers.isRecordID(sessionID)
-            else { throw TokenRefusal.malformed }
+            else { throw TokenError.malformed }
             if claims.clientID == user { return .anonymous }
             // Scopes limit only an OAuth client, and not the user's own login.
             let scopes = claims.issuer == ShopTokens.issuer ? nil : claims.scopes ?? []

@@ -25,6 +25,6 @@ struct SiteChoice: Sendable, Equatable {
         guard let gateway = process.instances.first(where: { $0.component == RunPlan.gateway }),
             gateway.number <= endpointCount
         else { return }
-        process.frontServices.append(SiteDoor.ofShop(site, index: gateway.number - 1, in: app))
+        process.frontServices.append(SiteEndpoint.ofShop(site, index: gateway.number - 1, in: app))
     }
 }

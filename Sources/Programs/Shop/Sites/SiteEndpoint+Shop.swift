@@ -3,11 +3,11 @@ import ApusConsistency
 import ApusCoordination
 import ApusSites
 
-extension SiteDoor {
+extension SiteEndpoint {
     /// Returns the site endpoint beside a gateway, which forwards the calls of other sites to this site's services.
     ///
     /// - Parameter index: an index into the site's links.
-    static func ofShop(_ site: LocalSite, index: Int, in app: AppContext) -> SiteDoor {
+    static func ofShop(_ site: LocalSite, index: Int, in app: AppContext) -> SiteEndpoint {
         let peers: [String: Peer] = Shop.components.reduce(into: [:]) { $0[$1.name] = app.peer($1) }
         let (order, payments) = (app.peer(Orders.self), app.peer(Payments.self))
         @Sendable func peer(_ part: ShopPart) -> Peer { peers[part.rawValue] ?? order }
@@ -28,7 +28,7 @@ extension SiteDoor {
                 passing(StockShares.askMethod, to: .inventory), passing(SiteCatalog.changesMethod, to: .inventory),
             ]
         let namespaces = Dashboard.settings.map(\.component) + [LivePolicies.namespace]
-        return SiteDoor(
+        return SiteEndpoint(
             site.network, index: index, store: app.store, exposing: methods,
             mirroring: SiteMirror(settings: namespaces),
             logger: app.logger

@@ -45,7 +45,7 @@ struct CredentialCheck: Sendable {
         for verifier in verifiers {
             do {
                 return .success(Principal(try await verifier.verify(token)))
-            } catch let rejection as TokenRefusal {
+            } catch let rejection as TokenError {
                 if rejection != .issuer { return .failure(Self.invalidToken(rejection.detail)) }
             } catch {
                 return .failure(
@@ -54,7 +54,7 @@ struct CredentialCheck: Sendable {
                         retryAfter: .seconds(1)))
             }
         }
-        return .failure(Self.invalidToken(TokenRefusal.issuer.detail))
+        return .failure(Self.invalidToken(TokenError.issuer.detail))
     }
 
     /// Checks the scopes, and sets the headers that identify the caller to the service.

@@ -67,9 +67,9 @@ struct TokenGate: Sendable {
                 } catch {
                     // Prefer the error from the rule of the token's own issuer, which is the useful one.
                     if isIssuerKnown { continue }
-                    isIssuerKnown = error as? TokenRefusal != .issuer
+                    isIssuerKnown = error as? TokenError != .issuer
                     rule = issuer.policy
-                    message = (error as? TokenRefusal)?.detail ?? "the keys of the token's issuer cannot be fetched"
+                    message = (error as? TokenError)?.detail ?? "the keys of the token's issuer cannot be fetched"
                 }
             }
             return .deny(.init(status: 401, rule: rule, message: message))

@@ -54,24 +54,24 @@ final class TokenIssuer: Sendable {
         checked[text].flatMap { keys.holds($0.key) && rejection(of: $0) == nil ? $0 : nil }
     }
 
-    /// - Throws: `TokenRefusal`, `PublishedKeys.Unavailable`.
+    /// - Throws: `TokenError`, `PublishedKeys.Unavailable`.
     func verify(_ text: String) async throws -> Verified {
         if let known = remembered(text) { return known }
         let token = try JSONWebToken(text)
-        guard rule.issuer == nil || rule.issuer == token.claimedIssuer else { throw TokenRefusal.issuer }
+        guard rule.issuer == nil || rule.issuer == token.claimedIssuer else { throw TokenError.issuer }
         let key = try await keys.signer(of: token)
         guard let members = try? JSONDecoder().decode([String: TokenClaims.Value].self, from: Data(token.payload))
         else {
-            throw TokenRefusal.malformed
+            throw TokenError.malformed
         }
         func seconds(_ name: String) throws -> Double? {
             guard let value = members[name] else { return nil }
-            guard case .number(let number) = value else { throw TokenRefusal.malformed }
+            guard case .number(let number) = value else { throw TokenError.malformed }
             return number
         }
         let audiences = if case .list(let list) = members["aud"] { list } else { [members["aud"] ?? .null] }
         guard rule.audiences.isEmpty || rule.audiences.contains(where: { audiences.contains(.text($0)) }) else {
-            throw TokenRefusal.audience
+            throw TokenError.audience
         }
         var claims = TokenClaims(members)
         let headers = headers(for: claims, payload: token.payload)
@@ -83,7 +83,7 @@ final class TokenIssuer: Sendable {
         return verified
     }
 
-    private func rejection(of token: Verified) -> TokenRefusal? {
+    private func rejection(of token: Verified) -> TokenError? {
         let now = Double(clock.seconds)
         if now > token.validity.until + Self.clockSkewSeconds { return .expired }
         return now < token.validity.from - Self.clockSkewSeconds ? .notYetValid : nil

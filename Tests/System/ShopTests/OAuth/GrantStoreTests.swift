@@ -145,7 +145,7 @@ struct GrantStoreTests {
             #expect(try await pair.post(code, issuer: "https://other.example") == nil)
             let token = try #require(try await pair.post(code)).accessToken
             #expect(try await pair.caller(token).scopes == ["cart"])
-            await #expect(throws: Problem.invalidToken(TokenRefusal.issuer.detail)) {
+            await #expect(throws: Problem.invalidToken(TokenError.issuer.detail)) {
                 try await pair.caller(token, publicURL: "https://other.example")
             }
         }

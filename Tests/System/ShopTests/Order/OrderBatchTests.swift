@@ -66,7 +66,7 @@ struct OrderBatchTests {
                 number += 1
                 let limits = BuyerLimits(
                     maxOpen: pick(0...2), maxPerMinute: pick(0...3), maxUnpaidPerHour: pick(0...1) * 3,
-                    pieces: pick(0...3) == 0 ? ["cup": Int64(pick(1...12))] : [:])
+                    maxUnits: pick(0...3) == 0 ? ["cup": Int64(pick(1...12))] : [:])
                 let key = pick(0...1) == 0 ? nil : IdempotencyKey("k\(pick(0...5))")
                 return OrderStore.NewOrder(
                     order: Self.order(number, of: "u\(user)", products: pick(0...1) == 0 ? ["mug"] : ["mug", "cup"]),

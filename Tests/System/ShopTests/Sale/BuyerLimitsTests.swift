@@ -27,7 +27,7 @@ struct BuyerLimitsTests {
     }
 
     @Test func `a purchase limit counts all of a buyer's orders but the cancelled ones`() async throws {
-        let limits = BuyerLimits(pieces: ["mug": 3])
+        let limits = BuyerLimits(maxUnits: ["mug": 3])
         #expect(try await place("A", limits, mugs: 2) == nil)
         #expect(try await place("B", limits, mugs: 2)?.slug == "purchase-limit")
         #expect(try await place("C", limits, user: "bob", mugs: 3) == nil)

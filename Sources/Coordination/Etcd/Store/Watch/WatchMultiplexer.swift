@@ -157,7 +157,7 @@ final class WatchMultiplexer: Sendable {
         let failure =
             (error as? GRPCError).map { CoordinationError($0, isWrite: false) }
             ?? CoordinationError(.unavailable, message, cause: error)
-        let limit = isPermanent ? MonotonicTime.distantFuture : time.now() - client.settings.watchPatience
+        let limit = isPermanent ? MonotonicTime.distantFuture : time.now() - client.settings.watchRetryTimeout
         apply { $0.giveUp(waitingSince: limit, failure) }
     }
 

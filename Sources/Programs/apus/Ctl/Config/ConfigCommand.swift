@@ -73,7 +73,7 @@ extension ConfigLeaf {
             let name = session.user ?? environment["USER"] ?? NSUserName()
             let token = common.token ?? environment["APUSCTL_CONFIG_TOKEN"]
             try await run(token.map { manager.access(token: $0, name: name) } ?? manager.administrator(name))
-        } catch let error as ConfigRefusal {
+        } catch let error as ConfigError {
             throw CtlFailure(error.code == .invalid ? .invalidInput : .error, error.description)
         } catch let error as CoordinationError {
             throw CtlFailure(error)

@@ -12,7 +12,7 @@ extension GlobalOptions {
         do {
             if let store = try await postgresStore(logger: logger) { return store }
             var settings: EtcdClientSettings = try settings()
-            (settings.patience, settings.startsAnywhere) = (EtcdClientSettings().patience, true)
+            (settings.unreachableTimeout, settings.startsAnywhere) = (EtcdClientSettings().unreachableTimeout, true)
             return EtcdStore(try EtcdClient(endpointList, settings: settings, logger: logger), logger: logger)
         } catch let failure as CtlFailure {
             throw CommandError(failure.message, isUsage: postgresURL() == nil)

@@ -92,7 +92,7 @@ struct GlobalOptions: ParsableArguments {
         settings.dialTimeout = try duration(dialTimeout, "DIAL_TIMEOUT") ?? .seconds(2)
         settings.keepaliveInterval = try duration(keepaliveTime, "KEEPALIVE_TIME") ?? settings.keepaliveInterval
         settings.keepaliveTimeout = try duration(keepaliveTimeout, "KEEPALIVE_TIMEOUT") ?? settings.keepaliveTimeout
-        settings.patience = .zero
+        settings.unreachableTimeout = .zero
         settings.startsAnywhere = false
         settings.tls = try tls()
         settings.user = try credentials()

@@ -1,6 +1,6 @@
 /// A request that the config center rejected. Nothing was changed, and retrying does not help. The error quotes no
 /// values, so it is safe to log.
-public struct ConfigRefusal: Error, Hashable, Sendable, CustomStringConvertible {
+public struct ConfigError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A machine-readable reason. More codes may be added.
     public struct Code: RawRepresentable, Hashable, Sendable {
         public let rawValue: String
@@ -58,3 +58,6 @@ public struct ConfigRefusal: Error, Hashable, Sendable, CustomStringConvertible 
         invalid("duplicate key, first in line \(first)", line: line, key: key)
     }
 }
+
+@available(*, deprecated, renamed: "ConfigError")
+public typealias ConfigRefusal = ConfigError

@@ -1,5 +1,5 @@
 /// Why a token is not accepted.
-public struct TokenRefusal: Error, Hashable, Sendable {
+public struct TokenError: Error, Hashable, Sendable {
     /// A readable reason. It echoes nothing from the token, so it is safe in a header.
     public let detail: String
 
@@ -18,3 +18,6 @@ public struct TokenRefusal: Error, Hashable, Sendable {
         Self(detail: "the token is not signed with \(allowed.map(\.rawValue).joined(separator: " or "))")
     }
 }
+
+@available(*, deprecated, renamed: "TokenError")
+public typealias TokenRefusal = TokenError

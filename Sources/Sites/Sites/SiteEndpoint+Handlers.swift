@@ -5,7 +5,7 @@ import ApusRPC
 import ApusResilience
 import ApusSiteHealth
 
-extension SiteDoor {
+extension SiteEndpoint {
     /// The methods that are still served during a failure drill. Only the site's own processes may probe then.
     private static let drillMethods = [
         EndpointMethods.probe.signature, EndpointMethods.status.signature, EndpointMethods.drill.signature,

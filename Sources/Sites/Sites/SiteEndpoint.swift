@@ -13,7 +13,7 @@ public import ServiceLifecycle
 ///
 /// A site may have several endpoints that share one store, each in a process with a running `SiteNetwork`. The site is
 /// alive while any of them is.
-public final class SiteDoor: Service {
+public final class SiteEndpoint: Service {
     struct StoredDrill: Codable {
         var drill: SiteDrill
         var microseconds: Int64
@@ -180,3 +180,6 @@ public final class SiteDoor: Service {
             DoorState(isReady: isReady, isDraining: drill == .drain, load: report.load), drill: drill, of: endpoint)
     }
 }
+
+@available(*, deprecated, renamed: "SiteEndpoint")
+public typealias SiteDoor = SiteEndpoint

@@ -1,5 +1,5 @@
 /// The reason why a proposal, membership change, read or transfer was rejected. The request had no effect.
-public struct Refusal: Error, Hashable, Sendable, CustomStringConvertible {
+public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
     public struct Code: RawRepresentable, Hashable, Sendable {
         public let rawValue: String
 
@@ -35,3 +35,6 @@ public struct Refusal: Error, Hashable, Sendable, CustomStringConvertible {
 
     public var description: String { "\(code.rawValue): \(message)" }
 }
+
+@available(*, deprecated, renamed: "RaftError")
+public typealias Refusal = RaftError
