@@ -27,7 +27,7 @@ public struct ResilienceError: Error, Sendable {
     public var code: Code
     /// A human-readable description, with the policy's counts and limits.
     public var message: String
-    /// The policy, for example "deadline" or the name of a breaker.
+    /// The name of the policy that rejected or gave up on the call, for example "deadline" or a breaker's name.
     public var policy: String
     /// The time after which a retry makes sense; nil if unknown.
     public var retryAfter: Duration?

@@ -1,6 +1,6 @@
 import Hummingbird
 
-/// Finds the methods of a path, to distinguish a wrong method from an unknown path.
+/// Finds the HTTP methods that a path supports, to distinguish a wrong method (405) from an unknown path (404).
 struct AllowedMethods: Sendable {
     private let responder: RouterResponder<ServiceContext>
 

@@ -104,10 +104,10 @@ final class CallResponder: MethodMiddleware {
         return timer
     }
 
-    /// Ends a stream's admission check. It is an error so that the policy does not record it as a call's latency.
+    /// Thrown inside `policy.run` once a stream is admitted. Returning would record the check as a call's latency.
     private struct Admitted: Error {}
 
-    /// Checks admission and then runs the stream outside the policy: it may last for days, and must not hold a slot.
+    /// Checks that `policy` admits a stream, and runs it outside `policy`: a stream could hold a permit for days.
     @inline(never)
     private func admittedStream(_ call: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer {
         do {

@@ -7,7 +7,7 @@ import Logging
 import NIOCore
 import ServiceLifecycle
 
-/// Registers a host once it listens, and deregisters it first at a graceful shutdown.
+/// Adds a host to the service registry once it listens, and removes it as the first step of a graceful shutdown.
 struct HostRegistration: Service {
     private static let maxPartitionDelay: Duration = .milliseconds(50)
 
@@ -19,7 +19,7 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A shared lease outlives a partition's host, so its entry must be removed even after a cancellation.
+        // With `sharedRegistry`, the lease outlives this host, so deregister a partition's host even if cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -44,8 +44,8 @@ struct HostRegistration: Service {
         if partition == nil {
             try await registry.deregister(instance)
         } else {
-            // Mark the entry as draining, and let it expire with the lease. If it were deleted, the registry's
-            // self-preservation could mistake the handover for an outage.
+            // Mark the entry as draining, and let it expire with the lease. If it were deleted, the registry could
+            // mistake the handover of the partition for an outage, and enter self-preservation mode.
             var draining: ServiceInstance = labelled(instance)
             draining.isDraining = true
             try await registry.register(draining)
@@ -54,7 +54,7 @@ struct HostRegistration: Service {
         try? await Task.sleep(for: delay)
     }
 
-    /// Keeps the slots in the registration up to date, until the task is cancelled.
+    /// Registers the instance again whenever the partition's label changes, until the task is cancelled.
     private func follow(_ partition: PartitionAnnouncement, as instance: ServiceInstance) async throws {
         var last: ServiceInstance = instance
         for await _ in partition.changes() {
@@ -85,7 +85,7 @@ struct HostRegistration: Service {
         if !host.rpc.isEmpty {
             let rpcPort = try await host.boundRPCAddress?.port
             metadata.merge(RPCWire.metadata(port: address.port, rpcPort: rpcPort)) { own, _ in own }
-            // Disable in-process calls in the mesh: they have no identity, and would bypass the policy.
+            // Disable in-process calls in a service mesh: they have no identity, and would bypass its authorization.
             if mesh == nil { metadata[LocalEndpoint.metadataKey] = local?.token }
         }
         let advertised: String = host.settings.advertisedHost ?? reachable(address)

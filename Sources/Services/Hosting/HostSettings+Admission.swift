@@ -4,8 +4,9 @@ public import ApusResilience
 extension HostSettings {
     /// The initial configuration of the host's admission policy.
     ///
-    /// Services handle fast and slow requests side by side, so latency may double before the limit falls, and it never
-    /// falls below `minConcurrentRequests`. With `maxWaitingRequests`, the host applies those limits after its policy.
+    /// Services handle fast and slow requests side by side, so latency may double before the concurrency limit falls.
+    /// It never falls below `minConcurrentRequests`. With `maxWaitingRequests`, this policy has only the rate limit,
+    /// and the host limits concurrency in the queues that follow it.
     public var admission: ResiliencePolicy.Configuration {
         let settings = clamped
         guard settings.maxWaitingRequests == 0 else { return ResiliencePolicy.Configuration(rateLimit: rateLimit) }
@@ -30,8 +31,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. With this limit or a higher one, in-process calls are not
-    /// counted, because they are part of requests that were already admitted.
+    /// The default of `maxConcurrentRequests` in an `App`. With this limit or a higher one, in-process calls do not
+    /// count against the limit, because they are part of requests that were already admitted.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

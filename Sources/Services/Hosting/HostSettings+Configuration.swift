@@ -43,7 +43,7 @@ extension HostSettings {
         self.init(config) { $0 }
     }
 
-    /// - Parameter name: returns the name of a key for `warnings`.
+    /// - Parameter name: converts a key to the spelling that `warnings` shows, such as its environment variable.
     private init(_ config: ConfigReader, name: @escaping (String) -> String) {
         self.init()
         var reader = Reader(config: config, name: name)
@@ -91,7 +91,7 @@ extension HostSettings {
         warnings = reader.warnings
     }
 
-    /// `maxBodyBytes` is `APUS_MAX_BODY_BYTES` in the environment.
+    /// Returns the environment variable for a key, such as `APUS_MAX_BODY_BYTES` for `maxBodyBytes`.
     private static func variable(_ key: String) -> String {
         "APUS_" + key.replacing(/([a-z])([A-Z])/) { "\($0.1)_\($0.2)" }.uppercased()
     }
@@ -110,7 +110,7 @@ extension HostSettings {
             return ServiceLinks.removed(from: [HostSettings.variable(key): text]).isEmpty ? nil : text
         }
 
-        /// Any of the keys enables TLS, so that a missing one fails the start instead of serving plaintext.
+        /// Reads the TLS settings. Any one `tls…` key enables TLS, so that an incomplete setup fails at startup.
         func tls() -> ServerTLS? {
             let (chain, key, authorities) = (text("tlsCertFile"), text("tlsKeyFile"), text("tlsClientCaFile"))
             guard chain != nil || key != nil || authorities != nil else { return nil }

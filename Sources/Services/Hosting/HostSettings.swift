@@ -15,8 +15,9 @@ public struct HostSettings: Sendable {
     }
     /// TLS for `port`, with HTTP/2 and HTTP/1.1 by ALPN; nil for plaintext, where HTTP/2 needs prior knowledge.
     public var tls: ServerTLS?
-    /// A second port that serves only declared services, by frames, gRPC, net/rpc, and JSON-RPC over TCP. 0 selects any
-    /// free port, and nil disables it. `authenticate` applies to this port, but the router's middleware does not.
+    /// A second port that serves only the host's `RPCService`s, by Apus's frames protocol, gRPC, net/rpc, and JSON-RPC
+    /// over TCP. 0 selects any free port, and nil disables it. `authenticate` applies to this port, but the router's
+    /// middleware does not.
     public var rpcPort: Int?
     /// Whether calls on `rpcPort` begin on the event loop of their connection. That saves two hops between threads, but
     /// a handler that computes for long holds up other connections.
@@ -30,11 +31,11 @@ public struct HostSettings: Sendable {
     /// immediately; requests that accept `text/event-stream` therefore take the default path. A response body with a
     /// known length of at most 64 KiB is collected before it is sent.
     public var requestsOnEventLoop = false
-    /// The host that callers connect to; nil for `host`.
+    /// The host name or address that is registered for callers to connect to; nil to use `host`.
     public var advertisedHost: String?
-    /// The data centre or rack, for the registration.
+    /// The data centre or rack of this instance, which is stored in the service registry.
     public var zone: String?
-    /// The partition that the host serves. Its registration has the partition's label, and follows changes of the slots.
+    /// The partition of a partitioned service that this host serves. The host's registry entry tracks its label.
     /// `deregistrationDelay` is then at most 50 ms, because the partition has no owner until all its hosts have stopped.
     public var partition: PartitionAnnouncement?
     /// Further domain names that a plaintext request over the loopback may have as its `Host`; others get 403, which
@@ -85,27 +86,28 @@ public struct HostSettings: Sendable {
     public var drainTimeout = Duration.seconds(10)
     /// How long a dead process stays registered; at least 1.
     public var leaseTTLSeconds: Int64 = 10
-    /// The log level, with `runService`.
+    /// The log level that `ServiceHost.runService` sets for the process.
     public var logLevel = Logger.Level.info
-    /// Whether requests are long polls, in which case a span is not kept just because it was slow.
+    /// Whether the service's requests are long polls. If so, a trace span is not recorded just because it was slow.
     public var hasLongPolls = false
 
     /// The namespace of the service's settings in the config center.
     public var configNamespace = ConfigScope.standard
     /// The environment of the service's settings in the config center, such as `prod`.
     public var configEnvironment = ConfigScope.standard
-    /// The tags for staged rollouts, the directory of the snapshot, and the keys of secrets.
+    /// The config center's options: tags for staged rollouts, the snapshot directory, and the keys for secrets.
     public var configOptions = ConfigCenter.Options()
-    /// A config center to use instead of one built from the three settings above. The host runs it.
+    /// A config center to use instead of one built from `configNamespace`, `configEnvironment` and `configOptions`. The
+    /// host runs it.
     public var configCenter: ConfigCenter?
 
     /// The host's membership in the mesh, set by `join` in `ApusMesh`.
     package var mesh: HostMesh?
-    /// The response to `GET /openapi.json`; nil describes the host's services.
+    /// The response to `GET /openapi.json`; nil to generate it from the host's RPC services.
     package var openAPIDocument: [UInt8]?
 
-    /// A registry that the hosts of a process share, and that the caller runs. Replicas on other machines read its
-    /// store, so a registration with a loopback address also records which network that address is in.
+    /// A service registry that the hosts of a process share, and that the caller runs. Other machines read its store,
+    /// so a host that registers a loopback address also records the network in which that address is valid.
     package var sharedRegistry: ServiceRegistry?
 
     /// Returns the CORS headers for an origin: none if it is not allowed, and nil if the router's middleware decides.
@@ -113,20 +115,20 @@ public struct HostSettings: Sendable {
     /// Replaces the explanation in the 403 for a request from another origin.
     package var foreignOriginDetail: String?
 
-    /// The routes with limits of their own, by `RequestRules.key`. They need `requestsOnEventLoop` to be off.
+    /// The routes with their own limits, keyed by `RequestRules.key`. They require `requestsOnEventLoop` to be off.
     package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]
-    /// Whether HTTP/1 requests for declared methods bypass Hummingbird's loop, which makes a connection much cheaper. They
-    /// run on the global pool. No middleware may watch the connection: see `DirectBodies`.
+    /// Whether HTTP/1 requests for RPC methods bypass Hummingbird's request loop, which makes connections much cheaper.
+    /// They run on the global pool. No middleware may watch the connection: see `DirectBodies`.
     package var servesMethodsDirectly: Bool = false
     /// Whether dates in the JSON of responses have milliseconds.
     package var hasMillisecondDates: Bool = false
     /// The number of proxies in front of the host that append to `X-Forwarded-For`.
     package var trustedProxies: Int = 0
-    /// Whether `RequestRules` limits body sizes instead of the connection, which knows neither routes nor origins.
+    /// Whether the `RequestRules` middleware limits body sizes, because the connection knows neither routes nor CORS.
     var limitsBodiesInRouter: Bool { !routeLimits.isEmpty || corsHeaders != nil }
     var needsRequestRules: Bool { hasMillisecondDates || limitsBodiesInRouter }
 
-    /// Set by `init(environment:)`.
+    /// The process-wide environment variables, such as `PORT`, as `init(environment:)` found them.
     var processVariables: ProcessVariables = ProcessVariables()
 
     /// Invalid values in the configuration; logged at startup.

@@ -8,7 +8,7 @@ import NIOCore
 import NIOPosix
 public import ServiceLifecycle
 
-/// Serves declared services by JSON-RPC 2.0 over TCP. Requests are consecutive JSON texts, optionally separated by
+/// Serves `RPCService`s by JSON-RPC 2.0 over TCP. Requests are consecutive JSON texts, optionally separated by
 /// newlines. Each response ends with a newline, and is sent as soon as it is ready.
 ///
 /// Run it beside a `ServiceHost`, or as one of its `services`. It has no middleware and admits every call: keep it inside your network.
@@ -19,8 +19,9 @@ public struct JSONRPCServer: Service {
     private let address = Signal<ServiceAddress>()
     private let connections = OpenConnections()
 
-    /// - Parameter settings: `host`, `port`, `maxBodyBytes` (of one text), `maxConnections` (further ones are closed), `requestTimeout` (of each
-    ///   call), `authenticate`, `callsOnEventLoop`, `idleTimeout` and `drainTimeout`.
+    /// - Parameter settings: the server uses `host`, `port`, `maxBodyBytes` (per JSON text), `maxConnections` (further
+    ///   connections are closed), `requestTimeout` (per call), `authenticate`, `callsOnEventLoop`, `idleTimeout` and
+    ///   `drainTimeout`.
     public init(
         _ services: [RPCService], settings: HostSettings = HostSettings(),
         logger: Logger = Logger(label: "apus.jsonrpc")

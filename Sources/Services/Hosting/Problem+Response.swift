@@ -12,7 +12,7 @@ extension Problem {
         for (name, value) in headers {
             if let name = HTTPField.Name(name) { fields[name] = value }
         }
-        // The fast encoder gives the same bytes, and an overloaded host sends many problems.
+        // `encodeQuickly` gives the same bytes as `encoded()`, and an overloaded host sends many problems.
         let json: [UInt8] = (try? JSONCoding.encodeQuickly(self)) ?? encoded()
         return Response(
             status: HTTPResponse.Status(code: status), headers: fields,

@@ -24,7 +24,7 @@ package struct ProblemMiddleware: RouterMiddleware {
     }
 }
 
-/// Carries an error past the router, which would respond to some kinds by itself.
+/// Wraps an error to carry it past Hummingbird's router, which would convert some error types to responses itself.
 package struct Thrown: Error {
     package let error: any Error
 }

@@ -7,13 +7,13 @@ import HTTPTypes
 struct RequestArrival: Sendable {
     let start: MonotonicTime
     let deadline: Deadline
-    /// The caller gave the service hardly any time, so a missed deadline says nothing about the service's load.
+    /// Whether the caller's deadline is so short that missing it says nothing about the service's load.
     let isHurried: Bool
-    /// Whether the request bypasses Hummingbird's loop. `RequestGate` then cancels its task at the deadline.
+    /// Whether the request bypasses Hummingbird's request loop. If so, `RequestGate` cancels its task at the deadline.
     let isDirect: Bool
     let priority: RequestPriority
     var trace: TraceContext
-    /// The reason why `Admission` rejected a direct request.
+    /// The error with which `Admission` rejected the request; set only if `isDirect` is true.
     var admissionError: (any Error)?
 
     /// - Parameter timeout: the longest time that the host gives a request.

@@ -9,7 +9,7 @@ struct RequestMetrics: Sendable {
         let method: String
         let status: Int
 
-        /// Hashes only the lengths, because few routes share a length, and comparing them is cheaper than hashing.
+        /// Hashes the lengths of the strings, not their contents. Collisions are rare, and cheaper than full hashing.
         func hash(into hasher: inout Hasher) {
             hasher.combine(route.utf8.count << 16 | method.utf8.count << 10 | status)
         }
@@ -20,7 +20,7 @@ struct RequestMetrics: Sendable {
     let origin: SharedOrigin
     private let service: String
     private let registry: PrometheusRegistry
-    /// Cached, because finding a series by its labels costs more than the rest of a small request.
+    /// The timer of each series, cached because a lookup by labels costs more than the rest of a small request.
     private let timers = Locked<[Series: Timer]>([:])
 
     private static let maxTimers = 4096
@@ -51,7 +51,7 @@ struct RequestMetrics: Sendable {
         }.recordNanoseconds(took.nanoseconds)
     }
 
-    /// - Parameter call: the name of a declared method.
+    /// Returns the duration timer for the RPC method named `call` on the protocol `wire`.
     func timer(call: String, wire: String, status: Int) -> Timer {
         Timer(
             label: Self.callDuration,

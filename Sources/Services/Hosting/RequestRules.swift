@@ -5,7 +5,8 @@ import HTTPTypes
 package import Hummingbird
 import NIOCore
 
-/// Gives handlers the client's address and the format of dates, and limits their bodies to `ServiceContext.maxUploadSize`.
+/// A middleware that provides the client's address and the JSON date format to handlers, and limits request bodies to
+/// `ServiceContext.maxUploadSize`.
 package struct RequestRules: RouterMiddleware, RPCMiddleware {
     /// The client of the current request or call.
     @TaskLocal package static var clientAddress: IPAddress?
@@ -51,7 +52,7 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
     }
 
     private func run<T>(for peer: SocketAddress?, _ fields: [String], _ body: () async throws -> T) async throws -> T {
-        // Each proxy appends the address of its peer. The client may have made up all earlier ones.
+        // Each proxy appends its peer's address. Only the last `trustedProxies` entries cannot be forged by the client.
         let hops: [Substring] = fields.flatMap { $0.split { $0 == "," || $0 == " " } }.suffix(settings.trustedProxies)
         let hop: String = hops.count == settings.trustedProxies ? String(hops.first ?? "") : ""
         let host: String = HostPort(hop)?.host ?? peer?.ipAddress ?? ""

@@ -11,12 +11,12 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     public internal(set) var deadline: Deadline?
     /// The span of this request. Also `TraceContext.current`.
     public internal(set) var trace: TraceContext
-    /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. Declared handlers get a
-    /// middleware's identity as `Caller.current`, unless the host has already authenticated the request.
+    /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. If a middleware sets it, RPC
+    /// handlers get it as `Caller.current`, unless the host has already authenticated the request.
     public var identity: Identity?
     public let remoteAddress: SocketAddress?
     public let maxUploadSize: Int
-    /// Applies the policy of the mesh to the RPC calls of this request.
+    /// Applies the service mesh's authorization policy to the RPC calls of this request.
     var meshCheck: CallPath.Check?
 
     public var requestDecoder: ServiceJSON { ServiceJSON() }
@@ -36,7 +36,7 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
         self.deadline = deadline
     }
 
-    /// Runs the declared handlers of this request, with its identity and under the policy of the mesh.
+    /// Runs `body`, which calls RPC handlers, with `identity` as the caller and with `meshCheck` applied to each call.
     @inline(__always)
     package func runningCalls(_ body: () async throws -> Response) async throws -> Response {
         guard let identity, Caller.current.subject == nil else {

@@ -3,7 +3,7 @@ import ApusRuntime
 import ServiceLifecycle
 
 extension ServiceHost {
-    /// Makes the host unready while a subscriber in one of its services cannot start.
+    /// Makes the host unready while a message consumer in one of its services cannot start.
     func watchConsumers() {
         health.registerDiagnostic("\(name) consumers") { [consumerFailures] in
             let reasons: [String] = consumerFailures.reasons
@@ -11,7 +11,7 @@ extension ServiceHost {
         }
     }
 
-    /// Returns a service whose subscribers report to this host.
+    /// Wraps `service` so that its message consumers report their failures to this host's `consumerFailures`.
     func watched(_ service: any Service) -> any Service { WatchedService(service: service, failures: consumerFailures) }
 }
 

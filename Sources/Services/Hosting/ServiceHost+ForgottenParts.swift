@@ -2,14 +2,15 @@ import ApusObservability
 import ApusRuntime
 
 extension ServiceHost {
-    /// Makes the host unready while any monitored part in the process was never started or lacks its migrations.
+    /// Makes the host unready while a component with a `PartMonitor`, such as a saga coordinator, was created in this
+    /// process but has not been run or has not migrated its database.
     ///
-    /// Call it only for the sole host of a process, because otherwise the parts might belong to another host.
+    /// Call it only for the sole host of a process, because otherwise the components might belong to another host.
     func watchForgottenParts() {
         watch { PartMonitor.all }
     }
 
-    /// Makes the host unready while one of its own services lacks its migrations.
+    /// Makes the host unready while one of its own `services` has not migrated its database.
     func watchOwnParts() {
         let monitors = services.compactMap { ($0 as? any MonitoredPart)?.monitor }
         if !monitors.isEmpty { watch { monitors } }

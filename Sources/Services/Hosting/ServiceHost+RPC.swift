@@ -8,7 +8,7 @@ import NIOCore
 public import ServiceLifecycle
 
 extension ServiceHost {
-    /// Creates a host that serves only declared services:
+    /// Creates a host that serves only `RPCService`s, and has no routes of its own:
     ///
     ///     try await ServiceHost("arith", rpc: [arith]).runService()
     public init(
@@ -37,7 +37,7 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // Apply the rules only behind a catch-all route. An explicit gateway route already allows this path.
+                // Check the gateway's path rules only if its route matches every path. Other routes allow this path.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

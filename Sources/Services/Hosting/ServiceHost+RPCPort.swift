@@ -9,7 +9,7 @@ import NIOPosix
 import ServiceLifecycle
 
 extension ServiceHost {
-    /// Returns the declared services for one protocol, wrapped in authentication, admission and metrics.
+    /// Returns the host's RPC services for the protocol `wire`, wrapped in authentication, admission and metrics.
     func services(by wire: String, metrics: RequestMetrics) -> [RPCService] {
         let logger: Logger = logger
         return rpc.map { service in
@@ -21,7 +21,7 @@ extension ServiceHost {
         }
     }
 
-    /// Creates the RPC port. HTTP/2 clients get gRPC; for the others, the first bytes select the protocol.
+    /// Creates the RPC port's server. HTTP/2 clients get gRPC; any other client's first bytes select its protocol.
     func rpcServer(metrics: PrometheusRegistry, logger: Logger) throws -> RPCPort {
         let requestMetrics = RequestMetrics(origin: origin, registry: metrics)
         func services(by wire: String) -> [RPCService] { self.services(by: wire, metrics: requestMetrics) }
@@ -39,7 +39,7 @@ extension ServiceHost {
 
         var limits = NetRPCSettings()
         limits.maxMessageBytes = settings.maxBodyBytes
-        // Below the lowest concurrency limit, so that one busy connection gets back-pressure instead of rejections.
+        // Stay below `minConcurrentRequests`, so that one busy connection gets back-pressure instead of rejections.
         limits.maxCalls = max(1, settings.minConcurrentRequests * 3 / 4)
         limits.stalledOutputTimeout = settings.readTimeout
         limits.handlersOnEventLoop = settings.callsOnEventLoop
@@ -84,7 +84,7 @@ extension ServiceHost {
             wanted: ServiceAddress(host: settings.host, port: server.port), address: rpcAddress)
     }
 
-    /// Returns a factory that shares one server, or creates one per connection if calls depend on the peer.
+    /// Returns a function that gives each connection a server: a shared one, or a new one if calls depend on the peer.
     private func perConnection<Server: Sendable>(
         _ services: [RPCService], _ make: @escaping @Sendable ([RPCService]) -> Server
     ) -> @Sendable (any NIOCore.Channel) throws -> Server {
@@ -100,7 +100,7 @@ extension ServiceHost {
         }
     }
 
-    /// Adds health and reflection. A service with a type that protobuf cannot represent is left out, and logged.
+    /// Converts `services` to gRPC, skipping and logging any that protobuf cannot express. Adds health and reflection.
     private func grpcServices(_ services: [RPCService], _ logger: Logger) throws -> [GRPCService] {
         var (all, described): ([GRPCService], [RPCService]) = ([], [])
         for service in services {
@@ -149,7 +149,7 @@ struct RPCPort: Service {
     func run() async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
-                // `server.run` throws the same error.
+                // Ignore a failure to bind here, because `server.run` throws the same error.
                 guard let bound = try? await server.boundAddress else { return }
                 address.send(ServiceAddress(host: bound.ipAddress ?? wanted.host, port: bound.port ?? 0))
             }

@@ -22,7 +22,7 @@ extension ServiceHost {
     /// The maximum number of connections waiting to be accepted. The kernel drops further ones, and clients retry only
     /// after a second. By then a gateway has timed out and regards the instance as down.
     private static let listenBacklog = 4_096
-    /// With NIO's default of 4, a health check waits in the backlog while the event loop serves the burst before it.
+    /// The maximum accepts per event loop tick. With NIO's default of 4, health checks wait behind a connection burst.
     private static let maxAcceptsPerTick: Int = 64
 
     /// Serves until graceful shutdown.
@@ -54,7 +54,7 @@ extension ServiceHost {
         defer { rpcPort?.local.close() }
         let registration = HostRegistration(host: self, local: rpcPort?.local, registry: registry, logger: logger)
 
-        // They stop in reverse order: first the registration, then the server, then its dependencies.
+        // The services stop in reverse order: first the registration, then the server, then the server's dependencies.
         var all: [any Service] = []
         if let ownStore { all.append(ownStore) }
         if settings.sharedRegistry == nil { all.append(registry) }
@@ -65,7 +65,7 @@ extension ServiceHost {
         if let mesh = settings.mesh { all.append(OwnedService(service: mesh.member, origin: origin)) }
         all += services.map { OwnedService(service: watched($0), origin: origin, after: settings.mesh) }
         if let rpcPort {
-            // Both drain at the same time.
+            // Pair the HTTP and RPC servers, so that they drain concurrently.
             all.append(ServicePair(first: server, second: rpcPort))
         } else {
             all.append(server)
@@ -73,7 +73,7 @@ extension ServiceHost {
         all.append(registration)
         do {
             let group: ServiceGroup = ServiceGroup(configuration: .init(services: all.named, logger: logger))
-            // Handlers must not inherit a partition route. Bind nil only if needed, as every task copies the binding.
+            // Handlers must not inherit `PartitionRoute.current`. Bind nil only if needed: every task copies a binding.
             if PartitionRoute.current == nil {
                 try await group.run()
             } else {
@@ -114,7 +114,7 @@ extension ServiceHost {
             services: TelemetryExporter.fromEnvironment() + others.map(watched) + [self],
             gracefulShutdownSignals: gracefulShutdownSignals,
             logger: Logger(label: "apus.host"))
-        // Draining has its own timeout. This one ends a service that does not stop at all.
+        // Draining is limited by `drainTimeout`. This longer limit cancels a service that does not stop at all.
         configuration.maximumGracefulShutdownDuration =
             settings.deregistrationDelay + settings.drainTimeout + .seconds(10)
         let group = ServiceGroup(configuration: configuration)
@@ -134,7 +134,7 @@ extension ServiceHost {
         let channel = ServiceChannel(
             responder: responder, tls: tls, directBodies: directBodies, directRoutes: directRoutes,
             connections: connections, logger: logger)
-        // In-process requests begin on the gateway's event loop, and have no certificates.
+        // Accept in-process connections only if requests may begin on the gateway's event loop and need no TLS.
         let inProcess =
             directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
@@ -187,7 +187,7 @@ extension ServiceHost {
 private struct OwnedService: Service, CustomStringConvertible {
     let service: any Service
     let origin: SharedOrigin
-    /// The mesh to wait for, because the service's first call needs the certificate.
+    /// The service mesh to wait for before `service` starts, because its first call needs the mesh's certificate.
     var after: HostMesh?
 
     var description: String { service.logName }
@@ -201,7 +201,8 @@ private struct OwnedService: Service, CustomStringConvertible {
 }
 
 extension HealthReport {
-    /// The clients of a catch-all route get only the status: the checks can name internal addresses.
+    /// Returns the report as a response. If the request came through a gateway route that matches every path, the
+    /// checks are omitted, because they can name internal addresses.
     fileprivate func response(to request: Request) -> Response {
         let json =
             GatewayRules(request)?.isCatchAll == true ? #"{"status":"\#(isUp ? "up" : "down")","checks":[]}"# : json

@@ -23,7 +23,7 @@ public struct ServiceHost: Service {
     public let id: String
     /// The settings that the host starts with; see `currentSettings`.
     public let settings: HostSettings
-    /// The config center that the host runs, and follows for its limits, log level and policy.
+    /// The config center client that the host runs. Changes in it update the host's limits, log level and `policy`.
     public let config: ConfigCenter
     /// The checks of `/livez` and `/readyz`; add your own.
     public let health: HealthRegistry
@@ -74,7 +74,7 @@ public struct ServiceHost: Service {
             logger: logger, services: services, rpc: [], routes: routes)
     }
 
-    /// Creates a host with both routes and declared services. Methods are served by REST and JSON-RPC 2.0
+    /// Creates a host with both HTTP routes and `RPCService`s. Their methods are served by REST and JSON-RPC 2.0
     /// (`POST /rpc`), behind the middleware that `routes` adds, and `GET /openapi.json` describes them in OpenAPI 3.1.
     /// With `HostSettings.rpcPort`, a second port serves them by frames, gRPC, net/rpc, and JSON-RPC over TCP.
     ///

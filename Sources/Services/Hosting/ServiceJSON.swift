@@ -7,7 +7,7 @@ import NIOCore
 public struct ServiceJSON: RequestDecoder, ResponseEncoder {
     public init() {}
 
-    /// - Throws: `Problem`: 415 for another media type, 413, 400 or 422 as `JSONCoding.decode` says.
+    /// - Throws: a `Problem`: 415 if the body is not JSON, 413 if it is too large, 400 or 422 from `JSONCoding.decode`.
     public func decode<Value: Decodable>(
         _ type: Value.Type, from request: Request, context: some RequestContext
     ) async throws -> Value {
@@ -57,7 +57,7 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
         guard let given = request.headers[.contentType] else { return }
         let type = HeaderValue(given)
         let charset: String = type.parameters["charset"]?.lowercased().replacing("\\", with: "") ?? "utf-8"
-        // Some clients of JSON-RPC send a type of their own.
+        // Some JSON-RPC clients send the content type `application/json-rpc`.
         let isJSON: Bool = ["/json", "/json-rpc", "+json"].contains { type.essence.hasSuffix($0) }
         guard isJSON, type.essence.hasPrefix("application/"), charsets.contains(charset) else {
             throw Problem.unsupportedMediaType(String(given.prefix(100)), accepted: ["application/json"])

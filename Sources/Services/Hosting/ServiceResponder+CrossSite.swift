@@ -4,7 +4,7 @@ import Hummingbird
 import NIOCore
 
 extension HostSettings {
-    /// The name in `Via` of an application's own gateway, which checks `Host`, but leaves the origin to the service.
+    /// The name that an application's development gateway puts in `Via`. That gateway checks `Host`, but not `Origin`.
     package static let developmentGateway: String = "apus-dev"
 }
 
@@ -40,7 +40,8 @@ extension ServiceResponder {
         response.headers.append(HTTPField(name: .vary, value: "Origin"))
     }
 
-    /// Returns the CORS headers, or nil if the origin is not allowed. Unless the settings decide, it runs a preflight.
+    /// Returns the CORS headers for the request's origin, or nil if the origin is not allowed. Unless
+    /// `HostSettings.corsHeaders` decides, this sends a preflight request through the router.
     func corsHeaders(for request: Request, _ context: ServiceContext) async -> HTTPFields? {
         guard let origin = request.headers[.origin] else { return nil }
         if let headers = settings.current.corsHeaders?(origin) { return headers.isEmpty ? nil : headers }

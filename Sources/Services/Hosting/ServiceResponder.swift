@@ -27,7 +27,7 @@ final class ServiceResponder: Sendable {
     let settings: LiveSettings
     let metrics: RequestMetrics
     let policy: ResiliencePolicy
-    /// Empty without `HostSettings.maxWaitingRequests`.
+    /// The admission queue for each kind of request; empty if `HostSettings.maxWaitingRequests` is 0.
     let admissions: [Admission.Kind: Admission]
     let mesh: HostMesh?
     let time: TimeSource
@@ -38,9 +38,9 @@ final class ServiceResponder: Sendable {
 
     /// Hummingbird's endpoint path for a request that matches no route.
     private static let unmatched = "NotFound"
-    /// These bypass admission, because an overloaded service is still alive.
+    /// The paths that bypass admission control, because an overloaded service must still report that it is alive.
     static let unlimitedPaths = ["/livez", "/readyz", "/metrics"]
-    /// A missed deadline shorter than this does not lower the concurrency limit, or any client could force it down.
+    /// Missing a deadline shorter than this does not lower the concurrency limit; otherwise any client could lower it.
     static let minFairTimeout = Duration.milliseconds(500)
 
     init(_ host: ServiceHost, metrics: RequestMetrics, time: TimeSource = .continuous) {
@@ -61,9 +61,7 @@ final class ServiceResponder: Sendable {
         self.metrics = metrics
     }
 
-    /// Starts the clock of a request.
-    ///
-    /// - Parameter isDirect: see `RequestArrival.isDirect`.
+    /// Records the start time of a request, and reads its deadline, trace and priority from the headers.
     func arrival(of head: HTTPRequest, isDirect: Bool) -> RequestArrival {
         var arrival = RequestArrival(
             head.headerFields, at: time.now(), timeout: settings.requestTimeout, isDirect: isDirect)
@@ -89,7 +87,7 @@ final class ServiceResponder: Sendable {
             deadline: arrival.deadline, isHurried: arrival.isHurried, isDirect: arrival.isDirect,
             admissionError: arrival.admissionError)
         var result = await TraceContext.$current.withValue(arrival.trace) {
-            // Bound only if it differs, because each task-local binding is copied into the handler's task.
+            // Bind `priority` only if it differs, because each task-local binding is copied into the handler's task.
             guard priority != RequestPriority.current else { return await self.dispatch(request, context, terms) }
             return await RequestPriority.$current.withValue(priority) { await self.dispatch(request, context, terms) }
         }
@@ -106,7 +104,7 @@ final class ServiceResponder: Sendable {
         let (port, trace): (HostSettings, TraceContext) = (settings.current, arrival.trace)
         guard !port.routeLimits.isEmpty else { return port.maxBodyBytes }
         let probe = ServiceContext(source: source, trace: trace, deadline: nil, maxUploadSize: 0)
-        // This records the route in the context, and runs no handler.
+        // This lookup only records the matching route in `probe.endpointPath`, and runs no handler.
         _ = await table.methods(at: (try? spelling.respelled(request)) ?? request, context: probe)
         let route: String = RequestRules.key(request.method.rawValue, probe.endpointPath ?? Self.unmatched)
         let (maxBodyBytes, timeout): (Int?, Duration?) = port.routeLimits[route] ?? (nil, nil)
@@ -198,7 +196,7 @@ final class ServiceResponder: Sendable {
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {
-            // Registered before the deadline is checked, so that the alarm cannot go off unnoticed between the two.
+            // Register this task before checking the deadline, so that an alarm in between still cancels the task.
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             return try await deadline.runInCurrentTask(on: time) {
@@ -237,7 +235,7 @@ final class ServiceResponder: Sendable {
     }
 
     private func problem(of error: any Error, _ request: Request, _ context: ServiceContext) async -> Problem {
-        // Hummingbird's CORS middleware wraps errors in an internal type, whose status is 500 unless it knows theirs.
+        // Unwrap the internal error type of Hummingbird's CORS middleware, which reports 500 for unknown errors.
         if error is any HTTPResponseError, String(describing: type(of: error)) == "EditedHTTPError",
             let inner = Mirror(reflecting: error).descendant("originalError") as? any Error,
             let fields = Mirror(reflecting: error).descendant("additionalHeaders") as? HTTPFields
@@ -271,7 +269,7 @@ final class ServiceResponder: Sendable {
     private func response(_ problem: Problem, to request: Request, context: ServiceContext) -> Response {
         var problem = problem
         if problem.instance == nil { problem.instance = "urn:trace:\(context.trace.traceID)" }
-        // A sampled failure is logged as a notice, because its span has only the status.
+        // Log a 5xx of a sampled trace as a notice, because the trace's span records only the status.
         context.logger.log(
             level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
             "rejected",

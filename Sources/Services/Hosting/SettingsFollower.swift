@@ -14,7 +14,7 @@ struct SettingsFollower: Service {
     func run() async throws {
         await cancelWhenGracefulShutdown {
             var (seen, valid) = (Texts(), Texts())
-            // Applies the settings of a snapshot before the store responds.
+            // Apply the settings from the config center's local snapshot, without waiting for the store.
             follow(&seen, &valid)
             try? await host.config.waitForFirstAttempt()
             for await _ in host.config.changes() {
@@ -24,7 +24,7 @@ struct SettingsFollower: Service {
         }
     }
 
-    /// An invalid value leaves the last valid one in place.
+    /// Applies the changed settings to the host. A setting whose new value is invalid keeps its last valid value.
     private func follow(_ seen: inout Texts, _ valid: inout Texts) {
         let (stored, before) = (host.config.texts, valid)
         for key in HostKey.allCases where stored[key.key] != seen[key] {

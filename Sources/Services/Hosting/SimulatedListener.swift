@@ -5,7 +5,7 @@ import Logging
 package import NIOCore
 import ServiceLifecycle
 
-/// The HTTP and frames servers of a host in a simulation, which share one port.
+/// A host in a simulation: its HTTP handler and its server for the frames RPC protocol, which share one port.
 package struct SimulatedHost: Sendable {
     package let id: String
     package let frames: FrameServer

@@ -40,14 +40,14 @@ struct TargetSpelling: Sendable {
         return try path.joined(separator: "/") + respelled(query: target[end...])
     }
 
-    /// Returns whether `target` may need another spelling.
+    /// Returns whether `target` contains `%` or `+`, and may therefore need to be normalized.
     static func hasEscapes(_ target: String) -> Bool {
         var target = target
         return target.withUTF8 { $0.contains { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") } }
     }
 
-    /// Rewrites each plus sign as `%20`, because it means a space in forms, which Hummingbird applies inconsistently.
-    /// Decodes names, as Hummingbird decodes only values. A stray percent sign is literal: browsers send `?off=10%`.
+    /// Normalizes a query. `+` becomes `%20`, as Hummingbird does not always read it as a space. Names are decoded, as
+    /// Hummingbird decodes only values. A stray `%` is taken literally, because browsers send `?off=10%`.
     private func respelled(query: Substring) throws -> String {
         let pairs = try query.utf8.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false).map { pair in
             let end = pair.firstIndex(of: UInt8(ascii: "=")) ?? pair.endIndex

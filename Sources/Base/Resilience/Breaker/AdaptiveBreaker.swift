@@ -31,9 +31,9 @@ public struct AdaptiveBreaker: Sendable {
         }
     }
 
-    /// The current numbers of a breaker.
+    /// A snapshot of a breaker's counts and rejection probability.
     public struct Numbers: Hashable, Sendable {
-        /// Calls that ended in the window, and rejected ones.
+        /// The number of calls in the window that ended or that this breaker rejected.
         public let requests: Int
         /// The requests in the window that succeeded.
         public let accepts: Int

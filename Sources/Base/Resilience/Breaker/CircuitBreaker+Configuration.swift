@@ -42,8 +42,8 @@ extension CircuitBreaker {
         public let slowCallDuration: Duration?
         /// The rate of slow calls at which the breaker opens: 0.001 to 1.
         public let slowCallRateThreshold: Double
-        /// How long calls are rejected before the first probe; not negative. It is also how long a probe may run before
-        /// another call can take its slot.
+        /// How long an open breaker rejects calls before it admits a trial call (a probe); not negative. It is also how
+        /// long a probe may run before another call can replace it.
         public let openFor: Duration
         /// The number of probes that a half-open breaker admits and computes its rates over: 1 to 1,024.
         public let halfOpenProbes: Int

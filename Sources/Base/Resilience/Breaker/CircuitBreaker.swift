@@ -12,8 +12,8 @@ public struct CircuitBreaker: Sendable {
         case closed
         /// Calls are rejected. → `halfOpen` at the given time.
         case open(until: MonotonicTime)
-        /// A few probes are admitted. → `open` as soon as a rate reaches its threshold; → `closed` as soon as the
-        /// remaining probes cannot make that happen.
+        /// A few trial calls (probes) are admitted. → `open` as soon as their failure or slow-call rate reaches its
+        /// threshold; → `closed` as soon as the remaining probes can no longer raise either rate that far.
         case halfOpen
         /// Calls are rejected until `forceClosed` or `reset`.
         case forcedOpen

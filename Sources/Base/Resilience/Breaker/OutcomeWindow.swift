@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The sliding window of a closed breaker, by count or by time.
 struct OutcomeWindow: Sendable {
-    // Exactly one of the two is set. This is not an enum, because its payload would be copied on each mutation.
+    // Exactly one of `byCalls` and `byTime` is set. An enum would copy its payload on each mutation.
     private var byCalls: CallWindow?
     private var byTime: TimeWindow<CircuitBreaker.Counts>?
 

@@ -19,7 +19,7 @@ struct Probes: Sendable {
     var timeout: Duration
     /// The counts of the probes that have reported an outcome.
     private(set) var ended = CircuitBreaker.Counts.zero
-    /// The running probes, oldest first. There can be more than `limit` only after it was lowered.
+    /// The running probes, oldest first. Their number can exceed `limit` only after `limit` was lowered.
     private var started: [Probe] = []
     /// The probes that lost their slot and may still report. Beyond `maxOverdue`, the oldest are forgotten.
     private var overdue: [UInt64] = []
@@ -76,7 +76,7 @@ struct Probes: Sendable {
 
     /// Decides whether the callee has recovered, as soon as the missing outcomes cannot change the result.
     func finding(_ settings: CircuitBreaker.Configuration) -> Finding {
-        // If the limit was lowered, more probes than that may have ended.
+        // If `limit` was lowered, more than `limit` probes may have ended.
         let all = max(limit, ended.calls)
         if let verdict = settings.verdict(on: ended, of: all) { return .failing(verdict) }
         let missing = all - ended.calls

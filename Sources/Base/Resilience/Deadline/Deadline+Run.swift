@@ -28,7 +28,7 @@ extension Deadline {
         return try await Deadline(after: limit, from: start).run(on: time, from: start, body)
     }
 
-    /// Runs `body` as `run(on:_:)` does, for a caller that has just read the clock.
+    /// Runs `body` as `run(on:_:)` does, but takes the current time as `start` to save reading the clock again.
     @inlinable @inline(__always)
     package func run<Value: Sendable>(
         on time: TimeSource, from start: MonotonicTime, _ body: @Sendable () async throws -> Value
@@ -37,7 +37,7 @@ extension Deadline {
         let value: Value
         do {
             if isEnforced {
-                // The earlier deadline already cancels this task, so no new task is needed.
+                // `Deadline.current` expires first and already cancels this task, so no new task is needed.
                 value = try await body()
             } else {
                 value = try await deadline.keep(on: time, body)
@@ -70,7 +70,7 @@ extension Deadline {
         return value
     }
 
-    /// Returns the earlier of this deadline and `current`, and whether that one already cancels the current task.
+    /// Returns the earlier of this deadline and `current`, and whether its expiry will already cancel the current task.
     ///
     /// - Throws: the deadline's error if it has passed.
     @usableFromInline

@@ -4,10 +4,10 @@ import Synchronization
 /// Tracks the task that a deadline cancels.
 ///
 /// An unstructured `Task` inherits `Deadline.current` but not the cancellation, so code that relies on being cancelled
-/// must check that it runs in this task.
+/// must check `isCurrentTask`.
 @usableFromInline
 final class DeadlineEnforcer: Sendable {
-    /// The address of the body's task; zero before it has begun, and `ended` afterwards.
+    /// The address of the task that runs the body of `Deadline.run`; zero before it begins, and `ended` afterwards.
     private let task = Atomic(0)
     private let wasCancelled: Bool
     // Safe: only the caller's task accesses it.

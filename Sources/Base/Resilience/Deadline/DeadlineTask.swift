@@ -1,7 +1,7 @@
 public import ApusChannels
 public import ApusPrimitives
 
-/// A task that runs several bodies with deadlines in sequence, whereas `Deadline.run` would create a task for each.
+/// A task that runs several closures in sequence, each with its own deadline. `Deadline.run` creates a task for each.
 ///
 /// A deadline that passes cancels the whole task permanently. So the user must check `isSpent` after each body, and
 /// continue in a new task if it is true.
@@ -17,7 +17,7 @@ package final class DeadlineTask: Sendable {
     }
 
     private let state = Locked(State())
-    // Safe: only the task itself touches it.
+    // Safe: only the task that `run(_:)` starts accesses `alarm`.
     nonisolated(unsafe) private var alarm: TimeSource.Alarm?
 
     /// Runs `operation` in a new task, which starts immediately and is cancelled with the current one.
@@ -43,7 +43,7 @@ package final class DeadlineTask: Sendable {
     /// Whether the task that called `run(_:)` is cancelled. `Task.isCancelled` is also true after a deadline.
     package var isCallerCancelled: Bool { state.withLock { $0.isCallerCancelled } }
 
-    /// Whether this task is cancelled or about to be. Read it in the task, between bodies.
+    /// Whether this task is cancelled or about to be. Read it in the task, between calls of `run(until:on:from:_:)`.
     package var isSpent: Bool { Task.isCancelled || state.withLock { $0.hasExpired } }
 
     /// Runs `body` as `Deadline.run(on:_:)` does. Call it in the task, for one body at a time.

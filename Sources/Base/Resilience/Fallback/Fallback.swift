@@ -34,7 +34,7 @@ public struct Fallback: Hashable, Sendable {
         return answers == 0 ? 0 : Double(degraded) / Double(answers)
     }
 
-    /// The default filter, which lets a fallback handle every error except a cancellation.
+    /// Returns whether a fallback handles `error` by default, which is true for every error except a cancellation.
     public static func answers(_ error: any Error) -> Bool {
         !(error is CancellationError)
     }

@@ -1,7 +1,8 @@
 public import ApusPrimitives
 
 extension Locked where State == Hedge {
-    /// Calls `body` with 1, and then with 2, 3, … after each delay without a result, as far as the budget allows.
+    /// Calls `body`, and calls it again concurrently after each delay without a result, as far as the budget allows.
+    /// `body` receives the number of the call, from 1.
     ///
     /// The first success, or the first error that is not a failure, wins and cancels the other calls. If all calls
     /// fail, the first failure is thrown. A failure does not itself start an extra call; use a retry for that. `run`

@@ -17,7 +17,7 @@ public struct Hedge: Sendable {
     public private(set) var configuration: Configuration
     /// The number of original calls so far.
     public private(set) var calls = 0
-    /// Extra calls so far; never more than `budget` of `calls`.
+    /// The number of extra calls so far, which never exceeds `configuration.budget` times `calls`.
     public private(set) var extraCalls = 0
     /// The number of calls in which an extra call responded first.
     public private(set) var wins = 0
@@ -41,7 +41,7 @@ public struct Hedge: Sendable {
         }
     }
 
-    /// Counts a new call, which adds its share to the budget.
+    /// Counts a new original call, which earns the fraction `configuration.budget` of an extra call.
     ///
     /// - Returns: the delay after which to call `startExtraCall`; nil if the call is not to be hedged.
     public mutating func begin() -> Duration? {

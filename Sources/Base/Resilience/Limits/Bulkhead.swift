@@ -99,7 +99,7 @@ public final class Bulkhead: Sendable {
 
     private func running(_ state: State) -> Int { state.running - pool.count }
 
-    /// Gives a permit to a waiter, or to the next one if that waiter has just given up.
+    /// Gives a permit to `waiter`, or to the next in the queue if `waiter` has just timed out or been cancelled.
     private func hand(to waiter: Waiter<Void>?) {
         var next = waiter
         while let waiter = next {

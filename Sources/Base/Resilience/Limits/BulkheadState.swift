@@ -12,7 +12,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
 
     private(set) var configuration: Bulkhead.Configuration
     private(set) var running = 0
-    /// The waiters by their ascending numbers. `next` and `last` are the numbers at the head and the tail.
+    /// The waiters, keyed by ascending queue number. `next` and `last` are the numbers of the queue's head and tail.
     private var waiters: [UInt64: Waiter] = [:]
     private var next: UInt64 = 1
     private var last: UInt64 = 0
@@ -46,14 +46,14 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         waiters[number] = nil
     }
 
-    /// Takes all free permits for the lock-free pool, unless a call waits.
+    /// Marks all free permits as taken and returns their number, for the `PermitPool`. Returns 0 if a call waits.
     mutating func lend() -> Int {
         guard waiters.isEmpty, running < configuration.maxConcurrent else { return 0 }
         defer { running = configuration.maxConcurrent }
         return configuration.maxConcurrent - running
     }
 
-    /// Takes back permits that were removed from the lock-free pool.
+    /// Marks `count` permits as free again, after they were removed from the `PermitPool`.
     mutating func takeBack(_ count: Int) {
         running -= count
     }
@@ -68,7 +68,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return passOn()
     }
 
-    /// Releases the permit of a waiter that has gone. Unlike `release`, it takes no sample for `releaseInterval`.
+    /// Releases the permit of a waiter that gave up. Unlike `release`, it does not update `releaseInterval`.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()
@@ -94,7 +94,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         discardSample()
     }
 
-    /// Discards the current sample, because the time since the last release does not reflect a full bulkhead.
+    /// Restarts the measurement of `releaseInterval`, which is valid only while all permits are taken.
     mutating func discardSample() {
         lastReleased = nil
     }

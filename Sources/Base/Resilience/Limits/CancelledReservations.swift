@@ -1,7 +1,7 @@
 import ApusPrimitives
 
-/// Reservations that were cancelled before they were due. A call that would otherwise wait longer takes one over, so
-/// that the permits are not wasted and the total rate stays the same.
+/// The reservations of rate-limit permits that were cancelled before they were due. A call that would otherwise wait
+/// longer takes over such a reservation, so that its permits are not wasted and the total rate stays the same.
 struct CancelledReservations: Sendable {
     private struct Reservation: Sendable {
         let due: MonotonicTime

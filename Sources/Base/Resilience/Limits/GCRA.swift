@@ -5,7 +5,7 @@ import ApusPrimitives
 ///
 /// It admits exactly what a token bucket admits with half the state, which matters with one limiter per key.
 struct GCRA: Sendable {
-    /// The theoretical arrival time, in units of `LimitRate`: nanoseconds times `permits`.
+    /// The theoretical arrival time of the next call, in nanoseconds multiplied by `LimitRate.permits`.
     private var arrival: Int128
 
     init() {
@@ -16,7 +16,7 @@ struct GCRA: Sendable {
         arrival = rate.units(in: now.nanoseconds) + rate.capacity - min(rate.cost(available), rate.capacity)
     }
 
-    /// Returns the nanoseconds until `count` permits are available, and takes them if that is at most `limit`.
+    /// Returns the wait in nanoseconds for `count` permits, and takes them if the wait is at most `limit`.
     mutating func reserve(_ count: Int, _ rate: LimitRate, at now: MonotonicTime, limit: Int64) -> Int64 {
         let present = rate.units(in: now.nanoseconds)
         let next = max(arrival, present) &+ rate.cost(count)

@@ -2,16 +2,16 @@ public import ApusPrimitives
 
 /// A rate limit for each key (a user, an address, a tenant), in bounded memory.
 ///
-/// A key whose limiter is full can be evicted when its slot is needed. When `maxKeys` keys are in use, all further keys
-/// share one limiter until a slot is free, so a client that invents keys gains only that one limit. A key can get up to
-/// twice its limit once, when it moves from the shared limiter to its own. This is a pure value, like `RateLimiter`.
-/// Use `.gcra` for many keys.
+/// A key whose limiter has all its permits available can be evicted to make room. When `maxKeys` keys are in use, all
+/// further keys share one limiter until there is room, so a client that invents keys gains only that one limit. A key
+/// can get up to twice its limit once, when it moves from the shared limiter to its own. This is a pure value, like
+/// `RateLimiter`. Use `.gcra` for many keys.
 public struct KeyedRateLimiter<Key: Hashable & Sendable>: Sendable {
     public private(set) var configuration: KeyedRateLimit
 
     @usableFromInline var table: LimiterTable
     @usableFromInline var slots: [Key: Int] = [:]
-    /// The key of each slot.
+    /// The key that owns each limiter in `table`, by the limiter's index.
     @usableFromInline var keys: [Key] = []
     @usableFromInline var maxKeys: Int
 

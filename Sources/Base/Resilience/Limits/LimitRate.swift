@@ -35,7 +35,7 @@ struct LimitRate: Sendable {
         return Int64(clamping: rest > 0 ? whole + 1 : whole)
     }
 
-    /// Converts a bucket's level from another rate, and clamps it to `-longestDebt...capacity`.
+    /// Converts a token bucket's level from the units of `old` to this rate's units, within `-longestDebt...capacity`.
     func level(_ level: Int128, under old: LimitRate) -> Int128 {
         let (whole, rest) = level.quotientAndRemainder(dividingBy: Int128(old.period))
         let converted = whole * Int128(period) + rest * Int128(period) / Int128(old.period)

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The state of one rate limiter without its settings, which many limiters can share.
+/// The state of one rate limiter. Its settings are passed to each method, so that many limiters can share them.
 struct LimiterState: Sendable {
     private enum Algorithm: Sendable {
         case tokenBucket(TokenBucket)
@@ -21,7 +21,7 @@ struct LimiterState: Sendable {
             }
     }
 
-    /// Returns the nanoseconds until `count` permits (up to the burst) are available, and takes them if within `limit`.
+    /// Returns the wait in nanoseconds for `count` permits (up to the burst), and takes them if it is at most `limit`.
     mutating func reserve(_ count: Int, _ rate: LimitRate, at now: MonotonicTime, limit: Int64) -> Int64 {
         guard !cancelled.isEmpty else { return take(count, rate, at: now, limit: limit) }
         let dryRun: Int64 = -1
@@ -31,7 +31,7 @@ struct LimiterState: Sendable {
         return wait <= limit ? take(count, rate, at: now, limit: limit) : wait
     }
 
-    /// Cancels a reservation. One that is due after the end of the queue is ignored: this limiter cannot have made it.
+    /// Cancels a reservation, unless `due` is later than any reservation that this limiter can have made.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
         guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
         cancelled.add(count, due: due, at: now)
@@ -85,7 +85,7 @@ struct LimiterState: Sendable {
             defer { algorithm = .gcra(gcra) }
             return gcra.reserve(count, rate, at: now, limit: limit)
         case .slidingWindow(var window):
-            // Release the enum's reference, to avoid a copy-on-write of the window's log.
+            // Overwrite `algorithm` with a placeholder, so that mutating `window` does not cause a copy-on-write.
             algorithm = .gcra(GCRA())
             defer { algorithm = .slidingWindow(window) }
             return window.reserve(count, rate, at: now, limit: limit)

@@ -73,7 +73,7 @@ public struct LoginThrottle: Sendable {
             records[account] = nil
             return
         }
-        // The account was not blocked when the attempt began.
+        // Lift the block that this attempt may have caused: the account was not blocked when the attempt began.
         record.blockedUntil = .zero
         records[account] = record
     }

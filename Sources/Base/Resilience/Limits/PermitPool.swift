@@ -24,8 +24,8 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Puts a permit back. Returns false if a call may be waiting, or if all permits already seem free. The two
-    /// counters are not read atomically, so the caller must then decide under the lock.
+    /// Puts a permit back. Returns false if a call may be waiting, or if all permits already seem free. The caller must
+    /// then decide under the bulkhead's lock, because `free` and `all` are not read together atomically.
     func giveBack() -> Bool {
         var seen = free.load(ordering: .acquiring)
         while seen > 0, seen < all.load(ordering: .relaxed) {
@@ -37,7 +37,7 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether a permit was returned while others were free, and resets that flag.
+    /// Returns whether `giveBack` has returned a permit to a non-empty pool since the last call of this method.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

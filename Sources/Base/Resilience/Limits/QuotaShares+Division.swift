@@ -10,7 +10,7 @@ extension QuotaShares {
         guard !demands.isEmpty else { return [] }
         var parts = [Int](repeating: 0, count: demands.count)
         var rest = total
-        // Serve the smallest demand first. If it is below an even part of the rest, the others get the difference.
+        // Serve the smallest demand first. What it leaves of an even split of `rest` goes to the larger demands.
         let order = demands.indices.sorted { (demands[$0], $0) < (demands[$1], $1) }
         for (position, index) in order.enumerated() {
             let part = min(demands[index], rest / (order.count - position))

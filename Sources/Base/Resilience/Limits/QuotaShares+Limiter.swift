@@ -45,7 +45,7 @@ extension QuotaShares {
         if limiter != nil {
             limiter?.reconfigure(limit, at: now)
         } else {
-            // Start empty, so that a share that moves between instances does not bring a second burst.
+            // Drain the new limiter, so that a share that moves between instances does not allow a second burst.
             var fresh = RateLimiter(name, configuration: limit)
             _ = try? fresh.acquire(fresh.available(at: now), at: now)
             limiter = fresh
@@ -56,7 +56,7 @@ extension QuotaShares {
     private func limit(share: Int) -> RateLimiter.Configuration? {
         guard share > 0 else { return nil }
         let burst = Int128(configuration.burst ?? configuration.permits) * Int128(share) / Int128(total)
-        // For a large share, drop the thousandths to keep the numbers in range.
+        // A share is in thousandths of a permit. Round a large one down to whole permits, to keep the numbers in range.
         let isLarge = share >= Self.unit * Self.unit
         return RateLimiter.Configuration(
             permits: isLarge ? share / Self.unit : share,

@@ -43,10 +43,10 @@ public struct QuotaShares: Sendable {
         case starting
         /// The share is granted by the store, and other instances rely on it. → `cautious`.
         case granted
-        /// The grant has expired and may have been reassigned, so the share is at most the grant and an even part.
+        /// The grant has expired and may have been reassigned. The share is the lesser of the grant and an even split.
         /// → `granted`, or → `alone` after another `lifetime`, when all disconnected instances' grants have expired.
         case cautious
-        /// The store is unavailable, and the share is an even part. → `granted`.
+        /// The store is unavailable, and the share is the limit split evenly among the instances. → `granted`.
         case alone
     }
 
@@ -60,20 +60,20 @@ public struct QuotaShares: Sendable {
     public private(set) var instances = 0
 
     private let lifetime: Duration
-    /// The usable share while the grant lasts, which never exceeds the stored one.
+    /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
     /// The revision that a write with an unknown outcome was conditional on. The write may still take effect as long as
     /// the store has this revision.
     private var unknown: Int64?
-    /// The revision of our share at the last read.
+    /// The store's revision of this instance's share at the last read.
     private var revision: Int64 = 0
     private var expires: MonotonicTime?
     private(set) var isRunning = false
 
     var demand: QuotaDemand
-    /// Nil while the share is zero.
+    /// The local rate limiter that enforces this instance's share; nil while the share is zero.
     var limiter: RateLimiter?
-    /// When the grant next expires or falls back. Every call checks it, so that none is admitted on an expired share.
+    /// When `standing(at:)` next changes. Every call checks this time, so that none is admitted on an expired share.
     var nextChange: MonotonicTime?
 
     /// - Parameter lifetime: how long a grant outlives the last contact with the store.
@@ -134,7 +134,7 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // An earlier write with an unknown outcome may still take effect, until another write is confirmed.
+        // A write with an unknown outcome may still take effect, so write the stored share again to supersede it.
         return unknown == nil ? nil : .raise(to: stored)
     }
 
@@ -173,7 +173,7 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Changes the limit. A lower one holds globally once every instance has received it and renegotiated its share.
+    /// Changes the limit. A lower limit holds globally once every instance has received it and renegotiated its share.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         self.configuration = configuration
         apply(at: now)
@@ -206,7 +206,7 @@ public struct QuotaShares: Sendable {
         }
     }
 
-    /// A difference of up to 1/50 of the target is not written.
+    /// The stored share is not rewritten if it differs from the target share by at most `target / hysteresis`.
     private static let hysteresis = 50
     /// Stored shares are clamped to this, so that their sum cannot overflow.
     private static let mostStored = 1_000_000_000 * unit

@@ -49,7 +49,7 @@ extension RateLimiter.Configuration: Codable {
         case maxWait = "maxWaitMilliseconds"
     }
 
-    /// Decodes the settings. `permits` is required, and the rest have the defaults of the other initializer.
+    /// Decodes the settings. `permits` is required, and other missing members get their default values.
     public init(from decoder: any Decoder) throws {
         let fields = try StrictFields<CodingKeys>(decoder)
         guard fields.has(.permits) else { throw DecodingError.missing(CodingKeys.permits, in: decoder) }

@@ -3,7 +3,7 @@ import ApusPrimitives
 /// A token bucket, whose level goes negative when waiting calls reserve future tokens (J. Turner, "New Directions in
 /// Communications", IEEE Communications Magazine 24(10), 1986).
 struct TokenBucket: Sendable {
-    /// In units of `LimitRate`; negative while future tokens are reserved.
+    /// The fill level, where one token is `LimitRate.period` units; negative while future tokens are reserved.
     private var level: Int128
     private var updated: MonotonicTime
 
@@ -17,7 +17,7 @@ struct TokenBucket: Sendable {
         updated = now
     }
 
-    /// Returns the nanoseconds until `count` permits are available, and takes them if that is at most `limit`.
+    /// Returns the wait in nanoseconds for `count` permits, and takes them if the wait is at most `limit`.
     mutating func reserve(_ count: Int, _ rate: LimitRate, at now: MonotonicTime, limit: Int64) -> Int64 {
         refill(rate, at: now)
         let rest = level &- rate.cost(count)

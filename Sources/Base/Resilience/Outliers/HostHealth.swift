@@ -3,7 +3,7 @@ import ApusPrimitives
 /// The state of one host in an `OutlierDetector`.
 struct HostHealth: Sendable {
     enum Phase: Sendable {
-        /// Receives calls. → `ejected` after consecutive failures, or with a success rate far below the others'.
+        /// Receives calls. → `ejected` after consecutive failures, or if its success rate is far below other hosts'.
         case healthy
         /// Receives no calls. → `returning` at the given time.
         case ejected(until: MonotonicTime)
@@ -103,7 +103,7 @@ struct HostHealth: Sendable {
         return now + time
     }
 
-    /// Keeps the host in service because too many others are ejected. Its next failure triggers the check again.
+    /// Keeps the host in service because too many hosts are already ejected. Its next failure may still eject it.
     mutating func spared(at now: MonotonicTime, _ settings: OutlierConfiguration) {
         guard case .returning = phase else { return }
         comeBack(at: now, settings)

@@ -3,16 +3,17 @@ public struct OutlierConfiguration: Hashable, Sendable {
     /// The number of consecutive failures that ejects a host: 1 to 1,000,000.
     public let consecutiveFailures: Int
     /// How often success rates are compared: 100 ms to an hour. Each interval that a host stays healthy also shortens
-    /// its next ejection by one step.
+    /// its next ejection by `baseEjection`.
     public let interval: Duration
-    /// The fewest hosts whose rates are compared: 3 to 1,000. Below five, none can deviate by 1.9 standard deviations.
+    /// The minimum number of hosts for comparing success rates: 3 to 1,000. With fewer than five hosts, none can be 1.9
+    /// standard deviations from the mean.
     public let successRateMinimumHosts: Int
     /// Hosts with fewer calls in the interval are not compared: 1 to 1,000,000.
     public let successRateMinimumCalls: Int
     /// A host is ejected if its success rate is this many standard deviations below the mean: 0 to 100.
     public let successRateFactor: Double
-    /// The rate must also be this far below the mean, 0 to 1, because among nearly perfect hosts any difference is many
-    /// standard deviations.
+    /// How far a host's success rate must also be below the mean for an ejection: 0 to 1. Among nearly perfect hosts,
+    /// even a tiny difference is many standard deviations.
     public let successRateMargin: Double
     /// The length of the first ejection: 1 ms to an hour. The nth ejection lasts n times as long.
     public let baseEjection: Duration

@@ -81,7 +81,7 @@ struct PolicyCall: Sendable {
     @usableFromInline
     struct Start: Sendable {
         @usableFromInline let attempt: ResiliencePolicy.Attempt
-        /// When the policy must cancel the attempt; nil if the caller's deadline does so, or if there is no limit.
+        /// When the policy must cancel the attempt; nil if the caller's deadline cancels it, or if there is no limit.
         @usableFromInline let cutOff: Deadline?
         @usableFromInline let isHedged: Bool
     }
@@ -102,7 +102,7 @@ struct PolicyCall: Sendable {
             self.isOurs = isOurs
         }
 
-        /// `expires` is the call's deadline, and `isEnforced` says that the caller already enforces it.
+        /// Takes the earlier of `timeout` and the call's deadline `expires`, which the caller enforces if `isEnforced`.
         init(after timeout: Duration?, within expires: MonotonicTime?, isEnforced: Bool, from now: MonotonicTime) {
             let own = timeout.map { now + $0 }
             if let own, expires.map({ own < $0 }) ?? true {
@@ -118,7 +118,7 @@ struct PolicyCall: Sendable {
 
     /// Returns whether an attempt that ended at `now` was late. Only the clock counts, not whether it was cancelled.
     func lateness(_ cutOff: CutOff, at now: MonotonicTime) -> Lateness {
-        // The cut-off is never later than the call's deadline, so it can be checked first.
+        // `cutOff` is never later than the call's deadline, so an attempt that ends before `cutOff` is in time.
         guard let moment = cutOff.moment, now >= moment else { return .inTime }
         return expires.map { now >= $0 } ?? false ? .callTooLate : .attemptTooLate
     }
@@ -144,7 +144,7 @@ struct PolicyCall: Sendable {
 /// A policy's settings, shared by the calls that began under them so that each call holds one reference.
 final class PolicySettings: Sendable {
     let configuration: ResiliencePolicy.Configuration
-    /// The bulkhead and the hedge have their own locks.
+    /// The bulkhead and the hedge are kept here, outside `PolicyState`, because they have their own locks.
     let bulkhead: Bulkhead?
     let hedge: Locked<Hedge>?
 
@@ -155,7 +155,8 @@ final class PolicySettings: Sendable {
     }
 }
 
-/// The part that rejected a call, and its error. It is a class so that the success path carries only a pointer.
+/// A rejection by one part of a policy, such as its breaker. It is a class so that the success path carries only a
+/// pointer.
 final class PolicyRejection: Error {
     let part: ResiliencePolicy.Part
     let error: ResilienceError

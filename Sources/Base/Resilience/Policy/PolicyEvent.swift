@@ -6,7 +6,7 @@ public enum PolicyEvent: Sendable {
     case admitted(waited: Duration)
     /// A call was cancelled while it waited to be admitted.
     case abandoned
-    /// A part rejected the call or gave up on it. The call ends with this error, or with its fallback.
+    /// A part of the policy rejected or gave up on the call, which ends with this error or with its fallback.
     case rejected(by: ResiliencePolicy.Part, ResilienceError)
     /// Attempt number `attempt` (from 2) begins after this wait, because the one before failed.
     case retrying(attempt: Int, after: Duration, because: any Error)

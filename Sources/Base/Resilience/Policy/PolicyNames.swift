@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The names of a policy's parts in errors, built once so that calls do not allocate them.
+/// The names that a policy's deadline, breaker and other parts have in errors, built once to avoid allocations.
 struct PolicyNames: Sendable {
     let policy: String
     let deadline: String

@@ -1,5 +1,5 @@
-/// Holds a part of a policy that can be disabled and enabled while calls run. Each change increments the
-/// generation, which invalidates the old part's permits.
+/// Holds a component of a policy, such as its breaker, that can be disabled and enabled while calls run. Each such
+/// change increments `generation`, which invalidates the permits that the old component issued.
 struct PolicySlot<Part: Sendable>: Sendable {
     private(set) var generation: UInt32 = 0
     var part: Part?
@@ -16,7 +16,7 @@ struct PolicySlot<Part: Sendable>: Sendable {
         permit.generation == generation
     }
 
-    /// Mutates the part. It is moved out meanwhile, to avoid a copy-on-write.
+    /// Mutates `part`, which is moved out of this value while `body` runs to avoid a copy-on-write.
     mutating func change<Result>(_ body: (inout Part) -> Result) -> Result? {
         guard var taken = part.take() else { return nil }
         defer { part = taken }

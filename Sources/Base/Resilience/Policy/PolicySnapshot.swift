@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The state of a policy at one moment, for dashboards. The values of disabled parts are nil.
+/// The state of a policy at one moment, for dashboards. The values of a disabled feature, such as the breaker, are nil.
 public struct PolicySnapshot: Sendable {
     public let name: String
     public let configuration: ResiliencePolicy.Configuration

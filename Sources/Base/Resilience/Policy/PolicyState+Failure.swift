@@ -12,7 +12,7 @@ extension PolicyState {
         let isDropped: Bool
     }
 
-    /// The next action, and the state changes that the failure caused.
+    /// The outcome of handling a failed attempt: the call's next action, and any change of the breaker or the limit.
     struct Step {
         let next: Next
         let transition: CircuitBreaker.Transition?

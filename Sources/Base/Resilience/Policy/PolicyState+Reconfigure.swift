@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension PolicyState {
-    /// Replaces the settings. A part that stays enabled keeps its state, and a newly enabled one starts fresh.
+    /// Replaces the settings. A component (such as the breaker) that stays enabled keeps its state; others start fresh.
     ///
     /// - Returns: the breaker's transition and the new load-shedding limit, if they changed.
     mutating func reconfigure(
@@ -48,7 +48,7 @@ extension PolicyState {
 }
 
 extension PolicySlot {
-    /// Calls `make` for a part that was disabled, and `change` for one that stays enabled.
+    /// Applies `settings` to `part`: creates it with `make` if it was disabled, or else updates it with `change`.
     mutating func update<Settings>(
         _ settings: Settings?, make: (Settings) -> Part, change: (inout Part, Settings) -> Void
     ) {

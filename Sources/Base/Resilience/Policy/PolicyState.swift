@@ -91,7 +91,7 @@ struct PolicyState: Sendable {
         if let deadline = call.deadline, deadline.hasPassed(at: now) {
             return tooLate(deadline, at: now, after: call.failure)
         }
-        // Hedged calls ask the breakers individually.
+        // With hedging, each of the attempt's concurrent calls gets its own breaker permits later.
         guard call.hedge == nil else { return nil }
         do throws(PolicyRejection) {
             call.breakerPermits = try askBreakers(after: call.failure, at: now)
@@ -102,7 +102,7 @@ struct PolicyState: Sendable {
         return nil
     }
 
-    /// - Parameter failure: the error of the previous attempt.
+    /// Takes a permit from each enabled breaker. `failure` is the previous attempt's error, the cause of any rejection.
     mutating func askBreakers(
         after failure: (any Error)?, at now: MonotonicTime
     ) throws(PolicyRejection) -> PolicyCall.BreakerPermits {
@@ -179,7 +179,7 @@ struct PolicyState: Sendable {
     enum Next {
         /// The call is retried after this backoff.
         case wait(Duration)
-        /// A part gave up on the call.
+        /// The policy gave up on the call, which ends with this rejection.
         case reject(PolicyRejection)
         /// The call ends with the error of its last attempt.
         case pass(PolicyEvent.Ending)

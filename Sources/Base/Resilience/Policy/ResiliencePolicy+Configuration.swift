@@ -1,5 +1,5 @@
 extension ResiliencePolicy {
-    /// The parts of a policy and their settings. A part that is nil is disabled.
+    /// The settings of a policy's parts, such as its rate limit, retries and breaker. A part that is nil is disabled.
     ///
     /// In JSON, a missing part is as in `standard`, `false` disables a part, and `true` enables it with its defaults.
     /// Members that are missing within a part also get those defaults:
@@ -18,7 +18,7 @@ extension ResiliencePolicy {
         public var retryBudget: RetryBudget.Configuration?
         public var hedge: Hedge.Configuration?
         public var breaker: CircuitBreaker.Configuration?
-        /// Checked before `breaker`. One of the two is usually enough.
+        /// The adaptive breaker, which is checked before `breaker`. One of the two breakers is usually enough.
         public var adaptiveBreaker: AdaptiveBreaker.Configuration?
         /// How long one attempt may take, 1 ms to a year.
         public var attemptTimeout: Duration?

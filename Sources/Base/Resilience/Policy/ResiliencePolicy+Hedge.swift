@@ -8,7 +8,7 @@ extension ResiliencePolicy {
         _ call: inout PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
-        // The parameter is `inout` only to avoid a second copy of the call in the frame of `run`.
+        // `call` is `inout` only to avoid a second copy of it in the async frame of `run`.
         let call = call
         do {
             guard let hedge = call.hedge, safety != .never else { return try await single(call, 1, outcome, body) }

@@ -18,11 +18,11 @@ extension ResiliencePolicy {
         }
     }
 
-    /// Describes the current attempt to the body.
+    /// Describes the current attempt to the closure that `ResiliencePolicy.run` calls.
     public struct Attempt: Hashable, Sendable {
-        /// 1 for the first, 2 for the first retry.
+        /// The number of the attempt: 1 for the first attempt, 2 for the first retry, and so on.
         public let number: Int
-        /// 1, or higher for an extra hedged call within the same attempt.
+        /// The number of the call within this attempt: 1 for the original call, and higher for an extra hedged call.
         public let hedge: Int
 
         @usableFromInline

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension ResiliencePolicy {
-    /// Calls `body` as the parts of the policy allow.
+    /// Calls `body` under the policy's limits, retries and timeouts.
     ///
     /// The order, outermost first: deadline, rate limit, load shedding, bulkhead, retry with its budget, hedge, breaker,
     /// attempt timeout. `Deadline.current` in `body` is the earliest of the caller's deadline, the policy's and the

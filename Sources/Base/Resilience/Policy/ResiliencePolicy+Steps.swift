@@ -118,7 +118,7 @@ extension ResiliencePolicy {
         return PolicyState.Failure(
             error: error, lateness: lateness,
             outcome: isExcused ? .ignored : Self.verdict(on: error, lateness, outcome), decision: decision,
-            // `Deadline.runInCurrentTask` in the body cancels this task too, which counts as a failure.
+            // A cancellation by `Deadline.runInCurrentTask` in the body counts as a failure, not as a cancellation.
             isCancelled: isCancelled && known?.code != .deadlineExceeded,
             isDropped: !isExcused && (lateness != .inTime || ConcurrencyLimit.Outcome.of(error) == .dropped))
     }
@@ -169,7 +169,7 @@ extension ResiliencePolicy {
         return call.begin(at: now)
     }
 
-    /// Reports the transition to half-open when the first probe gets its permit.
+    /// Reports the breaker's transition to half-open, if `permits` holds the permit of its first trial call.
     func reportProbing(_ permits: PolicyCall.BreakerPermits) {
         guard onEvent != nil, let permit = permits.breaker?.permit, permit.isFirstProbe else { return }
         report(.breakerChanged(CircuitBreaker.Transition(from: .open(until: permit.started), to: .halfOpen)))

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 /// Decodes a configuration strictly. An unknown or invalid member is rejected with its name, its value and the valid
-/// values, whereas the initializers clamp.
+/// values. In contrast, a configuration that is created in code clamps invalid values.
 ///
 /// A missing member gets its default. Every error is a `DecodingError.dataCorrupted`.
 struct StrictFields<Key: CodingKey & CaseIterable> {
@@ -19,7 +19,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         }
         let known = Key.allCases.map(\.stringValue)
         let names = try decoder.container(keyedBy: AnyName.self).allKeys.map(\.stringValue)
-        // Report the first in alphabetical order, because a decoder's order of keys is arbitrary.
+        // Report the alphabetically first unknown member, because a decoder's order of keys is arbitrary.
         guard let unknown = names.filter({ !known.contains($0) }).min() else { return }
         throw Self.error(
             "not a setting; valid settings are \(known.joined(separator: ", "))",
@@ -52,7 +52,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return .milliseconds(try value(key, expected) { (found: Int64) in bounds.contains(found) })
     }
 
-    /// Like `milliseconds`, but `false` means nil.
+    /// Decodes a duration as `milliseconds` does, but returns nil for the value `false`.
     func optionalMilliseconds(
         _ key: Key, in range: ClosedRange<Duration> = .zero...Self.longest,
         absent standard: @autoclosure () -> Duration?
@@ -79,7 +79,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try container.decode(Value.self, forKey: key)
     }
 
-    /// Decodes a part that can be disabled: `false` is nil, `true` is `standard`, and an object gives its settings.
+    /// Decodes an optional feature's settings from an object. `false` gives nil, and `true` gives `standard`.
     func part<Value: Decodable>(_ key: Key, standard: Value, absent: Value?) throws -> Value? {
         guard has(key) else { return absent }
         if let isOn = try? container.decode(Bool.self, forKey: key) { return isOn ? standard : nil }
@@ -87,7 +87,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try container.decode(Value.self, forKey: key)
     }
 
-    /// Decodes a part without defaults, which is disabled unless its settings are given.
+    /// Decodes the settings of an optional feature that has no defaults; nil if the member is missing or `false`.
     func part<Value: Decodable>(_ key: Key) throws -> Value? {
         guard has(key) else { return nil }
         if let isOn = try? container.decode(Bool.self, forKey: key) {
@@ -98,7 +98,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try container.decode(Value.self, forKey: key)
     }
 
-    /// Returns an error that says what `key` should have been. Rules that span several members use it too.
+    /// Returns an error that says that the value of `key` is not what `expected` describes.
     func error(_ key: Key, _ expected: String) -> DecodingError {
         Self.error("\(found(key)) is not \(expected)", at: container.codingPath + [key])
     }
@@ -140,17 +140,17 @@ private struct AnyName: CodingKey {
 }
 
 extension KeyedEncodingContainer {
-    /// Writes what `StrictFields.milliseconds` reads.
+    /// Encodes a duration as whole milliseconds, rounded up, for `StrictFields.milliseconds`.
     mutating func encode(milliseconds duration: Duration, forKey key: Key) throws {
         try encode(duration.millisecondsRoundedUp, forKey: key)
     }
 
-    /// Writes what `StrictFields.optionalMilliseconds` reads.
+    /// Encodes a duration as whole milliseconds, or nil as `false`, for `StrictFields.optionalMilliseconds`.
     mutating func encode(optionalMilliseconds duration: Duration?, forKey key: Key) throws {
         if let duration { try encode(milliseconds: duration, forKey: key) } else { try encode(false, forKey: key) }
     }
 
-    /// Writes what `StrictFields.part` reads.
+    /// Encodes an optional feature's settings, or nil as `false`, for `StrictFields.part`.
     mutating func encode(part: (some Encodable)?, forKey key: Key) throws {
         if let part { try encode(part, forKey: key) } else { try encode(false, forKey: key) }
     }

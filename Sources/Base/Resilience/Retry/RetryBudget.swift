@@ -21,13 +21,13 @@ public struct RetryBudget: Sendable {
         }
     }
 
-    /// The current numbers of a budget.
+    /// A snapshot of a budget's counts in the current window.
     public struct Numbers: Hashable, Sendable {
         /// First attempts in the window.
         public let calls: Int
         /// Retries in the window.
         public let retries: Int
-        /// The retries allowed for these calls.
+        /// The number of retries that the budget allows for `calls` first attempts.
         public let allowed: Int
 
         /// The retries left; at least zero.

@@ -46,7 +46,8 @@ extension RetryPolicy {
         return .wait(wait)
     }
 
-    /// Decides as the other `next` does, within a budget. The budget is checked last, and is never refunded.
+    /// Decides whether and when to retry, as `next(afterAttempt:decision:previous:remaining:using:)` does, and then
+    /// charges the retry to `budget`, or gives up if `budget` is used up. A charge is never refunded.
     public func next(
         afterAttempt n: Int, decision: RetryDecision, previous: Duration = .zero, remaining: Duration? = nil,
         budget: inout RetryBudget, at now: MonotonicTime, using random: inout some RandomNumberGenerator

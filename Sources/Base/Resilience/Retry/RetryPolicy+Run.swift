@@ -21,7 +21,7 @@ extension RetryPolicy {
         return try await run(on: time, budget: budget, using: &random, classify: classify, body: body)
     }
 
-    /// Like the other `run`, with a given source of jitter that makes a simulation repeatable.
+    /// Like `run(on:budget:classify:body:)`, but draws the jitter from `random`, which makes a simulation repeatable.
     public func run<Value>(
         on time: TimeSource, budget: Locked<RetryBudget>? = nil, using random: inout some RandomNumberGenerator,
         classify: (any Error) -> RetryDecision = RetryDecision.standard,

@@ -3,14 +3,14 @@ import ApusPrimitives
 extension ConcurrencyLimit {
     /// The smallest factor by which one window can multiply the limit, before smoothing.
     private static let steepest = 0.5
-    /// A probe halves the limit for several latencies, so periodic probes are at least this many latencies apart.
+    /// The minimum time between periodic latency probes, as a multiple of `baseline`. Each probe halves the limit.
     private static let latenciesBetweenProbes = 100.0
-    /// If a probe lowers the latency below this fraction of its previous value, another follows at half its limit.
+    /// If a probe lowers the latency below this fraction of its previous value, the next probe halves the limit again.
     private static let improvement = 0.8
     /// The weight of a new sample when the baseline is measured without a probe.
     private static let freshness = 0.3
 
-    /// Closes a full sample window: adjusts the limit, or ends the probe.
+    /// Closes a full sample window, and either adjusts the limit or ends the running latency probe.
     mutating func close(at now: MonotonicTime) {
         let median = window.latencies.quantile(0.5)
         if let median { latency = median }
@@ -23,7 +23,7 @@ extension ConcurrencyLimit {
             let target: Double = estimate * min(targetLatency.seconds / max(median.seconds, 1e-9), 3)
             set(estimate + configuration.smoothing * (target + estimate.squareRoot() - estimate))
         } else if isBusy {
-            // Without a baseline, the latency may already include queueing, so only drops can move the limit.
+            // Without a `baseline`, the latency may include queueing, so only dropped requests can move the limit.
             if baseline != nil || window.dropShare > 0 { move(towards: median) }
             if baseline == nil || isProbeDue(at: now) { beginProbe() }
         } else {
@@ -32,7 +32,7 @@ extension ConcurrencyLimit {
         window.restart(at: now, inFlight: inFlight)
     }
 
-    /// Whether the limit constrained the load. If not, the latencies are assumed to include no queueing.
+    /// Whether the window rejected a request or used half of the limit. If not, its latencies include no queueing.
     private var isBusy: Bool { window.rejected > 0 || window.peak * 2 >= limit }
 
     private mutating func move(towards median: Duration?) {
@@ -48,7 +48,7 @@ extension ConcurrencyLimit {
         set(estimate + configuration.smoothing * (target - estimate))
     }
 
-    /// Handles a window with spare capacity: the limit does not rise, and falls only because of drops.
+    /// Handles a window with spare capacity: updates `baseline`, and lowers the limit only for dropped requests.
     private mutating func observe(_ median: Duration?, at now: MonotonicTime) {
         set(estimate * (1 - configuration.smoothing * window.dropShare / 2))
         guard let median, window.dropShare < 0.5 else { return }
@@ -57,7 +57,7 @@ extension ConcurrencyLimit {
     }
 
     private func isProbeDue(at now: MonotonicTime) -> Bool {
-        // If the limit has halved, the callee may have become slower, and the old baseline would starve it.
+        // If the limit has halved, the callee may have become slower, and the old `baseline` would keep the limit low.
         if estimate * 2 <= highest { return true }
         // A baseline that is too low by chance would pin the limit at its minimum, where a probe costs little.
         if limit < configuration.minimumLimit * 2, let latency, let baseline, exceeds(latency, baseline) { return true }
@@ -77,7 +77,7 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // Requests are queueing, so the limit is always in use. Stop doubling it, as the latency would grow with it.
+        // The probe lowered the latency, so requests were queueing. Doubling the limit would only lengthen the queue.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
         // If the latency fell, there was a queue, and half of it may be left. If it rose, the queue was still growing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)

@@ -15,7 +15,7 @@ extension ConcurrencyLimit {
         public let sampleWindow: Duration
         /// The minimum number of outcomes before the limit changes: 5 to 10,000.
         public let minimumSamples: Int
-        /// How often a busy limit is halved briefly to measure the latency without queueing again: 100 ms to 1 h. The
+        /// How often a heavily used limit is halved briefly to measure the latency without queueing: 100 ms to 1 h. The
         /// effective interval is at least a hundred times that latency.
         public let probeInterval: Duration
         /// The share of the limit that each priority may fill: 0.01 to 1. A higher priority never has a smaller share.

@@ -25,7 +25,7 @@ public struct ConcurrencyLimit: Sendable {
     /// Permission for one request.
     public struct Permit: Hashable, Sendable {
         let started: MonotonicTime
-        /// The number of the probe during which the request was admitted, or zero.
+        /// The `Probe.number` of the latency probe that was running when the request was admitted, or zero if none was.
         let probe: UInt64
     }
 
@@ -54,7 +54,7 @@ public struct ConcurrencyLimit: Sendable {
     struct Probe: Sendable {
         let number: UInt64
         var limit: Int
-        /// The latency before the probe began, and at its previous step.
+        /// `loaded` is the latency before the first halving of the limit, and `last` the latency before the latest one.
         let loaded: Duration?
         let last: Duration?
     }
@@ -73,7 +73,7 @@ public struct ConcurrencyLimit: Sendable {
 
     var estimate: Double
     var window: Window
-    /// The running probe, if any. Only the outcomes of its own requests end it.
+    /// The running measurement of `baseline`, if any. Only requests that were admitted during it count towards it.
     var probe: Probe?
     var probes: UInt64 = 0
     /// Whether the limit is still doubling, which it does until queueing first appears.

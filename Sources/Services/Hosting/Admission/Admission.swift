@@ -5,10 +5,10 @@ import ApusResilience
 
 /// Admits, queues or rejects the requests of one kind, in a host that sets `HostSettings.maxWaitingRequests`.
 final class Admission: Sendable {
-    /// Each kind has a limit and a queue of its own, so that none starves another.
+    /// A category of requests. Each has its own concurrency limit and queue, so that none starves another.
     enum Kind: Hashable {
         case read, write, upload
-        /// The calls of one method. Methods do not share a limit, because a call of one may be waiting for another.
+        /// The calls of one RPC method. Methods do not share a limit, because one method may wait for another.
         case call(String)
     }
 
@@ -16,14 +16,14 @@ final class Admission: Sendable {
     struct Terms {
         var deadline: Deadline? = .current
         var priority: RequestPriority = .current
-        /// See `RequestArrival.isHurried`.
+        /// Whether the caller's deadline is so short that missing it says nothing about the service's load.
         let isHurried: Bool
     }
 
     private typealias Request = Waiter<ConcurrencyLimit.Permit?>
     private typealias Queue = AdmissionQueue<Request>
 
-    /// The limit may grow while requests take less than this, since larger batches make each of them cheaper.
+    /// The concurrency limit may grow while requests take less than this, since larger batches cost less per request.
     private static let targetLatency: Duration = .milliseconds(250)
     private static let initialLimit: Int = 256
     /// The maximum number of rejections that are being delayed concurrently.
@@ -50,7 +50,7 @@ final class Admission: Sendable {
     }
 
     private static func configuration(of kind: Kind, _ settings: HostSettings) -> ConcurrencyLimit.Configuration {
-        // An upload's latency depends on its client, so the limit is fixed. It is lower, as uploads use much memory.
+        // Uploads get a fixed limit, as their latency depends on the client, and a low one, as they use much memory.
         let maxLimit: Int = kind == .upload ? settings.maxConcurrentRequests / 4 : settings.maxConcurrentRequests
         return ConcurrencyLimit.Configuration(
             initialLimit: initialLimit, minimumLimit: kind == .upload ? maxLimit : settings.minConcurrentRequests,
@@ -122,8 +122,8 @@ final class Admission: Sendable {
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // All critical requests share one round-robin slot: they run soon, but a flood gains nothing by claiming that
-        // priority.
+        // All critical requests are queued as one client (key 0). They run soon, but a flood of requests that claim
+        // to be critical gets only one client's share of the round-robin.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {
@@ -152,7 +152,7 @@ final class Admission: Sendable {
         record(.rejected(by: .loadShedding, ResilienceError(code: .overloaded, message: message, policy: name)))
         var retryAfter: Duration = rejection.retryAfter
         if rejection.isFlood, connection?.hasEnded == false, delayed.withLock({ $0 < Self.maxDelayed }) {
-            // This slows down the clients that open a new connection for each attempt.
+            // Delay the rejection itself, to slow down clients that open a new connection for each attempt.
             delayed.withLock { $0 += 1 }
             defer { delayed.withLock { $0 -= 1 } }
             try await time.sleep(until: min(now + retryAfter, halfway))
@@ -184,7 +184,7 @@ final class Admission: Sendable {
             }
             queued = (request, time.setAlarm(at: entry.expiry) { if request.begin() { request.answer(.success(nil)) } })
             entry.evicted?.answer(.success(nil))
-            // A permit may have been released since the request found none.
+            // A permit may have been released between the failed `admit` and `enqueue`.
             startNext(at: now)
         }
         return permit
@@ -192,7 +192,7 @@ final class Admission: Sendable {
 }
 
 extension ServiceHost {
-    /// Returns nil without `HostSettings.maxWaitingRequests`.
+    /// Returns the `Admission` for `kind`, created on first use; nil if `HostSettings.maxWaitingRequests` is 0.
     func admission(of kind: Admission.Kind) -> Admission? {
         guard settings.maxWaitingRequests > 0 else { return nil }
         return admissions.withLock { all in

@@ -8,11 +8,12 @@ import DequeModule
 struct AdmissionQueue<Request: AnyObject> {
     struct Rejection {
         let retryAfter: Duration
-        /// Whether rejections outpace even the longest `retryAfter`, as they do if clients ignore it.
+        /// Whether requests are rejected too fast to spread their retries over `maxRetryAfter`, as when clients ignore
+        /// `Retry-After`.
         let isFlood: Bool
     }
 
-    /// The counts of the current measurement, which runs only while requests wait.
+    /// The counts of the current throughput measurement, which runs only while requests wait.
     private struct Window {
         let start: MonotonicTime
         var ended: Int = 0
@@ -21,7 +22,7 @@ struct AdmissionQueue<Request: AnyObject> {
 
     static var maxRetryAfter: Duration { .seconds(5) }
     private static var windowLength: Duration { .milliseconds(500) }
-    /// Retries are spread out to this fraction of the throughput, which bounds the cost of rejecting them again.
+    /// `Retry-After` spreads retries out to this fraction of the throughput, so that rejecting them again stays cheap.
     private static var retryShare: Double { 0.25 }
 
     var limit: ConcurrencyLimit
@@ -33,7 +34,7 @@ struct AdmissionQueue<Request: AnyObject> {
     private var window: Window?
     /// Requests per second; nil until it has been measured.
     private var throughput: Double?
-    /// Whether the queue is LIFO. It is while clients give up early, as the oldest request is then likely abandoned.
+    /// Whether the queue is LIFO. Set while clients give up early, because the oldest request is probably abandoned.
     private var servesNewest: Bool = false
     private var nextRetry: MonotonicTime = .zero
 
@@ -58,7 +59,7 @@ struct AdmissionQueue<Request: AnyObject> {
         let maxWait: Duration = remaining - min(max(remaining / 5, (limit.latency ?? .zero) * 2), remaining / 2)
         let own: Int = clients[client]?.count ?? 0
         let ahead: Int = servesNewest ? 0 : min(waiting, (own + 1) * clients.count)
-        // A short queue is always accepted, because the throughput may date from an earlier stall.
+        // Skip this estimate for a short queue, because `throughput` may have been measured during an earlier stall.
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {
@@ -92,7 +93,7 @@ struct AdmissionQueue<Request: AnyObject> {
     mutating func release(
         _ permit: ConcurrencyLimit.Permit, _ outcome: ConcurrencyLimit.Outcome, isAbandoned: Bool, at now: MonotonicTime
     ) -> Int? {
-        // Restart the measurement, because a probe lowers the limit on purpose, which slows batched work.
+        // Restart the throughput measurement while `limit` is lowered to probe the latency, which slows batched work.
         if limit.isProbing, window != nil { window = Window(start: now) }
         window?.ended += 1
         if isAbandoned { window?.abandoned += 1 }

@@ -10,13 +10,14 @@ extension ServiceResponder {
     /// A request with a longer body counts as an upload.
     private static let maxSmallBodyBytes: Int = 16 << 10
 
-    /// Whether the policy has its own limits. They must apply before the queue, but a direct request is queued first.
+    /// Whether `policy` has a rate limit, a bulkhead or load shedding. These must apply before the admission queue, so
+    /// `servesMethodsDirectly`, which queues a request before `policy` sees it, is then not used.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
     }
 
-    /// Routes a request from Hummingbird's loop once it has been admitted.
+    /// Waits until a request is admitted, and then routes it. This overload serves Hummingbird's request loop.
     @inline(never)
     func whenAdmitted(_ request: Request, _ context: ServiceContext, on control: ConnectionControl, isHurried: Bool)
         async throws -> Response
@@ -25,7 +26,7 @@ extension ServiceResponder {
         let length: Int? = request.headers[.contentLength].flatMap { Int($0) }
         var isUpload: Bool = false
         if let length, length > 0 {
-            // A small body is read first, so that a slow sender holds no permit. A route with its own timeout may stream it.
+            // Read a small body now, so that a slow sender holds no permit, unless the route has its own timeout.
             isUpload = length > min(Self.maxSmallBodyBytes, context.maxUploadSize) || control.waitsForBody
             if !isUpload { _ = try await request.collectBody(upTo: length) }
         } else if length == nil {
@@ -71,7 +72,7 @@ extension ServiceResponder {
         }
     }
 
-    /// Returns nil for a request that never waits.
+    /// Returns the `Admission` that queues this request, or nil if the request never waits.
     private func admission(of head: HTTPRequest, isUpload: Bool) -> Admission? {
         guard !Self.unlimitedPaths.contains(URI(head.path ?? "").path) else { return nil }
         return admissions[isUpload ? .upload : Self.isRead(head) ? .read : .write]

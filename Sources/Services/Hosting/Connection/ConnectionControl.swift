@@ -44,18 +44,18 @@ final class ConnectionControl: Sendable {
         set { state.withLock { $0.waitsForBody = newValue } }
     }
 
-    /// The worker, or the task of a suspended direct request. The connection's task waits for it before it ends.
+    /// The task that runs requests that bypass the connection's task. The connection's task awaits it before ending.
     var directTask: Task<Void, Never>? {
         get { state.withLock { $0.directTask } }
         set { state.withLock { $0.directTask = newValue } }
     }
 
-    /// Stores the response to a direct request, for the connection's task to write instead of running a handler.
+    /// Stores the response to a `DirectRequest`, for the connection's task to write instead of running a handler.
     func handOver(_ response: Response) { state.withLock { $0.response = response } }
 
     func takeResponse() -> Response? { state.withLock { $0.response.take() } }
 
-    /// Until `endHandler`, cancels the current task when the client disconnects, or immediately if it already has.
+    /// Registers the current task until `endHandler`, so that it is cancelled if the client disconnects or already has.
     func beginHandler(until deadline: Deadline) {
         state.withLock { state in
             state.task = withUnsafeCurrentTask { $0 }

@@ -8,10 +8,10 @@ import NIOCore
 import NIOHTTPTypes
 import NIOPosix
 
-/// Creates the requests that bypass Hummingbird's loop.
+/// Creates the `Request` values for direct requests, which bypass Hummingbird's per-connection request loop.
 ///
-/// `consumeWithInboundCloseHandler` traps unless a request's original body was created by that loop. So every direct
-/// request starts from one such body, whose channel is closed, and the method reports a closed connection for it.
+/// Hummingbird's `consumeWithInboundCloseHandler` traps unless a request's original body was created by that loop. So
+/// every direct request starts from `ancestor`, a body that the loop created on a channel that is now closed.
 struct DirectBodies: Sendable {
     private let ancestor: RequestBody
 
@@ -31,7 +31,7 @@ struct DirectBodies: Sendable {
         let body = Locked<RequestBody?>(nil)
         let loop = HTTP1Channel { request, _, _ in
             body.withLock { $0 = request.body }
-            // Ends the loop, which closes the channel.
+            // Throwing ends Hummingbird's request loop, which then closes the channel.
             throw ClientDisconnected()
         }
         await loop.handle(value: parts, logger: logger)

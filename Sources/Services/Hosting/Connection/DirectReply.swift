@@ -2,7 +2,7 @@ import HTTPTypes
 import Hummingbird
 import NIOCore
 
-/// A complete request that bypasses its connection's task.
+/// A fully received request that goes from the event loop straight to its handler, bypassing the connection's task.
 final class DirectRequest: Sendable {
     let head: HTTPRequest
     let body: ByteBuffer
@@ -15,7 +15,7 @@ final class DirectRequest: Sendable {
     }
 }
 
-/// The response to a direct request, as it is passed back to the event loop.
+/// The response to a `DirectRequest`, as it is passed back to the event loop.
 enum DirectReply: Sendable {
     /// A short response, which is collected and then written whole.
     case whole(HTTPResponse, body: ByteBuffer?, trailers: HTTPFields?)

@@ -1,14 +1,14 @@
 import HTTPTypes
 import HummingbirdCore
 
-/// Recognizes the requests that can only reach a declared method, for `HostSettings.servesMethodsDirectly`.
+/// Recognizes the requests that can only reach a method of an `RPCService`, for `HostSettings.servesMethodsDirectly`.
 ///
-/// They can bypass Hummingbird's loop, because such a method neither observes its connection nor has its own timeout.
+/// Such a method neither watches its connection nor has its own timeout, so it can bypass Hummingbird's request loop.
 struct DirectRoutes: Sendable {
-    /// The paths of all other routes, by their method.
+    /// The paths of the routes that must not be served directly, split into segments and keyed by HTTP method.
     private var others: [Substring: [[Substring]]] = [:]
 
-    /// - Parameter keys: the `RequestRules.key` of every other route.
+    /// - Parameter keys: the `RequestRules.key` of every route that must not be served directly.
     init(excluding keys: [String]) {
         for key in keys {
             let path: Substring = key.drop { $0 != "/" }
@@ -16,7 +16,7 @@ struct DirectRoutes: Sendable {
         }
     }
 
-    /// Returns true only if the request certainly matches none of the other routes.
+    /// Returns true only if the request certainly matches none of the excluded routes.
     func contains(_ head: HTTPRequest) -> Bool {
         guard let patterns = others[head.method == .head ? "GET" : head.method.rawValue[...]] else { return true }
         let path: String = URI(head.path ?? "").path

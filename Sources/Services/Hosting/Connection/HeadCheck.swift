@@ -27,7 +27,7 @@ enum HeadCheck {
                         }
                         count += 1
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
-                        // Assigning an equal field would keep the old spelling of its name.
+                        // Remove and append, since assigning an equal field would keep the old case of its name.
                         if count < fields.count { fields.removeSubrange(count..<fields.count) }
                         fields.append(HTTPField(name: name, value: value.text))
                         count += 1
@@ -79,7 +79,7 @@ enum HeadCheck {
         return memcmp(first, second, left.count) == 0
     }
 
-    /// Makes the checks that the HTTP/1.1 reader makes and the HTTP/2 codec does not.
+    /// Checks an HTTP/2 head for the faults that the HTTP/1.1 parser detects but the HTTP/2 codec does not.
     private static func fault(of head: HTTP2Headers, limits: RequestGate.Limits) -> RequestFault? {
         if head.integer(.contentLength) ?? 0 > limits.bodyBytes { return .bodyTooLarge }
         if head.has(.path, "*"), head.has(.method, "OPTIONS") { return nil }

@@ -16,7 +16,7 @@ final class InProcessListener: Sendable {
     private let accepted = AsyncStream<ServiceChannel.Value>.makeStream(bufferingPolicy: .bufferingOldest(maxWaiting))
     private let state = Locked((address: SocketAddress?.none, isStopped: false))
 
-    /// - Parameter all: all connections of the host, for its limit.
+    /// - Parameter all: all open connections of the host, which are counted against `maxConnections`.
     init(_ service: ServiceChannel, all: OpenConnections, logger: Logger) {
         self.service = service
         self.all = all
@@ -35,7 +35,7 @@ final class InProcessListener: Sendable {
         if isStopped { stop() }
     }
 
-    /// Serves the connections, and returns when it has been stopped and the last one has ended.
+    /// Serves the connections. Returns after `stop` has been called and the last connection has ended.
     func run() async {
         await withGracefulShutdownHandler {
             await withDiscardingTaskGroup { group in
@@ -64,7 +64,7 @@ final class InProcessListener: Sendable {
         let (client, server) = MemoryChannel.pair(at: address, on: loop)
         // Track the connection before queuing it, so that `stop` reaches every connection that is served.
         own.add(server)
-        // The future is already complete.
+        // `setup` returns a completed future on this event loop, so the callback runs before the `return` below.
         service.setup(channel: server, logger: logger).whenComplete { [accepted] result in
             if case .success(let value) = result, case .enqueued = accepted.continuation.yield(value) { return }
             server.close(promise: nil)

@@ -7,15 +7,16 @@ import Hummingbird
 import NIOCore
 import NIOHTTPTypes
 
-/// Requests that go from the event loop straight to their handler, with `HostSettings.requestsOnEventLoop` or `servesMethodsDirectly`.
+/// Serves direct requests, which go from the event loop straight to their handler, bypassing the connection's task.
+/// `HostSettings.requestsOnEventLoop` and `servesMethodsDirectly` enable them.
 extension RequestGate {
-    /// Resumes a worker with its next request, or with nil to end it.
+    /// The continuation of an idle task from `startWorker`. Resume it with the next request, or nil to end the task.
     typealias IdleWorker = UnsafeContinuation<DirectRequest?, Never>
 
-    /// Returns whether the request with this head can bypass the connection's task: its whole body has been read.
+    /// Returns whether a request can bypass the connection's task, which requires that its whole body has been read.
     ///
-    /// That task still serves a client that is not reading its responses, because it waits until the channel is
-    /// writable. It also serves server-sent events, whose handler may observe the connection (see `DirectBodies`).
+    /// The connection's task is still needed if the client is not reading its responses, to wait until the channel is
+    /// writable, and for server-sent events, whose handler may observe the connection (see `DirectBodies`).
     func isDirect(
         _ head: RequestHead, _ request: HTTPRequest, bufferedBytes: Int, _ context: ChannelHandlerContext
     ) -> Bool {
@@ -49,7 +50,7 @@ extension RequestGate {
         setAlarm(for: request)
     }
 
-    /// Runs the handler in a new task. A worker would retain a request's stack for each idle or waiting client.
+    /// Runs the handler in a new task on the global pool. A reused task would retain a stack for each idle client.
     private func startOnPool(_ request: DirectRequest, _ context: ChannelHandlerContext) {
         let loop: any EventLoop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
@@ -74,7 +75,7 @@ extension RequestGate {
         if case .finished = direct { return }
         control.directTask = task
         hasWaited = true
-        // Set the alarm only now, so that a handler that never suspends does not pay for one.
+        // Set the deadline alarm only now, so that a handler that never suspends does not pay for a timer.
         setAlarm(for: request)
     }
 
@@ -110,7 +111,7 @@ extension RequestGate {
     /// Ends the worker if it waits for a request.
     func stopIdleWorker() { idleWorker.take()?.resume(returning: nil) }
 
-    /// - Parameter worker: nil if the task has ended.
+    /// Sends a handler's reply. `worker` is the task that ran the handler, or nil if that task has ended.
     private func completed(_ reply: DirectReply, by worker: IdleWorker?, _ context: ChannelHandlerContext) {
         if case .waiting(let alarm) = direct { alarm.cancel() }
         if worker == nil { control.directTask = nil }
@@ -119,7 +120,7 @@ extension RequestGate {
         if send(reply, context) { resume(context) }
     }
 
-    /// - Returns: whether the connection is ready for the next request.
+    /// Writes `reply`, and returns whether the connection is ready for the next request.
     private func send(_ reply: DirectReply, _ context: ChannelHandlerContext) -> Bool {
         direct = nil
         guard !isFinishing else { return false }

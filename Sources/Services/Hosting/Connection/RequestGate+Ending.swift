@@ -45,7 +45,7 @@ extension RequestGate {
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         // The connection's task closes the output when its stream ends, but the client may still be reading.
         if mode == .output, exchange == nil { finish(context) }
-        // Otherwise a response was aborted, or the service is being cancelled.
+        // If `finish` has not been called, a response was aborted or the service is being cancelled.
         guard isFinishing else { return abort(context, promise: promise) }
         if mode != .output, lingeringSince == nil { expire(in: limits.lingerTimeout, context) }
         promise?.succeed()
@@ -60,7 +60,7 @@ extension RequestGate {
         schedule(at: min(now + delay, now + limits.readTimeout), context)
     }
 
-    /// Schedules the timer, unless it is due earlier. It reschedules itself when it fires, so requests can share it.
+    /// Schedules `timer` for `moment`, unless it is due earlier. If it fires before `expires`, it reschedules itself.
     private func schedule(at moment: NIODeadline, _ context: ChannelHandlerContext) {
         if timer != nil, timerFires <= moment { return }
         guard context.channel.isActive else { return }
@@ -79,7 +79,7 @@ extension RequestGate {
         switch reading {
         case .head: fail(.headTimeout, context)
         case .body where !isReadWanted || control.waitsForBody:
-            // The handler has not consumed the buffered body, or has a timeout of its own.
+            // The client is not at fault: the handler has not consumed the buffered body, or has its own timeout.
             expire(in: limits.readTimeout, context)
         case .body: fail(.bodyTimeout, context)
         case .idle, .paused, .discarding: abort(context)

@@ -8,7 +8,7 @@ import NIOHTTPTypes
 
 /// Writes responses and rejections.
 extension RequestGate {
-    /// Fails the incoming request. The error goes to its handler if it has one, and otherwise to the client.
+    /// Fails the incoming request. The error goes to the request's handler if one has started, or else to the client.
     func fail(_ fault: RequestFault, _ context: ChannelHandlerContext) {
         let problem = HeadCheck.problem(of: fault, limits: limits)
         guard reading == .body else { return reject(problem, context) }
@@ -37,7 +37,7 @@ extension RequestGate {
         guard var open = exchange else { return }
         switch part {
         case .head(let head):
-            // An unfinished request prevents reuse, because reading the rest of it might take long.
+            // Do not reuse the connection if the request is not fully read, because reading the rest might take long.
             if isDraining || reading != .paused { open.isReusable = false }
             write(head, answering: &open)
             exchange = open

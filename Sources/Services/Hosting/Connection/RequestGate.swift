@@ -27,7 +27,7 @@ final class RequestGate: ChannelDuplexHandler {
         let lingerTimeout = TimeAmount.seconds(2)
         /// How long a response may still take after the client has half-closed the connection.
         let halfCloseGrace = TimeAmount.seconds(1)
-        /// The grace period for a caller that sends a deadline. It is a service, which closes only when it gives up.
+        /// Replaces `halfCloseGrace` if the caller sent a deadline. It is then a service, which closes only to give up.
         let serviceCloseGrace = TimeAmount.milliseconds(20)
 
         init(_ settings: HostSettings) {
@@ -124,14 +124,14 @@ final class RequestGate: ChannelDuplexHandler {
             maxTargetBytes: limits.targetBytes, maxHeaderBytes: limits.headerBytes, maxBodyBytes: limits.bodyBytes)
     }
 
-    /// Starts Hummingbird's loop if it is not running. A connection whose requests are all direct does not need it.
+    /// Starts Hummingbird's request loop unless it is running. It is not needed while all requests bypass it.
     func beginConversation(on channel: any Channel) throws {
         guard !hasConversation else { return }
         hasConversation = true
         queue.yield(.conversation(try ServiceChannel.Conversation(on: channel, control: control)))
     }
 
-    /// Passes a request to Hummingbird's loop.
+    /// Passes a request to Hummingbird's request loop, which runs the handler in the connection's task.
     func forward(_ head: HTTPRequest, _ context: ChannelHandlerContext) {
         do { try beginConversation(on: context.channel) } catch { return abort(context) }
         // A new writer assumes that the channel is writable, so notify it if the channel is not.
@@ -249,7 +249,7 @@ final class RequestGate: ChannelDuplexHandler {
         case is ChannelShouldQuiesceEvent:
             isDraining = true
             if exchange == nil { finish(context, lingers: false) }
-        // The reader's limits are fixed, so after a change the next response closes the connection.
+        // The parser's limits cannot be changed, so if the limits differ, close the connection after the next response.
         case let changed as Limits: isDraining = isDraining || changed != limits
         case is MutualPeer.RetireEvent: isDraining = true
         default: context.fireUserInboundEventTriggered(event)
@@ -265,7 +265,7 @@ final class RequestGate: ChannelDuplexHandler {
             // A half-closed client may still read, so it gets a grace period; but most such clients are gone.
             let grace = exchange.isFromService ? limits.serviceCloseGrace : limits.halfCloseGrace
             context.eventLoop.scheduleTask(in: grace) { [control] in control.clientDisconnected() }
-            // The connection's task knows nothing of a direct request, and would close the connection.
+            // The connection's task does not know about a request that bypassed it, and would close the connection.
             if reader.bufferedBytes == 0, direct == nil {
                 context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
             }

@@ -1,6 +1,6 @@
 import Logging
 
-/// Drops the errors that Hummingbird's server logs when it is cancelled. They would hide the failure that cancelled it.
+/// Drops the errors that Hummingbird's server logs when cancelled, which would hide the cause of the cancellation.
 struct ServerLogHandler: LogHandler {
     private static let dropped: Set<String> = [
         "Waiting on child channel: CancellationError()", "Server shutdown error: Already closed",

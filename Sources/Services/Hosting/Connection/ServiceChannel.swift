@@ -8,9 +8,9 @@ import NIOCore
 
 /// Sets up and serves the connections of a service.
 ///
-/// Requests reach their handlers through Hummingbird's own loop over a channel, because only the bodies that it makes support all
-/// of its API: see `DirectBodies`. With `HostSettings.requestsOnEventLoop` or `servesMethodsDirectly`, `RequestGate`
-/// bypasses that loop for requests that arrive complete.
+/// Requests reach their handlers through Hummingbird's request loop (`HTTP1Channel`), because only the request bodies
+/// created there support all of Hummingbird's API: see `DirectBodies`. With `HostSettings.requestsOnEventLoop` or
+/// `servesMethodsDirectly`, `RequestGate` bypasses that loop for requests that arrive complete.
 final class ServiceChannel: ServerChildChannel {
     /// A sequence of requests: an HTTP/1.1 connection, or an HTTP/2 stream.
     struct Conversation: Sendable {
@@ -27,7 +27,7 @@ final class ServiceChannel: ServerChildChannel {
         }
     }
 
-    /// Work for a child of the connection's task.
+    /// A unit of work that the connection's task runs in a child task.
     enum Work: Sendable {
         case conversation(Conversation)
         case request(@Sendable () async -> Void)
@@ -44,7 +44,7 @@ final class ServiceChannel: ServerChildChannel {
 
     let responder: ServiceResponder
     let tls: TLSFront?
-    /// Nil if direct requests are disabled.
+    /// Creates the requests that bypass Hummingbird's request loop; nil if no request may bypass it.
     let directBodies: DirectBodies?
     /// The routes that `HostSettings.servesMethodsDirectly` serves directly; nil with `requestsOnEventLoop`.
     let directRoutes: DirectRoutes?

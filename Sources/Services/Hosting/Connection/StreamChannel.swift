@@ -23,10 +23,10 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     private let closePromise: EventLoopPromise<Void>
     private var hasBody: Bool
     private var hasResponded = false
-    /// Held until the flush, so that the last chunk can carry the end of the stream.
+    /// The latest chunk of the response body. It is held until the flush, so that the last chunk can end the stream.
     private var unsent: ByteBuffer?
     private var bodyBytes = 0
-    /// The bytes that were passed on, but not yet returned to the client's flow-control window.
+    /// The number of bytes passed to the handler, but not yet returned to the client's flow-control window.
     private var unreadBytes = 0
     /// The deadline for receiving the request; nil once no more of it is accepted.
     private var readDue: MonotonicTime?
@@ -68,7 +68,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
             pipeline.fireChannelRead(HTTPRequestPart.end(nil))
         }
         pipeline.fireChannelReadComplete()
-        // The read reaches `read0` as soon as the handler has caught up.
+        // This call reaches `read0` once the handler has consumed the buffered part of the body.
         pipeline.read()
     }
 

@@ -11,7 +11,7 @@ final class StreamGate: HTTP2Driver {
     let service: ServiceChannel
     private let queue: AsyncStream<ServiceChannel.Work>.Continuation
     private let idleTimeout: Duration
-    /// Indexed by the codec's stream slot.
+    /// The open streams, indexed by `HTTP2Stream.slot`.
     private var streams: [StreamChannel?] = []
     private var date = DateText()
     private var fields = HTTP2Headers()
@@ -28,7 +28,7 @@ final class StreamGate: HTTP2Driver {
         var configuration = HTTP2Configuration()
         configuration.maxConcurrentStreams = Self.maxStreams
         configuration.maxUnreadBytes = configuration.connectionWindow
-        // Above the service's own limits, so that a head that exceeds those gets an error response instead of a reset.
+        // Set the codec's limits above `limits`, so that an oversized head gets an error response, not a stream reset.
         configuration.limits.headerListBytes = 2 * (limits.headerBytes + limits.targetBytes)
         configuration.limits.headerBlockBytes += limits.headerBytes + limits.targetBytes
         super.init(role: .server, configuration: configuration, channel: channel)

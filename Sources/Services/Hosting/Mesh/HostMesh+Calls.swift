@@ -2,7 +2,7 @@ import ApusGRPC
 import ApusRPC
 
 extension HostMesh {
-    /// Applies the policy to the calls of declared services.
+    /// Applies the service mesh's authorization policy to the calls of `RPCService`s.
     struct CallGuard: RPCMiddleware {
         let mesh: HostMesh
         /// The peer of the connection that this guard serves; nil for gRPC, where each call carries its peer.
@@ -24,10 +24,11 @@ extension HostMesh {
         }
     }
 
-    /// Applies the policy to gRPC's standard services. It cannot wait for a token's keys, so it ignores tokens.
+    /// Applies the mesh's authorization policy to gRPC's standard services, such as reflection. It ignores tokens,
+    /// because it cannot wait for the keys that verify them.
     struct StandardGuard: GRPCServerMiddleware {
         let mesh: HostMesh
-        /// The declared services, which it skips because a `CallGuard` checks their calls.
+        /// The names of the host's `RPCService`s, which this guard skips because a `CallGuard` checks their calls.
         let declared: Set<String>
 
         func began(_ head: inout GRPCRequestHead) throws {

@@ -6,9 +6,9 @@ import Hummingbird
 import NIOCore
 package import ServiceLifecycle
 
-/// A host's interface to the mesh. `ApusMesh` provides it, so that other services need not build X.509 and YAML.
+/// A host's interface to the service mesh. `ApusMesh` implements it, so that this module needs neither X.509 nor YAML.
 package struct HostMesh: Sendable {
-    /// A request, or a call as gRPC would send it.
+    /// An HTTP request to authorize. An RPC call is described as the request that gRPC would send for it.
     package struct Call: Sendable {
         package let peer: MutualPeer
         package var host: String?
@@ -19,11 +19,11 @@ package struct HostMesh: Sendable {
         package var header: @Sendable (String) -> [String] = { _ in [] }
         /// The names of all headers, in lower case.
         package var headerNames: @Sendable () -> [String] = { [] }
-        /// Filled in by `decide`, for a request that came by HTTP.
+        /// The changes to the response, which `HostMesh.decide` fills in; nil unless the request came by HTTP.
         package var reply: Locked<Reply>?
 
-        /// The call without empty path segments, or nil if it has none. The router skips them, so a rule for `/admin`
-        /// must also apply to `/admin/`.
+        /// A copy of the call with the empty path segments removed, or nil if there are none. The router skips empty
+        /// segments, so a rule for `/admin` must also apply to `/admin/`.
         var asRouted: Call? {
             let path = target.utf8.prefix { $0 != UInt8(ascii: "?") }
             let routed = "/" + path.split(separator: UInt8(ascii: "/")).map(Substring.init).joined(separator: "/")
@@ -42,7 +42,7 @@ package struct HostMesh: Sendable {
         package var headers: [(name: String, value: String)] = []
         /// Returns further header changes. Its argument checks whether the response has a header of a given name.
         package var headerEdits: (@Sendable (_ has: (String) -> Bool) -> HeaderEdits)?
-        /// Replaces the problem of a denied request.
+        /// The response to send for a denied request, instead of the default `Problem`.
         package var denial: (status: Int, body: [UInt8])?
 
         package init() {}
@@ -77,10 +77,10 @@ package struct HostMesh: Sendable {
     let waitUntilReady: @Sendable () async throws -> Void
     /// Whether the host may register with the identity of another service.
     package var allowsOtherAccount = false
-    /// Decides synchronously, or returns nil if that needs `decide`.
+    /// Authorizes a call synchronously, or returns nil if the asynchronous `decide` is needed.
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict
-    /// Checks an already allowed call against the rules for its method's paths, and throws if they deny it.
+    /// Checks an allowed RPC call against the rules for the HTTP paths of the same method, and throws if they deny it.
     package var checkPaths: @Sendable (Call, [CallPath]) async throws -> Void = { _, _ in }
 
     package init(
@@ -105,8 +105,7 @@ package struct HostMesh: Sendable {
         return verdict
     }
 
-    /// - Returns: the request as the policy evaluated it, with the policy's header changes.
-    /// - Throws: the rejection.
+    /// Returns the request with the authorization policy's changes to its target and headers, or throws its rejection.
     func admitted(_ request: Request, from peer: MutualPeer, reply: inout Reply) async throws(Problem) -> Request {
         var call = Call(request, from: peer)
         switch await verdict(on: call, reply: &reply) {

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Tunes glibc's allocator, and does nothing with another. Call it before other threads have allocated much.
+/// Tunes glibc's allocator; has no effect on other allocators. Call its methods before other threads allocate much.
 package enum Allocator {
     // These are in malloc.h, which Swift's Glibc module leaves out.
     private static let topPad: Int32 = -2

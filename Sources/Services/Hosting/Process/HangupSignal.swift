@@ -24,7 +24,7 @@ public func runServer(
 /// SIGHUP has two meanings: an operator asks for a reload, or the terminal was closed.
 package enum HangupSignal {
     private static let pollInterval: Duration = .milliseconds(250)
-    /// A SIGHUP within this time of losing the terminal means that it was closed. Either event may come first.
+    /// A SIGHUP within this time before or after the loss of the terminal means that the terminal was closed.
     private static let window: Duration = .seconds(2)
 
     /// Calls the running `ReloadHandler`s at each SIGHUP while `body` runs.

@@ -25,7 +25,7 @@ final class HostClaim: Sendable {
         let token: ULID = ULID.fresh()
         let given: String? = id ?? settings.configCenter?.instance
         let variables: ProcessVariables = settings.processVariables
-        // Append a non-local address, because supervisors on different machines use the same instance names.
+        // Append a non-local address to the instance name, because supervisors on other machines use the same names.
         let address: String = settings.advertisedHost ?? settings.host
         let isLocal: Bool = SocketAddress.isLoopback(address) || ["0.0.0.0", "::"].contains(address)
         let instance: String? = variables.instance.map { isLocal ? $0 : "\($0)-\(address.replacing(":", with: "."))" }
@@ -53,7 +53,7 @@ final class HostClaim: Sendable {
         }
     }
 
-    /// Returns the settings to listen with: any free port replaces a `PORT` that belongs to another listener.
+    /// Returns the settings to listen with. If `PORT` belongs to another listener, any free port is used instead.
     func resolvingPort(of settings: HostSettings) -> HostSettings {
         guard settings.processVariables.providesPort else { return settings }
         let isOwner: Bool = Self.entries.withLock { entries in

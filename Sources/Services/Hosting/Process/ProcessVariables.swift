@@ -1,4 +1,4 @@
-/// The variables that describe a whole process, which may have several hosts.
+/// The environment variables that apply to a whole process, which may run several `ServiceHost`s.
 struct ProcessVariables: Sendable {
     /// Whether `HostSettings.port` is the value of `PORT`.
     var providesPort: Bool = false

@@ -32,7 +32,7 @@ public final class ReloadHandler: Service {
 
     /// - Parameters:
     ///   - name: the configuration's name in the log and in the label `config`, such as "rules".
-    ///   - action: reads and applies it. If it throws, it must have changed nothing. Calls never overlap.
+    ///   - action: reads and applies the configuration. If it throws, it must change nothing. Calls never overlap.
     public convenience init(_ name: String, action: @escaping @Sendable () async throws -> Void) {
         self.init(name, isWatched: false, action: action)
     }
@@ -44,7 +44,7 @@ public final class ReloadHandler: Service {
         self.action = action
     }
 
-    /// Reports an unusable certificate or key. It need not apply a usable pair, because the next handshake does so.
+    /// Creates a handler that only validates a certificate and its key. The next TLS handshake loads them by itself.
     package convenience init(certificate: String, key: String) {
         self.init("certificate \(certificate)", isWatched: true) {
             _ = try CertificateFiles(certificate: certificate, key: key)
