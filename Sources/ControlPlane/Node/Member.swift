@@ -21,7 +21,7 @@ struct MemberTable: Hashable, Sendable {
     static let maximumRemoved = 10_000
 
     private(set) var members: [NodeID: String] = [:]
-    /// In order of removal. Always empty in the context of a change.
+    /// The removed members, oldest first. Empty in a table that is stored in a `ConfigurationChange.context`.
     private(set) var removed: [NodeID] = []
 
     init(_ members: some Sequence<Member> = []) {
@@ -51,7 +51,7 @@ struct MemberTable: Hashable, Sendable {
         removed.removeFirst(max(0, removed.count - Self.maximumRemoved))
     }
 
-    /// Drops the addresses of all other members.
+    /// Drops the addresses of all members that are not in `ids`.
     mutating func keep(_ ids: [NodeID]) {
         members = members.filter { ids.contains($0.key) }
     }
@@ -68,7 +68,7 @@ struct MemberTable: Hashable, Sendable {
         return Bytes(writer.bytes)
     }
 
-    /// Returns nil for other data, which an application may have stored in the context.
+    /// Returns nil if `context` is not an encoded table, since an application may store its own data there.
     init?(decoding context: Bytes) {
         var reader = ByteReader(context.array)
         var members: [NodeID: String] = [:]

@@ -3,7 +3,7 @@ public import ApusRaft
 
 /// One step of a membership change.
 public enum MemberChange: Hashable, Sendable {
-    /// Also promotes a learner, whether it has caught up or not.
+    /// Adds a voter, or promotes a learner whether it has caught up or not.
     case addVoter(Member)
     /// Adds a member that receives the log but does not vote. Also demotes a voter.
     case addLearner(Member)
@@ -19,7 +19,7 @@ public enum MemberChange: Hashable, Sendable {
     }
 }
 
-/// A membership change that the leader has validated and translated for the core.
+/// A membership change that the leader has validated and translated into steps for `Raft`.
 struct ResolvedChange {
     let steps: [ConfigurationChange.Step]
     /// The members whose addresses the change sets.

@@ -3,7 +3,7 @@ import ApusRaft
 
 /// Why a request to a node failed, and what the caller can do about it.
 public struct NodeError: Error, Sendable {
-    /// Machine-readable reason. Open: storages and transports can add their own codes.
+    /// A machine-readable reason. Storages and transports can add their own codes.
     public struct Code: RawRepresentable, Hashable, Sendable {
         public let rawValue: String
 
@@ -78,7 +78,7 @@ extension NodeError: CustomStringConvertible {
 extension NodeError {
     static var cancelled: NodeError { NodeError(.cancelled, "the caller's task was cancelled") }
 
-    /// The error for `async` callers.
+    /// The error to throw to `async` callers: `CancellationError` after a cancellation, and otherwise `self`.
     var thrown: any Error { code == .cancelled ? CancellationError() : self }
 
     init(_ rejection: RaftError, leader: Member?) {

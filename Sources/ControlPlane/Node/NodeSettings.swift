@@ -20,8 +20,8 @@ public struct NodeSettings: Sendable {
     public var maximumWaitingBytes = 64 << 20
     /// A larger command is rejected with `.invalidRequest`.
     public var maximumCommandBytes = 1 << 20
-    /// The bytes of applied entries that trigger a snapshot. If a quarter of the last snapshot's size is more, that is
-    /// used instead, up to 256 MiB.
+    /// The bytes of applied entries that trigger a snapshot. After a large snapshot, the threshold rises to a quarter
+    /// of that snapshot's size, but not beyond 256 MiB.
     public var snapshotAfterBytes = 64 << 20
     /// How long to apply commands before yielding to messages and ticks.
     public var applySlice = Duration.milliseconds(5)

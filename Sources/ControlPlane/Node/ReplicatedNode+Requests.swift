@@ -19,7 +19,7 @@ extension ReplicatedNode {
         }
     }
 
-    /// Proposes a command, without a task.
+    /// Proposes a command, and reports the result to a callback.
     ///
     /// - Parameter then: called once with the result of `StateMachine.apply`, on the node's event loop, where it must
     ///   not block. Immediate rejections are reported on the caller's thread.
@@ -63,7 +63,7 @@ extension ReplicatedNode {
         try await submitRead(mode, body)
     }
 
-    /// Reads the state linearizably, without a task. Concurrent reads share one round.
+    /// Reads the state linearizably, with a callback. Concurrent reads share one round of heartbeats.
     ///
     /// - Parameter body: called once with the state, on the node's event loop, where it must not block. Immediate
     ///   rejections are reported on the caller's thread. Do not keep a copy of the machine: its next command would have
@@ -115,8 +115,8 @@ extension ReplicatedNode {
         submit(MachineReader(mode: nil, then: body))
     }
 
-    /// Sends a request to the application on the leader, which may be this node: its `NodeObserver.answer`. The request
-    /// is not replicated. Waits for a leader and a connection to it, and is then sent once.
+    /// Sends a request to `NodeObserver.answer` on the leader, which may be this node. The request is not replicated.
+    /// It waits until there is a leader and a connection to that leader, and is sent once.
     ///
     /// - Parameters:
     ///   - request: at most `NodeSettings.maximumCommandBytes`, like the response.
@@ -156,7 +156,7 @@ extension ReplicatedNode {
         }
     }
 
-    /// Transfers leadership to `target`. Returns once this node knows about it.
+    /// Transfers leadership to `target`. Returns once this node knows that `target` leads.
     ///
     /// - Parameter forwarding: whether a follower forwards this to the leader; otherwise it throws `.notLeader`.
     /// - Throws: `NodeError`: `.timeout` when `target` did not take over within an election timeout, `.invalidRequest`
@@ -187,8 +187,8 @@ extension ReplicatedNode {
         }
     }
 
-    /// Changes the members; followers forward it to the leader. Several changes go through a joint configuration.
-    /// Returns once the new configuration is committed and the joint one left.
+    /// Changes the members; a follower forwards the request to the leader. Changes of several voters go through a joint
+    /// configuration. Returns once the final configuration is committed.
     ///
     /// Add a member as a learner first, and promote it once it has caught up, so that a new node without data does not
     /// delay commits.

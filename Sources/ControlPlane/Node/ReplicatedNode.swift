@@ -40,7 +40,7 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
     ///   - beginning: whether this node founded or joined its cluster; the same at every start.
     ///   - storage: the node's persistent data.
     ///   - observer: notified of what the node does; the node retains it.
-    ///   - eventLoop: runs the node and the state machine; by default one of the process's.
+    ///   - eventLoop: runs the node and the state machine; by default, one of the process's shared event loops.
     public init(
         _ id: NodeID, machine: Machine, beginning: Beginning, storage: any NodeStorage, transport: any NodeTransport,
         settings: NodeSettings = NodeSettings(), observer: (any NodeObserver<Machine>)? = nil,
@@ -205,7 +205,7 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
 }
 
 extension ReplicatedNode {
-    /// The node's role, as of its last round.
+    /// The node's role, term and known leader, as of the last input that it processed.
     public var standing: Standing { shared.withLock { $0.standing } }
 
     /// Advances the node's clock by one tick. Use it with `NodeSettings.Ticks.byHand`.

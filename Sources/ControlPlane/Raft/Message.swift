@@ -4,7 +4,7 @@ public import ApusPrimitives
 public struct Message: Hashable, Sendable {
     public let from: NodeID
     public let to: NodeID
-    /// The term of the sender; in a pre-vote the term that it would campaign in.
+    /// The sender's term. A pre-vote instead carries the term in which the candidate would campaign.
     public let term: Term
     public let body: Body
 
@@ -29,11 +29,11 @@ public struct Message: Hashable, Sendable {
         /// The sender has no matching entry at `rejectedIndex`, the append's `previousIndex`. Its log cannot match
         /// beyond `hintIndex`, where it has `hintTerm` (fast backtracking; Raft, end of section 5.3).
         case appendRejected(rejectedIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term)
-        /// The receiver is known to have the log through `commitIndex`. `round` numbers the heartbeats, so that a
-        /// response confirms the leadership as of that round (ReadIndex).
+        /// Asserts leadership. `commitIndex` never exceeds what the receiver is known to have. `round` numbers the
+        /// heartbeats, so that a response confirms that the sender still led when it sent that round (ReadIndex).
         case heartbeat(commitIndex: LogIndex, round: UInt64)
         case heartbeatAnswer(round: UInt64)
-        /// Boxed so that it does not enlarge every message.
+        /// A chunk of the leader's snapshot. The case is boxed so that it does not enlarge every message.
         indirect case snapshot(SnapshotChunk)
         /// The sender has the first `nextOffset` bytes of the snapshot at `index` on disk.
         case snapshotProgress(index: LogIndex, nextOffset: UInt64)
@@ -41,7 +41,7 @@ public struct Message: Hashable, Sendable {
         case timeoutNow
         /// Proposals that a follower forwards to the leader.
         case proposal([Bytes])
-        /// A follower asks for a read index; `id` is the follower's own.
+        /// A follower asks the leader for a read index. The follower chooses `id`, and `readAnswer` echoes it.
         case readRequest(id: ReadID)
         /// The read may be served once `index` is applied. Nil means that the request was rejected.
         case readAnswer(id: ReadID, index: LogIndex?)

@@ -1,6 +1,6 @@
 /// Identifies a member for the lifetime of its data. A node that lost its disk must rejoin with a new ID.
 public struct NodeID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// Not zero in a cluster's configuration.
+    /// The numeric ID. Zero is not valid for a member of a cluster.
     public let rawValue: UInt64
 
     @inlinable

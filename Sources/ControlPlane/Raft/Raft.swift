@@ -32,7 +32,7 @@ public struct Raft: Sendable {
     var ticks: UInt64 = 0
     var electionElapsed = 0
     var electionTimeout = 0
-    /// Below `electionTicks`, this node denies pre-votes, and denies votes too if `checkQuorum` is set.
+    /// While this is below `electionTicks`, this node denies pre-votes, and also votes if `checkQuorum` is set.
     var ticksSinceLeader: Int
     var votes: [(voter: NodeID, isGranted: Bool)] = []
 
@@ -98,7 +98,7 @@ public struct Raft: Sendable {
         handedIndex = appliedIndex
         if applied < log.compactedIndex { pendingRestore = state.snapshot }
         incoming = state.partialSnapshot.map(IncomingSnapshot.init)
-        // Before the restart it may have promised a leader not to vote, unless it is the only voter.
+        // Before the restart, this node may have promised a leader not to vote, unless it is the only voter.
         let isAlone =
             log.configuration.voters == [id] && !log.configuration.isJoint && log.configurationIndex <= commitIndex
         ticksSinceLeader = term > .zero && !isAlone ? 0 : self.options.electionTicks

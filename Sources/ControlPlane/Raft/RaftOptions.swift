@@ -9,10 +9,10 @@ public struct RaftOptions: Hashable, Sendable {
     /// Makes a leader step down after `electionTicks` without hearing from a majority, and makes followers with a live
     /// leader ignore vote requests. Lease reads need it.
     public var checkQuorum = true
-    /// The safety margin of a lease, which lasts `electionTicks` minus this from the start of a confirmed heartbeat
-    /// round. One tick covers the granularity of ticks, and each further one a clock drift of about
-    /// `1 / electionTicks`. At least 1. With `electionTicks` or more there is no lease, and lease reads fall back to
-    /// quorum reads.
+    /// The safety margin of the leader's read lease, in ticks; at least 1. A lease lasts `electionTicks` minus this
+    /// margin, from the start of a heartbeat round that a majority confirmed. The first tick of the margin covers
+    /// rounding to ticks, and each further tick tolerates a relative clock drift of about `1 / electionTicks`. With a
+    /// margin of `electionTicks` or more there is no lease, and lease reads fall back to quorum reads.
     public var leaseMarginTicks = 3
     /// The maximum bytes of entries in one append. A larger entry is sent alone.
     public var maximumMessageBytes = 1 << 20
@@ -29,7 +29,7 @@ public struct RaftOptions: Hashable, Sendable {
     /// The number of entries kept before a snapshot's index, so that slow followers can catch up from the log.
     public var trailingEntries = 5_000
     /// The approximate bytes of applied entries to keep in memory; up to twice as many are kept. A leader also keeps
-    /// all that a member lacks. If a new leader has already dropped entries that a follower needs, it sends a snapshot.
+    /// every entry that a member lacks. If a new leader has dropped entries that a follower needs, it sends a snapshot.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

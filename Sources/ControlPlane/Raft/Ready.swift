@@ -1,7 +1,7 @@
 /// The work that a node's owner must do, from `Raft.takeReady()`. The fields may be processed in any order, but the
 /// elements of each field must be processed in order.
 ///
-/// The core withholds everything that depends on durability (votes, acknowledgements, its own share of a majority)
+/// `Raft` withholds everything that depends on durability (votes, acknowledgements, its own share of a majority)
 /// until `Raft.persisted(through:)`. So messages are always safe to send immediately, and a leader replicates entries
 /// in parallel with its own disk write (dissertation, section 10.2.1).
 public struct Ready: Hashable, Sendable {
@@ -20,8 +20,8 @@ public struct Ready: Hashable, Sendable {
     public var refusedReads: [ReadID] = []
     /// Snapshot chunks to read from disk. Respond to each with `Raft.chunkRead` or `Raft.chunkUnavailable(_:)`.
     public var chunkRequests: [ChunkRequest] = []
-    /// A follower needs compacted entries that no snapshot covers yet. Take one, and call `Raft.snapshotTaken(_:)`. The
-    /// request repeats until then.
+    /// Whether a follower needs compacted entries that no snapshot covers yet. If so, take a snapshot and call
+    /// `Raft.snapshotTaken(_:)`. Later `Ready` values repeat the request until that call.
     public var needsSnapshot = false
     /// Set when the role, the term or the known leader changed.
     public var standing: Standing?

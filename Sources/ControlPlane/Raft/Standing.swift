@@ -2,7 +2,7 @@
 public struct Standing: Hashable, Sendable {
     public enum Role: Hashable, Sendable {
         case follower
-        /// Asks whether a campaign would be won, without a new term.
+        /// The node is asking for pre-votes, to learn whether it would win an election before it starts a new term.
         case preCandidate
         case candidate
         case leader

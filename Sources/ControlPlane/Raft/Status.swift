@@ -9,7 +9,7 @@ public struct Status: Hashable, Sendable {
     /// The log is on this node's disk through this index.
     public let durableIndex: LogIndex
     public let configuration: Configuration
-    /// The log index of the configuration; 0 before the first.
+    /// The log index of `configuration`, or 0 if the log has had no configuration entry yet.
     public let configurationIndex: LogIndex
     /// The newest snapshot on disk.
     public let snapshot: SnapshotMetadata?
@@ -19,7 +19,7 @@ public struct Status: Hashable, Sendable {
     public let transferTarget: NodeID?
     /// Whether a write has been unacknowledged for `stalledDiskTicks`.
     public let isDiskStalled: Bool
-    /// The progress of all members, including the leader, in ascending order. Empty on other nodes.
+    /// On a leader, the replication progress of all members, including itself, ordered by ID. Empty on other nodes.
     public let peers: [Peer]
 
     public struct Peer: Hashable, Sendable {

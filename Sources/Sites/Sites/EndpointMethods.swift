@@ -8,7 +8,7 @@ enum EndpointMethods {
     struct Probe: Codable {
         /// The site of the caller.
         var from: String?
-        /// Whether the caller's data changed recently. Nil from version 0.1.0, which does not report changes.
+        /// Whether the caller's data changed recently. Nil if the caller runs version 0.1.0, which does not report it.
         var hasChange: Bool?
     }
 
@@ -17,12 +17,12 @@ enum EndpointMethods {
         var drill: SiteDrill?
         /// The endpoint's wall-clock time, in microseconds since 1970.
         var microseconds: Int64
-        /// Whether the endpoint knows of a recent change in any process. Nil from version 0.1.0.
+        /// Whether the endpoint knows of a recent data change in any process. Nil if it runs version 0.1.0.
         var hasChange: Bool?
     }
 
     struct Order: Codable {
-        /// Nil ends a drill.
+        /// The failover drill to start, or nil to end the current drill.
         var drill: SiteDrill?
     }
 

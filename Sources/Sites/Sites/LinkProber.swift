@@ -24,7 +24,7 @@ struct LinkProber: Sendable {
         await withDiscardingTaskGroup { group in
             var wasUsable = false
             while !Task.isCancelled {
-                // During a failure drill, only local endpoints are probed, to learn when the drill ends.
+                // While this site simulates an outage, probe only its own endpoints, to learn when that drill ends.
                 if network.drill == .fail, link.endpoint.site != network.local {
                     await closeAll()
                 } else {
@@ -53,8 +53,8 @@ struct LinkProber: Sendable {
         return due
     }
 
-    /// Closes the connection for calls when the endpoint goes silent, which fails those calls. It closes early if
-    /// another endpoint of the site is responsive, or else once this one is unreachable. Returns whether it is usable.
+    /// Closes the connection for calls if the endpoint is silent, and returns whether the endpoint is usable. A silent
+    /// endpoint stays usable only while it still counts as reachable and no other endpoint of its site is responsive.
     private func updateCallConnection(wasUsable: Bool) async -> Bool {
         let siblings = network.links.map(\.endpoint).filter { $0.site == link.endpoint.site }
         let (isPrompt, isUsable) = network.state.withLock { state in
@@ -87,8 +87,8 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // A new connection succeeded before the old ones did, so TCP is still backing off on them. The same is
-            // true of the connection for calls, so replace it.
+            // The silence ended on a new connection, so TCP is probably still in retransmission backoff on the older
+            // connections. That includes the connection for calls, so replace it.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

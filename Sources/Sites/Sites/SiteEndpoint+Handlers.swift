@@ -6,7 +6,7 @@ import ApusResilience
 import ApusSiteHealth
 
 extension SiteEndpoint {
-    /// The methods that are still served during a failure drill. Only the site's own processes may probe then.
+    /// The methods that are still served during a `.fail` drill. Probes are accepted only from this site's processes.
     private static let drillMethods = [
         EndpointMethods.probe.signature, EndpointMethods.status.signature, EndpointMethods.drill.signature,
     ].map(\.name)

@@ -22,7 +22,7 @@ public final class SiteEndpoint: Service {
     struct State {
         var report: (value: SiteReport, asked: MonotonicTime)?
         var drill: StoredDrill?
-        /// Counts this endpoint's writes of the drill, so that a read that began before the last one is discarded.
+        /// The number of times that this endpoint has stored a drill. `readDrill` uses it to discard an outdated read.
         var orders = 0
         var knowsDrill = false
         var lastReady: MonotonicTime?
@@ -43,7 +43,7 @@ public final class SiteEndpoint: Service {
     private let report: @Sendable () async -> SiteReport
 
     /// - Parameters:
-    ///   - index: The position of the local site's link to listen on, from 0.
+    ///   - index: The position in the local site's `Site.links` of the address to listen on, from 0.
     ///   - store: The site's own store. The endpoint writes the mirrored settings, and keys under `apus/sites/`.
     ///   - report: The site's health check. It is called about twice a second, independently of probes.
     public init(
@@ -81,7 +81,7 @@ public final class SiteEndpoint: Service {
         }
         defer { network.announce(nil, drill: state.withLock { $0.drill?.drill }, of: endpoint) }
         try await runUntilShutdown { [self] in
-            // Read the drill first, or a site that restarts during one would send a heartbeat.
+            // Read the stored drill first, or a site that restarts during a simulated outage would send a heartbeat.
             try? await readDrill()
             announce()
             try await withThrowingDiscardingTaskGroup { group in
@@ -93,7 +93,7 @@ public final class SiteEndpoint: Service {
                 for prefix in watchedPrefixes { group.addTask { [self] in await watch(prefix) } }
                 group.addTask { [self] in await network.repeating("checking the site's health", refreshReport) }
                 let interval: Duration = network.settings.interval / 2
-                // This loop runs separately, so that a health check that hangs makes the site unready.
+                // The heartbeat has its own loop, so that it reports the site as not ready if the health check hangs.
                 group.addTask { [self] in await network.repeating("updating the heartbeat", every: interval, announce) }
                 group.addTask { [self] in
                     await network.repeatingWhileActive("reading the drill", every: interval) {
@@ -105,7 +105,7 @@ public final class SiteEndpoint: Service {
         }
     }
 
-    /// The site's latest report, with the endpoint's own mirrors added and all ages brought up to date.
+    /// The site's latest health report, with its ages updated and the progress of `settings` and `registry` added.
     var currentReport: SiteReport {
         let (last, knowsDrill) = state.withLock { ($0.report, $0.knowsDrill) }
         var report = last?.value ?? SiteReport(isReady: false)
@@ -135,7 +135,7 @@ public final class SiteEndpoint: Service {
         logger.notice(drill.map { "started the drill '\($0.rawValue)'" } ?? "ended the drill")
     }
 
-    /// Includes the site's name, so that a site created from another's backup does not inherit its drill.
+    /// The key of the stored drill. It names the site, so that a site restored from another site's backup has no drill.
     private var drillKey: Bytes { Bytes("apus/sites/drills/\(endpoint.site)") }
 
     private var watchedPrefixes: [Bytes] {
@@ -144,7 +144,7 @@ public final class SiteEndpoint: Service {
         return prefixes + (settings?.prefixes ?? [])
     }
 
-    /// Wakes the sites when a key changes or the watch breaks. The loops read the store themselves.
+    /// Wakes the background loops of all sites when a key under `prefix` changes or the watch breaks.
     private func watch(_ prefix: Bytes) async {
         try? await PrefixFollower(store: store, prefix: prefix, time: network.time).run { [self] update in
             if case .changed(let events, _) = update, events.isEmpty { return }
@@ -173,7 +173,7 @@ public final class SiteEndpoint: Service {
         let (report, now) = (currentReport, network.time.now())
         let (isReady, drill) = state.withLock { state in
             if report.isReady { state.lastReady = now }
-            // Stay ready for the hold time, so that a single failed health check does not move the site's traffic.
+            // Stay ready for `timing.hold`, so that a single failed health check does not move the site's traffic.
             return (state.lastReady.map { now - $0 <= network.settings.timing.hold } ?? false, state.drill?.drill)
         }
         network.announce(

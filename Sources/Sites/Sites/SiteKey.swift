@@ -7,8 +7,8 @@ import Foundation
 /// The secret that all sites share. Any holder is trusted as a site and as an operator.
 public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
-    /// The first bytes of a new key, `apus+tls` in Base64; the other 208 bits are random. With this prefix, the key
-    /// itself shows whether an installation is new or upgraded, and earlier releases can still read it.
+    /// The first bytes of a new key, `apus+tls` in Base64; the other 208 bits are random. A key without this prefix may
+    /// come from a release before TLS (see `predatesTLS`). Those releases can also read a key with the prefix.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
 
     let secret: SymmetricKey

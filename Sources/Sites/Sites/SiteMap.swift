@@ -14,8 +14,8 @@ public struct SiteMap: Sendable, Equatable {
     public var sites: [Site]
     /// The key that the endpoints of this process accept, and that its callers try first.
     public var key: SiteKey
-    /// The key that callers try when an endpoint rejects `key`. During a rotation, it is first the new key and later
-    /// the old one.
+    /// The key that callers try when an endpoint rejects `key`. A rotation first puts the new key here, and later swaps
+    /// it with `key`.
     public var secondaryKey: SiteKey?
     /// Whether links may use the handshake of the releases before TLS, for a rolling upgrade. Nil allows it only if the
     /// key was not created by this release's `SiteKey()` or `apus site key`.

@@ -8,7 +8,7 @@ extension SiteNetwork {
     static let metricsInterval: Duration = .seconds(1)
     private static let conditions: [SiteCondition] = [.up, .starting, .draining, .minority, .down, .unknown]
 
-    /// Records the view as metrics until the task is cancelled. Probes and calls record no metrics themselves.
+    /// Records the `SiteView` as metrics until the task is cancelled. Probes and calls record no metrics themselves.
     func recordMetrics() async {
         repeat {
             let view: SiteView = view
@@ -30,7 +30,7 @@ extension SiteNetwork {
 }
 
 extension SiteEndpoint {
-    /// Samples the drill and the replication until the task is cancelled.
+    /// Records the current drill and the replication progress as metrics until the task is cancelled.
     func recordMetrics() async {
         let start: MonotonicTime = network.time.now()
         repeat {
@@ -53,7 +53,7 @@ extension SiteEndpoint {
 }
 
 extension Gauge {
-    /// Nil keeps the last value.
+    /// Sets the gauge to `value`, or leaves it unchanged if `value` is nil.
     fileprivate static func set(_ name: String, _ labels: [(String, String)], to value: Double?) {
         if let value { Gauge(label: name, dimensions: labels).record(value) }
     }

@@ -59,7 +59,7 @@ extension SiteNetwork {
                 (reason, wasSent) = (failure.description, wasSent || failure.wasSent)
                 if failure.wasSent, method.signature.effect == .other { break }
             } catch var problem as Problem where wasSent {
-                // This endpoint did not process the call, but an earlier one may have.
+                // Remove the "unprocessed" header, because an endpoint that was tried earlier may have run the call.
                 problem.headers[ServiceResponse.unprocessedHeader] = nil
                 throw problem
             }
@@ -74,8 +74,8 @@ extension SiteNetwork {
         state.withLock { state in state.failures.filter { $0.key.site == site }.min { $0.key < $1.key }?.value }
     }
 
-    /// Returns the endpoint to try next. It keeps to the last one while that responds promptly, because replication
-    /// cursors refer to an endpoint's in-memory state.
+    /// Returns the endpoint of `site` to try next. It prefers the endpoint that was used last while that one responds
+    /// promptly, because replication cursors refer to one endpoint's in-memory state.
     private func nextLink(of site: String, except tried: [DoorID]) -> EndpointLink? {
         let untried = links.filter { $0.endpoint.site == site && !tried.contains($0.endpoint) }
         return state.withLock { state in

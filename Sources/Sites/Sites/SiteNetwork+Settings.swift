@@ -13,7 +13,7 @@ public struct SiteSettings: Sendable {
     public var pageEntries = 256
     /// The size limit of one response to another site, in bytes. The entry that reaches it is still included.
     public var pageBytes = 128 * 1024
-    /// The host to listen on instead of the link's, such as `0.0.0.0` behind NAT or in a container.
+    /// The host to listen on instead of the one in `Site.links`, such as `0.0.0.0` behind NAT or in a container.
     public var listenHost: String?
     /// An offset for this machine's wall clock, to simulate clock skew.
     public var clockError = Duration.zero

@@ -7,7 +7,7 @@ import Foundation
 public import Logging
 public import ServiceLifecycle
 
-/// One process's connections to all sites: it probes their endpoints, maintains the view, and carries calls.
+/// One process's connections to all sites: it probes their endpoints, maintains a `SiteView`, and carries calls.
 ///
 /// ```swift
 /// let network = SiteNetwork(try SiteMap(contentsOf: "sites.yaml"), local: "lisbon", logger: logger)
@@ -18,7 +18,7 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// The send time of the probe that reported `drill`; the distant future while a local endpoint sets it.
+        /// When the probe that reported `drill` was sent, or the distant future if this process's endpoint sets it.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]
@@ -39,7 +39,7 @@ public final class SiteNetwork: Service {
     let state: Locked<State>
     let time = TimeSource.continuous
 
-    /// - Parameter local: the site of this process; nil for one that belongs to none. `run` throws if the map lacks it.
+    /// - Parameter local: The site of this process, or nil if it has none. `run` throws if `map` lacks that site.
     public init(_ map: SiteMap, local: String?, settings: SiteSettings = SiteSettings(), logger: Logger) {
         let logger: Logger = logger.lateBound
         (self.map, self.local, self.settings, self.logger) = (map, local, settings, logger)
@@ -50,7 +50,7 @@ public final class SiteNetwork: Service {
         state = Locked(State(health: SiteHealth(sites: sites, local: local, timing: settings.timing, at: time.now())))
     }
 
-    /// The current view. During a failure drill, the local site is `down` and has no majority.
+    /// The health of all sites as seen from here. During a `.fail` drill, the local site is `down` and has no majority.
     public var view: SiteView {
         var (view, drill) = state.withLock { ($0.health.view, $0.drill) }
         guard drill == .fail else { return view }
@@ -61,7 +61,7 @@ public final class SiteNetwork: Service {
         return view
     }
 
-    /// The drill of the local site.
+    /// The failover drill that is in progress at this process's site, if any.
     public var drill: SiteDrill? { state.withLock { $0.drill } }
 
     /// Probes until graceful shutdown or cancellation.

@@ -6,7 +6,7 @@ final class LeaderRequestWaiter: @unchecked Sendable {
     let kind: PeerCall.Kind
     let request: [UInt8]
     var then: (@Sendable (Result<[UInt8], NodeError>) -> Void)?
-    /// In ticks of the node.
+    /// The tick (`Driver.now`) at which the request times out.
     var deadline: UInt64 = 0
     /// The node that the request was sent to; nil while it is unsent.
     var target: NodeID?
@@ -22,7 +22,7 @@ final class LeaderRequestWaiter: @unchecked Sendable {
         self.then = then
     }
 
-    /// Only the first call has an effect.
+    /// Passes the result to the caller. Later calls do nothing.
     func finish(_ result: Result<[UInt8], NodeError>) {
         isDone = true
         then.take()?(result)

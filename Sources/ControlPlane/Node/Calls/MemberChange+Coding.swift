@@ -31,7 +31,6 @@ extension MemberChange {
         writer.write(member.address)
     }
 
-    /// - Throws: `NodeError` `.invalidRequest`.
     static func decode(_ bytes: [UInt8]) throws(NodeError) -> [MemberChange] {
         var reader = ByteReader(bytes)
         var changes: [MemberChange] = []

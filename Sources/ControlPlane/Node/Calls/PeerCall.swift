@@ -49,7 +49,7 @@ extension PeerCall {
         return writer.bytes
     }
 
-    /// - Throws: `NodeError` `.wrongPeer`.
+    /// - Throws: `NodeError` with the code `.wrongPeer` if the bytes are not a valid call.
     init(decoding bytes: [UInt8]) throws {
         do {
             var reader = ByteReader(bytes)

@@ -79,7 +79,7 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // If its proposer still waits, the first copy was applied through a snapshot, so the result is lost.
+                // If a caller still waits for a duplicate, the original arrived inside a snapshot, without its result.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

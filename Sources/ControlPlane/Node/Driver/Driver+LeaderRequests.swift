@@ -120,7 +120,7 @@ extension Driver {
         sendRequests()
     }
 
-    /// Fails application requests to the previous leader. Membership changes still complete where they began.
+    /// Fails the application requests that went to the previous leader. That node can still finish membership changes.
     func redirectRequests() {
         endRequests("the leader changed before it responded") {
             $0.target != raft.standing.leader && $0.kind == .application

@@ -43,7 +43,7 @@ extension Driver {
         }
     }
 
-    /// A change completes when its entry is applied and the joint configuration, if any, has been left.
+    /// Completes the waiting membership changes that `entry` overwrites, or finishes with a non-joint configuration.
     func settleChanges(_ entry: Entry) {
         changes.removeAll { change in
             if entry.index == change.index, entry.term != change.term {
@@ -77,7 +77,7 @@ extension Driver {
         changes = []
     }
 
-    /// A configuration takes effect as soon as it is in the log, so its members must be reachable before it commits.
+    /// Learns member addresses from configuration entries, which take effect as soon as they are in the log.
     func learn(from entries: [Entry]) {
         for entry in entries {
             guard case .configuration(_, let context) = entry.payload else { continue }
@@ -96,7 +96,7 @@ extension Driver {
         updatePeers()
     }
 
-    /// How many of the most recent peers to connect stay reachable, even if they are not members.
+    /// The limit of `callers`: the peers that connected most recently, which stay reachable even if not members.
     private static let maximumCallers = 16
 
     func updatePeers() {
@@ -124,7 +124,7 @@ extension Driver {
             ])
     }
 
-    /// Records the members that are missing from `members` as permanently removed.
+    /// Replaces `appliedMembers`, and records the nodes that are no longer among them as permanently removed.
     func changeAppliedMembers(to members: [NodeID]) {
         let gone = appliedMembers.filter { !members.contains($0) }
         appliedMembers = members
@@ -137,7 +137,7 @@ extension Driver {
         if removal == nil { removal = (now, reason) }
     }
 
-    /// Waits one election timeout first, so that peers learn of the commit and local callers get their responses.
+    /// Stops a removed node after one election timeout, in which peers learn of the commit and callers get responses.
     func endIfRemoved() {
         guard let removal, removal.since + UInt64(settings.raft.electionTicks) <= now else { return }
         fail(NodeError(.removed, "node \(id) stops: \(removal.reason)"))

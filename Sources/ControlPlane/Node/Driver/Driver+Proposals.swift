@@ -22,7 +22,7 @@ extension Driver {
         }
     }
 
-    /// Proposes queued commands until the core rejects them or the window is full.
+    /// Proposes queued commands until `raft` rejects them or `window` proposals are outstanding.
     func sendProposals() {
         guard raft.standing.leader != nil else { return }
         if isRepeatDue { repeatToNewLeader() }
@@ -79,13 +79,13 @@ extension Driver {
         case .open(let id): return id
         case .opening: return nil
         case .none:
-            // Never seeded: if a restarted node reused its old session ID, its proposals would count as duplicates.
+            // Ignore `settings.seed`: if a restarted node reused its session ID, its proposals would look duplicated.
             proposeSession(UInt64.random(in: .min ... .max))
             return nil
         }
     }
 
-    /// If the core rejects the proposal, the next round tries again.
+    /// Proposes to open the session `id`. If `raft` rejects the proposal, the next `sendProposals()` tries again.
     private func proposeSession(_ id: UInt64) {
         let command = Envelope.openSession(id, knowing: appliedIndex.rawValue)
         session = (try? raft.propose([command])) == nil ? .none : .opening(id, since: now)
@@ -110,7 +110,7 @@ extension Driver {
         redirectRequests()
     }
 
-    /// The core rejects proposals until the new term is durable, in which case a later round resends them.
+    /// Resends the outstanding proposals. `raft` rejects them until the new term is durable, so `isRepeatDue` retries.
     private func repeatToNewLeader() {
         isRepeatDue = !repeatProposals(sentBefore: 1)
     }
@@ -127,7 +127,7 @@ extension Driver {
         }
     }
 
-    /// Returns whether the core accepted all of them.
+    /// Resends the outstanding proposals that were sent before the tick `limit`. Returns whether `raft` accepted all.
     private func repeatProposals(sentBefore limit: UInt64) -> Bool {
         var commands: [Bytes] = []
         var waiters: [ProposalWaiter] = []
@@ -173,7 +173,7 @@ extension Driver {
         if isOutstanding || queue.remove(waiter) { finish(waiter) { $0.fail(.cancelled) } }
     }
 
-    /// Completes the waiter, and counts it so that the inbox can release its capacity.
+    /// Completes the waiter with `answer`, and counts it so that it stops counting against the inbox's limits.
     func finish(_ waiter: ProposalWaiter, _ answer: (ProposalWaiter) -> Void) {
         finished += 1
         finishedBytes += waiter.size

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusRaft
 
-/// Reads that share one request to the core.
+/// Reads that share one call of `Raft.read`.
 struct ReadGroup {
     let id: ReadID
     let mode: ReadMode
@@ -28,7 +28,7 @@ extension Driver {
         localReads.removeAll(keepingCapacity: true)
     }
 
-    /// Sends all waiting reads to the core, as one request for each mode.
+    /// Passes all waiting reads to `raft`, as one request for each `ReadMode`.
     func sendReads() {
         guard !freshReads.isEmpty, raft.standing.leader != nil else { return }
         if raft.standing.role != .leader { endConfirmations() }
@@ -59,7 +59,7 @@ extension Driver {
         serveReads()
     }
 
-    /// The reads are retried at the next tick, or when the leader changes.
+    /// Handles a read request that `raft` rejected. Its reads are retried at the next tick, or when the leader changes.
     func rejected(_ id: ReadID) {
         guard let position = sentReads.firstIndex(where: { $0.id == id }) else { return }
         rejectedReads += sentReads.remove(at: position).waiters

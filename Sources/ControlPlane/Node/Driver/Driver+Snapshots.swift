@@ -6,7 +6,7 @@ import Logging
 // values, and read, on a background thread while the node keeps running.
 extension Driver {
     func takeSnapshotIfDue() {
-        // Wait for entries worth a quarter of the last snapshot, which limits write amplification to four.
+        // Wait until the new entries total a quarter of the last snapshot's size, to limit write amplification to four.
         let due = max(settings.snapshotAfterBytes, min(snapshotBytes / 4, Self.maximumBytesBetweenSnapshots))
         guard bytesSinceSnapshot >= due, !isTakingSnapshot, restoring == nil else { return }
         takeSnapshot { _ in }
@@ -34,7 +34,7 @@ extension Driver {
         inBackground {
             var writer = try storage.beginSnapshot(metadata)
             do {
-                // The output's closure escapes, so the writer is boxed and read back afterwards.
+                // The closure of `SnapshotOutput` escapes, so `writer` is boxed in `sink` and copied back afterwards.
                 let sink = Sink(writer)
                 var size = 0
                 var output = SnapshotOutput { bytes in
@@ -60,7 +60,7 @@ extension Driver {
                 driver.storage.keep(driver.raft.snapshotsInUse)
                 driver.metrics.snapshotTaken()
                 done(nil)
-                // Check again now, because no further entry may arrive to trigger the check.
+                // Another snapshot may be due already, and no further entry may arrive to trigger this check.
                 driver.takeSnapshotIfDue()
             case .failure(let error):
                 driver.nextNeededSnapshot = driver.now + Self.ticksAfterFailedSnapshot
@@ -130,7 +130,7 @@ extension Driver {
         apply()
     }
 
-    /// Fails the local proposals that the snapshot includes with `answerLost`, since their results are unknown here.
+    /// Fails this node's outstanding proposals that the snapshot already includes, since their results are unknown.
     private func failProposalsInSnapshot() {
         guard case .open(let id) = session else { return }
         guard sessions.contains(id) else { return sessionLost() }

@@ -3,10 +3,10 @@ import ApusRaft
 import Logging
 import NIOCore
 
-/// Connects a Raft core to a clock, storage and transport. It is confined to one event loop, and other threads reach it
-/// through the `DriverInbox`.
+/// Connects the pure `Raft` state machine to a clock, storage and transport. The driver is confined to one event loop,
+/// and other threads reach it through the `DriverInbox`.
 ///
-/// Each round passes everything in the inbox to the core, and then processes the core's output in one batch.
+/// It works in rounds: each passes everything in the inbox to `raft`, and then processes the output in one batch.
 final class Driver {
     let id: NodeID
     let settings: NodeSettings
@@ -25,7 +25,7 @@ final class Driver {
     /// The number of ticks so far.
     var now: UInt64 = 0
     var isEnded = false
-    /// The requests completed since the last `inbox.take`.
+    /// The number of requests completed since the last `inbox.take`.
     var finished = 0
     var finishedBytes = 0
 
@@ -38,7 +38,7 @@ final class Driver {
 
     var session = Session.none
     var queue = WaiterQueue()
-    /// Proposed but not yet applied.
+    /// The proposals that `raft` has accepted, but that are not applied yet.
     var outstanding = OutstandingProposals()
     /// Whether some outstanding proposals have yet to be sent to the current leader.
     var isRepeatDue = false
@@ -46,7 +46,7 @@ final class Driver {
 
     // Requests to the leader.
     var unsentRequests: [LeaderRequestWaiter] = []
-    /// Rejected with `notLeader`, and resent at the next tick.
+    /// The requests that were rejected with `notLeader`. They are resent at the next tick.
     var rejectedRequests: [LeaderRequestWaiter] = []
     var sentRequests: [UInt64: LeaderRequestWaiter] = [:]
     /// Starts at random, so that responses to an earlier run of this node match no request.
@@ -68,7 +68,7 @@ final class Driver {
     var applyingAt = NIODeadline.now()
 
     // Reads.
-    /// A reused buffer for local reads; empty between rounds.
+    /// A reused buffer for reads of this node's possibly stale state. It is empty between rounds of `drain()`.
     var localReads: [ReadWaiter] = []
     var freshReads: [ReadWaiter] = []
     var rejectedReads: [ReadWaiter] = []
@@ -81,13 +81,13 @@ final class Driver {
     /// The size of the last snapshot that this node took, or 0.
     var snapshotBytes = 0
     var isTakingSnapshot = false
-    /// The earliest tick for a snapshot on behalf of a follower.
+    /// The earliest tick at which to take a snapshot that a follower needs. A failed snapshot postpones it.
     var nextNeededSnapshot: UInt64 = 0
     var restoring: SnapshotMetadata?
 
     // Members.
     var known: MemberTable
-    /// The peers that recently connected, the latest last.
+    /// The peers that recently connected to this node, oldest first.
     var callers: [NodeID] = []
     var peers: [Member] = []
     /// The removed members that were last passed to the transport.
@@ -134,7 +134,7 @@ final class Driver {
         let sessions: Sessions
     }
 
-    /// The number of rounds before the driver yields the event loop.
+    /// How many batches of input `drain()` takes from the inbox before it yields the event loop.
     private static let roundsPerDrain = 16
 
     /// Processes the inbox until it is empty, or for `roundsPerDrain` rounds.
@@ -161,7 +161,7 @@ final class Driver {
         for task in batch.tasks { task.run(self) }
     }
 
-    /// Processes `Ready` values until the core has no more work.
+    /// Processes `Ready` values until `raft` has no more work.
     func settle() {
         while !isEnded {
             sendProposals()

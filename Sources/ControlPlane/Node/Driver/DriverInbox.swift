@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusRaft
 
 /// The queue of input for a node's event loop. It is drained as a whole, so that everything in it shares one pass
-/// through the core, one disk write and one message to each peer.
+/// through `Raft`, one disk write and one message to each peer.
 final class DriverInbox: Sendable {
     struct Task: Sendable {
         let run: @Sendable (Driver) -> Void
@@ -16,7 +16,7 @@ final class DriverInbox: Sendable {
         var reads: [ReadWaiter] = []
         var requests: [LeaderRequestWaiter] = []
         var calls: [PeerCall] = []
-        /// The highest sequence that the disk acknowledged.
+        /// The highest `Write.sequence` that the storage has reported as durable.
         var persisted: UInt64 = 0
         var tasks: [Task] = []
 
@@ -115,7 +115,7 @@ final class DriverInbox: Sendable {
 
     /// Takes all queued input. If there is none, returns nil, and the next input calls `wake`.
     ///
-    /// The arguments release the capacity of the requests that were completed since the last call.
+    /// `finished` and `finishedBytes` count the requests completed since the last call, which frees room for new ones.
     func take(finished: Int, finishedBytes: Int) -> Batch? {
         state.withLock { state in
             state.waiting -= finished

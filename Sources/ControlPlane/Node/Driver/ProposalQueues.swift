@@ -11,7 +11,7 @@ struct WaiterQueue {
 
     mutating func putBack(_ returned: [ProposalWaiter]) { waiters.insert(contentsOf: returned, at: 0) }
 
-    /// Returns the first waiters, up to `count` and `bytes`, but at least one.
+    /// Returns the oldest waiters that fit within `count` and `bytes`, but at least one waiter.
     func batch(count: Int, bytes: Int) -> [ProposalWaiter] {
         var taken: [ProposalWaiter] = []
         var size = 0

@@ -3,16 +3,16 @@ import ApusRaft
 /// A caller that waits for its proposal to be applied.
 // Safe: after `init`, only the node's event loop accesses the mutable state.
 class ProposalWaiter: @unchecked Sendable {
-    /// The command in its envelope, which is sealed when it is proposed.
+    /// The command, preceded by space for an `Envelope` header, which is filled in when the command is proposed.
     var envelope: [UInt8]
     let size: Int
-    /// In ticks of the node.
+    /// The tick (`Driver.now`) at which the proposal times out.
     var deadline: UInt64 = 0
-    /// In ticks; 0 until it is sent to the current leader.
+    /// The tick at which the proposal was sent to the current leader, or 0 if it has not been.
     var sentAt: UInt64 = 0
-    /// In nanoseconds of the event loop's clock.
+    /// When the proposal reached the event loop, in nanoseconds of uptime.
     var arrivedAt: UInt64 = 0
-    /// Its sequence number in the node's session, assigned when it is proposed.
+    /// The proposal's sequence number in the node's session, assigned when it is proposed.
     var sequence: UInt64 = 0
     var isCancelled = false
 
@@ -26,7 +26,7 @@ class ProposalWaiter: @unchecked Sendable {
     }
 }
 
-// Safe: as its superclass; `then` is set before the event loop gets it, and called once there.
+// Safe: `then` is set before the waiter is handed to the node's event loop, and only that loop uses it afterwards.
 final class ResultWaiter<Answer: Sendable>: ProposalWaiter, @unchecked Sendable {
     var then: (@Sendable (Result<Answer, NodeError>) -> Void)?
 
@@ -45,11 +45,11 @@ final class ResultWaiter<Answer: Sendable>: ProposalWaiter, @unchecked Sendable 
 }
 
 /// A caller that waits to read the state machine.
-// Safe: `mode` never changes; the rest belongs to the event loop of its node.
+// Safe: `mode` never changes, and only the node's event loop accesses the mutable state.
 class ReadWaiter: @unchecked Sendable {
-    /// Nil for a local read, which is served immediately.
+    /// How the read confirms leadership. Nil for a read of this node's possibly stale state, which needs no waiting.
     let mode: ReadMode?
-    /// Whether it only confirms leadership, and so does not wait for entries to be applied.
+    /// Whether the caller only wants leadership confirmed, and so does not wait for entries to be applied.
     let isConfirmation: Bool
     var deadline: UInt64 = 0
     var hasArrived = false
@@ -61,13 +61,13 @@ class ReadWaiter: @unchecked Sendable {
         self.isConfirmation = isConfirmation
     }
 
-    /// Only the first call has an effect.
+    /// Passes the error to the caller, unless it already has a result. Subclasses must override this method.
     func fail(_ error: NodeError) {
         preconditionFailure("a waiter waits for a machine of some type")
     }
 }
 
-// Safe: as its superclass; `then` is set before the event loop gets it, and called once there.
+// Safe: `then` is set before the reader is handed to the node's event loop, and only that loop uses it afterwards.
 final class MachineReader<Machine: StateMachine>: ReadWaiter, @unchecked Sendable {
     var then: (@Sendable (Result<Machine, NodeError>) -> Void)?
 
@@ -78,7 +78,7 @@ final class MachineReader<Machine: StateMachine>: ReadWaiter, @unchecked Sendabl
         super.init(mode: mode, isConfirmation: isConfirmation)
     }
 
-    /// Only the first call has an effect.
+    /// Passes the result to the caller. Later calls do nothing.
     func finish(_ result: Result<Machine, NodeError>) {
         isDone = true
         then.take()?(result)

@@ -13,7 +13,7 @@ public final class DiskLog: Sendable {
 
     /// The state that was recovered from disk.
     public struct Recovered: Sendable {
-        /// The input of the core. `DiskLog.readSnapshot` has the data of the snapshot.
+        /// The state to pass to `Raft.init`. It has only the snapshot's metadata; `readSnapshot` reads the data.
         public let state: PersistentState
         /// The size of an incomplete write that was removed after a crash; it was never acknowledged.
         public let tornBytes: Int
@@ -99,15 +99,15 @@ public final class DiskLog: Sendable {
     ///
     /// - Parameter onDurable: called once, on the log's thread, in the order of the writes; it must be short. After a
     ///   failure, the write may or may not be on disk.
-    /// - Throws: `RaftLogError` `.overloaded` when too much is waiting, and then the write has no effect; `.failed`
-    ///   after a failure, `.closed`.
+    /// - Throws: `RaftLogError`: `.overloaded` if too many writes are queued, in which case this write has no effect;
+    ///   `.failed` after a disk failure; `.closed`.
     public func append(
         _ write: Write, onDurable: @escaping @Sendable (Result<Void, RaftLogError>) -> Void
     ) throws(RaftLogError) {
         try shared.add(write, bytes: write.byteCount, onDurable)
     }
 
-    /// Removes the log up to an entry, as far as a snapshot covers it and whole files can be removed.
+    /// Removes the segment files whose entries all lie at or before `index` and are covered by a snapshot.
     public func compact(through index: LogIndex) {
         shared.compact(through: index)
     }
@@ -116,10 +116,10 @@ public final class DiskLog: Sendable {
     public var failure: RaftLogError? { shared.failure }
 
     /// Whether the disk has space beyond the current segment. If not, writes succeed until that segment is full, and
-    /// then wait for space. A node should stop proposing and accepting entries, to leave the rest for votes and terms.
+    /// then wait for space. A node should stop adding entries, to leave the segment's remainder for votes and terms.
     public var hasRoom: Bool { shared.hasRoom }
 
-    /// - Parameter observer: called when `hasRoom` changes, on the log's thread; it must be short. Replaces an earlier one.
+    /// Sets the only observer of `hasRoom`. It is called on the log's thread at each change, and must return quickly.
     public func onRoomChange(_ observer: @escaping @Sendable (_ hasRoom: Bool) -> Void) {
         shared.observeRoom(observer)
     }
@@ -129,7 +129,7 @@ public final class DiskLog: Sendable {
 
     /// Begins a snapshot of the state machine.
     ///
-    /// - Throws: `RaftLogError` `.outdated` when there is one of this entry or later; `.full`, `.failed`.
+    /// - Throws: `RaftLogError`: `.outdated` if a snapshot at this index or a later one exists; `.full`; `.failed`.
     public func writeSnapshot(_ metadata: SnapshotMetadata) throws(RaftLogError) -> sending SnapshotWriter {
         if let failure { throw failure }
         let begun: (writer: SnapshotFileWriter, name: String)?

@@ -40,7 +40,7 @@ final class LogShared: Sendable {
         return found.code == .full ? found : fail(found)
     }
 
-    /// Records the first failure only, and returns that one.
+    /// Marks the log as failed. Only the first error is kept, and every call returns that first error.
     @discardableResult
     func fail(_ error: RaftLogError) -> RaftLogError {
         state.withLock { state in

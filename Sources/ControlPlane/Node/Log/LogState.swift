@@ -1,6 +1,6 @@
 import ApusRaft
 
-/// The hard state and last entry of a log, which the next record follows.
+/// The hard state and last entry of a log at some point, which is the state that the next record builds on.
 struct LogPosition: Equatable {
     var hardState = HardState()
     var lastIndex = LogIndex.zero
@@ -17,7 +17,7 @@ struct LogState: Equatable {
 
     init() {}
 
-    /// `position` is that at the start of the oldest remaining segment.
+    /// Creates the state at `position`, which comes from the header of the oldest remaining segment.
     init(after position: LogPosition) {
         hardState = position.hardState
         baseIndex = position.lastIndex
@@ -44,7 +44,7 @@ struct LogState: Equatable {
             guard let first = new.first?.index else { return }
             guard first <= lastIndex.next else { throw Gap(lastIndex: lastIndex, next: first) }
             if first <= baseIndex {
-                // The replaced entries were in a segment that was dropped after a snapshot.
+                // The new entries overwrite some that precede `baseIndex`, whose segment was deleted after a snapshot.
                 baseIndex = first.previous
                 baseTerm = .zero
                 entries = []

@@ -98,7 +98,7 @@ final class LogWorker {
         batchBytes = 0
     }
 
-    /// The commit index is recoverable, so a change of it alone waits for the next record.
+    /// Whether the batch changes the term, vote or entries. A new commit index alone can wait for the next record.
     private var needsRecord: Bool {
         hardState.term != position.hardState.term || hardState.votedFor != position.hardState.votedFor
             || batch.contains { !$0.entries.isEmpty }

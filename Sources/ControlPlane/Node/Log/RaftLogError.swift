@@ -8,7 +8,7 @@ public struct RaftLogError: Error, CustomStringConvertible {
 
         /// Another process, or another log in this one, has the directory open.
         public static let locked = Code(description: "locked")
-        /// The data on disk is damaged; the message has the file and the offset. Restore the node from the others.
+        /// The data on disk is damaged; the message has the file and the offset. Restore the node from its peers.
         public static let corrupt = Code(description: "corrupt")
         /// The disk failed. Its contents are unknown until a restart; there is no retry.
         public static let failed = Code(description: "failed")

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusRaft
 
-/// One item of a record: a kind byte, then the content in the core's encoding.
+/// One item of a log record: a byte for its kind, then its content in the `RaftCodable` encoding.
 enum RecordItem: Equatable {
     case hardState(HardState)
     /// Consecutive entries, which replace the log from the first one's index onwards.

@@ -2,8 +2,9 @@ import ApusStorage
 
 /// The file names in a log's directory.
 ///
-/// `lock` is held while the log is open. `wal-<number>` are segments, `spare-<number>` future segments, and
-/// `snapshot-<index>-<term>` snapshots. `snapshot.partial` is being received, and `reserve` holds space for a snapshot.
+/// The file `lock` is locked while the log is open. `wal-<number>` files are segments, `spare-<number>` files are
+/// preallocated future segments, and `snapshot-<index>-<term>` files are snapshots. `snapshot.partial` is a snapshot
+/// that is being received, and `reserve` occupies space that is freed for a snapshot when the disk is full.
 struct SegmentDirectory: Sendable {
     static let partialSnapshot = "snapshot.partial"
     static let reserve = "reserve"

@@ -4,17 +4,17 @@ import ApusStorage
 
 /// The first sector of a segment: its identity, and the state that the earlier segments produce.
 ///
-/// `salt` is drawn each time a file becomes a segment. Every record's checksum covers it, so that stale records in a
+/// `salt` is chosen at random when a file becomes a segment. Each record's checksum covers it, so stale records in a
 /// recycled file are never accepted.
 struct SegmentHeader: Equatable {
     static let bytes = DiskSectors.bytes
-    /// The magic, the number and the salt.
+    /// The length of the header's prefix that holds the magic string, the segment's number and the salt.
     static let identifyingBytes = 32
     private static let magic = Array("apus raft log 1\n".utf8)
 
     var number: UInt64
     var salt: UInt64
-    /// The sequence number of the first record in it.
+    /// The sequence number of the segment's first record.
     var firstSequence: UInt64
     /// The position of the log at the start of the segment.
     var position: LogPosition

@@ -25,7 +25,6 @@ struct SegmentReader {
         case end(tornBytes: Int)
     }
 
-    /// - Throws: `RaftLogError` `.corrupt`, `DiskError`.
     init(_ file: DiskFile, number: UInt64) throws {
         path = file.path
         header = try Self.header(of: file, number: number)
@@ -33,7 +32,7 @@ struct SegmentReader {
         nextSequence = header.firstSequence
     }
 
-    /// - Throws: `RaftLogError` `.corrupt`, `DiskError`.
+    /// Reads the header of segment `number`. Throws `RaftLogError` if it is corrupt, or `DiskError`.
     static func header(of file: DiskFile, number: UInt64) throws -> SegmentHeader {
         guard let header = SegmentHeader(decoding: try file.read(at: 0, count: SegmentHeader.bytes)),
             header.number == number
@@ -41,7 +40,7 @@ struct SegmentReader {
         return header
     }
 
-    /// - Throws: `RaftLogError` `.corrupt`.
+    /// Returns the next record, or the end of the segment. Throws `RaftLogError` if the segment is corrupt.
     mutating func next() throws -> Item {
         guard offset + SegmentRecord.headerBytes <= bytes.count else { return .end(tornBytes: 0) }
         switch try bytes.withUnsafeBytes({ try parseRecord($0) }) {
@@ -83,7 +82,7 @@ struct SegmentReader {
         return .torn(header.recordBytes)
     }
 
-    /// Returns the bytes to count as torn for an invalid header: 0 if it is all zeros.
+    /// Returns the size of the torn write for an invalid record header, or 0 if nothing was written. Throws if corrupt.
     private func tornHeaderBytes(_ rest: UnsafeRawBufferPointer) throws -> Int {
         let inSector = UnsafeRawBufferPointer(
             rebasing: rest[..<min(DiskSectors.end(after: offset) - offset, rest.count)])

@@ -6,7 +6,7 @@ struct SegmentRecovery {
     struct Segment {
         let number: UInt64
         let salt: UInt64
-        /// An upper bound on the indexes of its entries.
+        /// An upper bound on the indexes of the segment's entries.
         var highestIndex = LogIndex.zero
     }
 
@@ -17,7 +17,7 @@ struct SegmentRecovery {
         /// Where the next record goes, in the last segment.
         var offset = SegmentHeader.bytes
         var nextSequence: UInt64 = 1
-        /// Files that can become segments.
+        /// The numbers of the preallocated files that can become segments.
         var spares: [UInt64] = []
         /// Obsolete files to delete.
         var leftovers: [String] = []
@@ -38,8 +38,8 @@ struct SegmentRecovery {
         var outcome = Outcome()
         try sortSpares(into: &outcome)
         var numbers = try folder.segments()
-        // A crash while deleting old segments can leave some before a gap. If the gap is real data loss, the check
-        // against the snapshot below detects it.
+        // A crash while deleting old segments can leave a gap in their numbers, so discard the segments before it. If
+        // that loses entries that the snapshot lacks, `state.begin(after:)` below throws.
         let last = zip(numbers, numbers.dropFirst()).map { $1 - $0 }.lastIndex { $0 != 1 }
         if let last {
             outcome.leftovers += numbers[...last].map { SegmentDirectory.segment($0) }
@@ -75,7 +75,7 @@ struct SegmentRecovery {
             throw reader.damage("it does not continue the segment before it")
         }
         outcome.segments.append(Segment(number: number, salt: header.salt))
-        // Ignore everything after the record that the next segment continues from.
+        // Stop at the sequence number with which the next segment begins, and ignore the rest of this file.
         let end = try following.map { number in
             try SegmentReader.header(of: try folder.open(SegmentDirectory.segment(number), .read), number: number)
                 .firstSequence

@@ -10,7 +10,7 @@ struct SegmentWriter {
 
     private struct Old {
         let number: UInt64
-        /// An upper bound on the indexes of its entries.
+        /// An upper bound on the indexes of the segment's entries.
         var highestIndex: LogIndex
     }
 
@@ -34,7 +34,7 @@ struct SegmentWriter {
 
     var hasSpare: Bool { !spares.isEmpty }
 
-    /// Continues after a recovery, and makes everything that it found durable.
+    /// Opens the log for appending where the recovery ended, and syncs the recovered data to disk.
     init(_ recovered: SegmentRecovery.Outcome, in folder: SegmentDirectory, options: RaftLogOptions) throws(DiskError) {
         self.folder = folder
         self.options = options
@@ -58,7 +58,7 @@ struct SegmentWriter {
         }
     }
 
-    /// Seals the record, writes it and syncs.
+    /// Fills in the record's header, writes the record and syncs the file.
     ///
     /// - Parameters:
     ///   - position: The position of the log before this record.
@@ -88,7 +88,7 @@ struct SegmentWriter {
         nextSequence += 1
     }
 
-    /// Returns the new end of the zeroed range.
+    /// Extends the current segment's zeroed range towards the offset `wanted`, and returns the range's new end.
     private func writeZeros(upTo wanted: Int) throws(DiskError) -> Int {
         let end = min(wanted, current.bytes)
         try Self.writeZeros(to: current.file, from: current.zeroEnd, upTo: end)
@@ -119,7 +119,7 @@ struct SegmentWriter {
         try folder.installation.add([SegmentDirectory.part(ofSegment: next.number)])
     }
 
-    /// The file gets its segment name only once its header is durable.
+    /// Turns a spare or new file into segment `number`. The file is renamed only once its header is durable.
     private static func begin(
         _ number: UInt64, bytes: Int, sequence: UInt64, after position: LogPosition,
         in spare: UInt64?, of folder: SegmentDirectory

@@ -11,7 +11,7 @@ enum SnapshotFormat {
     static let endFrameBytes = 2 * DiskFrame.alignment
     private static let magic = Array("apus raft snapshot 1\n".utf8)
 
-    /// `source` is the node that sent the snapshot, or nil for a local one.
+    /// Encodes the file's first frame. `source` is the node that sent the snapshot, or nil if this node took it.
     static func head(_ metadata: SnapshotMetadata, source: NodeID?) -> [UInt8] {
         var writer = ByteWriter()
         writer.write(raw: magic)
@@ -99,7 +99,7 @@ struct SnapshotFileWriter {
         try file.truncate(to: restOffset)
     }
 
-    /// If the disk is full, retry with the data from offset `bytes` onwards.
+    /// Appends snapshot data. If the disk is full, call it again with the snapshot's data from offset `bytes` onwards.
     mutating func append(_ content: ArraySlice<UInt8>) throws(DiskError) {
         var content = content
         while true {
@@ -115,7 +115,7 @@ struct SnapshotFileWriter {
         }
     }
 
-    /// Writes the end and syncs. It may be retried if the disk was full.
+    /// Writes the last block and the total length, and syncs. It may be retried if the disk was full.
     func finish() throws(DiskError) {
         var end: [UInt8] = []
         if !rest.isEmpty { end += DiskFrame.encode(rest, index: blocks + 1) }

@@ -10,7 +10,6 @@ public final class SnapshotReader: Sendable {
     private let file: DiskFile
     private let headBytes: Int
 
-    /// - Throws: `RaftLogError` `.corrupt`, `.failed`.
     init(_ file: DiskFile) throws {
         self.file = file
         guard let head = try SnapshotFormat.head(of: file) else {

@@ -19,7 +19,7 @@ final class SnapshotStore: Sendable {
     private let onRelease: @Sendable () -> Void
     private let state = Locked(State())
 
-    /// `onRelease` is called when the reserve is released, so that the log can try to allocate another.
+    /// `onRelease` is called when the space reserved for a snapshot is freed, so that the log can try to reserve more.
     init(folder: SegmentDirectory, reserveBytes: Int, onRelease: @escaping @Sendable () -> Void) {
         self.folder = folder
         self.onRelease = onRelease
@@ -51,7 +51,7 @@ final class SnapshotStore: Sendable {
         return found
     }
 
-    /// Removes local snapshots that a crash left unfinished.
+    /// Removes the files of snapshots that this node was taking when it crashed.
     func removeUnfinished() throws(DiskError) {
         for name in try folder.folder.names() where name.hasPrefix(Self.prefix) && name.hasSuffix(Self.unfinishedSuffix)
         {
@@ -117,7 +117,7 @@ final class SnapshotStore: Sendable {
 
     func remove(keeping used: [SnapshotMetadata]) throws(DiskError) {
         let kept = (used + [newest].compactMap { $0 }).map(Self.name)
-        // Always keep the last name: it may have just been installed, and not be in `newest` yet.
+        // Always keep the snapshot with the highest index: it may have just been installed, and not be in `newest` yet.
         try folder.installation.remove(try names().dropLast().filter { !kept.contains($0) })
     }
 
@@ -143,8 +143,8 @@ final class SnapshotStore: Sendable {
         state.withLock { $0.hasReserve = true }
     }
 
-    /// Runs `body`. On a full disk, releases the reserve to the unfinished snapshot `name` and retries, because only a
-    /// snapshot can shorten the log.
+    /// Runs `body`. If the disk is full, frees the reserved space for the unfinished snapshot `name` and retries,
+    /// because only a snapshot can shorten the log.
     func usingReserve(for name: String, _ body: () throws(DiskError) -> Void) throws(DiskError) {
         do throws(DiskError) {
             try body()
@@ -155,7 +155,7 @@ final class SnapshotStore: Sendable {
         }
     }
 
-    /// Returns whether there was a reserve.
+    /// Frees the reserved disk space for the unfinished snapshot `name`. Returns false if no space was reserved.
     private func releaseReserve(to name: String) throws(DiskError) -> Bool {
         let had = state.withLock { state in
             guard state.hasReserve else { return false }

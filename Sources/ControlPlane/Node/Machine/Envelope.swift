@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The header before each command in the log, which lets a resent proposal take effect only once.
 enum Envelope {
-    /// Kind, session, sequence, and the distance from `firstWaiting` to the sequence.
+    /// The header's size: the kind (1 byte), session (8), sequence (8), and sequence minus `firstWaiting` (4).
     static let headerBytes = 1 + 8 + 8 + 4
 
     enum Kind: UInt8 {

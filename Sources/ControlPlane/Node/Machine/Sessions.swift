@@ -3,14 +3,14 @@ import ApusRaft
 /// The replicated table that deduplicates proposals.
 ///
 /// Each run of a node opens a session, and numbers its proposals in it. The table records each session's applied
-/// numbers, and evicts the least recently used session. See Ongaro's dissertation, section 6.3; the proposer's lowest
-/// awaited number is from RIFL (Lee and others, SOSP 2015).
+/// numbers, and evicts the least recently used session (Ongaro's dissertation, section 6.3). As in RIFL (Lee et al.,
+/// SOSP 2015), each proposal carries the lowest number that its proposer still awaits, so older ones can be forgotten.
 struct Sessions: Hashable, Sendable {
-    /// Must be the same on all nodes and in all versions, because eviction is part of the replicated state.
+    /// The maximum number of sessions. It must be the same on all nodes and versions, so that all evict the same ones.
     static let limit = 1_024
 
     struct Session: Hashable, Sendable {
-        /// Every number up to here is applied, or never will be.
+        /// Every proposal with a sequence number up to this one has been applied, or never will be.
         var through: UInt64 = 0
         /// Applied numbers after `through`, ascending.
         var beyond: [UInt64] = []
@@ -25,11 +25,11 @@ struct Sessions: Hashable, Sendable {
     }
 
     private(set) var table: [UInt64: Session] = [:]
-    /// The latest use of any evicted session. An open request from before then is rejected, because it could be a
-    /// delayed duplicate that would revive that session.
+    /// The highest `lastUsed` of any evicted session. `open` ignores a request that was made before this index, because
+    /// it could be a delayed duplicate that would revive an evicted session.
     private(set) var forgottenThrough = LogIndex.zero
 
-    /// `applied` is the proposer's applied index when it made the request.
+    /// Opens the session `id`. `applied` is the last index that the proposer had applied when it made the request.
     mutating func open(_ id: UInt64, knowing applied: LogIndex, at index: LogIndex) {
         guard table[id] == nil, applied >= forgottenThrough else { return }
         if table.count >= Self.limit, let oldest = table.min(by: { Self.before($0, $1) }) {
@@ -43,13 +43,13 @@ struct Sessions: Hashable, Sendable {
 
     func contains(_ id: UInt64) -> Bool { table[id] != nil }
 
-    /// Whether a number of a session is applied, or will never be.
+    /// Returns whether the proposal `sequence` of the session `id` has been applied, or never will be.
     func has(_ id: UInt64, applied sequence: UInt64) -> Bool {
         guard let session = table[id] else { return false }
         return sequence <= session.through || session.beyond.contains(sequence)
     }
 
-    /// Decides whether to apply a command, and records a fresh one as applied.
+    /// Decides whether to apply a command. If it is not a duplicate, records its sequence number as applied.
     mutating func admit(_ header: Envelope.Header, at index: LogIndex) -> Verdict {
         guard let position = table.index(forKey: header.session) else { return .unknownSession }
         return table.values[position].admit(header, at: index)

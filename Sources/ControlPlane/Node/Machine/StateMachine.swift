@@ -2,7 +2,7 @@ public import ApusRaft
 
 /// The state that a cluster replicates. Every node applies the same commands in the same order.
 ///
-/// It must be a value type that is cheap to copy, like arrays, dictionaries and the KV core's maps. A snapshot writes a
+/// It must be a value type that is cheap to copy, like Swift's copy-on-write collections. A snapshot writes a
 /// copy to disk in the background, while the original keeps applying commands.
 ///
 /// `apply` must be deterministic: it may not use a clock, randomness, the host, or the order of a `Dictionary` or

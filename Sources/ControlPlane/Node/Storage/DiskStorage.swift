@@ -19,7 +19,8 @@ public final class DiskStorage: NodeStorage {
     init(log: DiskLog, recovered: PersistentState) {
         self.log = log
         var recovered = recovered
-        // `found` writes a snapshot of term 1 but no hard state, and no peer votes for a log ahead of its term.
+        // `found(_:members:)` stores a snapshot of term 1 but no hard state, so raise the term to match. Peers
+        // ignore a candidate whose log has a later term than the candidate itself.
         if let snapshot = recovered.snapshot, snapshot.term > recovered.hardState.term {
             recovered.hardState = HardState(term: snapshot.term, commitIndex: recovered.hardState.commitIndex)
         }
@@ -56,7 +57,7 @@ public final class DiskStorage: NodeStorage {
                 }
             }
         } catch {
-            // `.overloaded` is not expected, because the core limits its writes in flight.
+            // `.overloaded` is not expected, because `Raft` limits its writes in flight.
             if error.code != .closed { events?(.failed(NodeError(error))) }
         }
     }

@@ -14,7 +14,7 @@ public final class MemoryStorage: NodeStorage {
 
     fileprivate let state: Locked<State>
 
-    /// - Parameter bootstrap: The initial state.
+    /// Creates a storage that initially holds `bootstrap`.
     public init(_ bootstrap: PersistentState = PersistentState()) {
         state = Locked(State(disk: bootstrap))
     }

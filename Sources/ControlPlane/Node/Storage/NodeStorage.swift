@@ -20,7 +20,7 @@ public protocol NodeStorage: Sendable {
         _ metadata: SnapshotMetadata, at offset: UInt64, maximumBytes: Int
     ) throws -> (bytes: Bytes, isLast: Bool)
 
-    /// Allows all other snapshots to be deleted.
+    /// Allows every snapshot that is not in `snapshots` to be deleted.
     func keep(_ snapshots: [SnapshotMetadata])
 
     /// Completes the pending writes, and releases the storage.

@@ -5,7 +5,7 @@ public import NIOCore
 ///
 /// It may lose messages, and reports lost connections. It must not alter messages, or deliver those of another cluster.
 public protocol NodeTransport: Sendable {
-    /// Begins to receive. `eventLoop` is that of the node.
+    /// Starts receiving messages for the node `id`, which runs on `eventLoop`.
     func start(
         as id: NodeID, on eventLoop: any EventLoop, _ events: @escaping @Sendable (NodeTransportEvent) -> Void
     ) async throws

@@ -33,7 +33,7 @@ extension ByteReader {
         }
     }
 
-    /// Reads an item count. Each item takes at least `width` bytes, so the input size bounds the allocation.
+    /// Reads an item count, and rejects it if that many items of at least `width` bytes cannot fit in the input.
     mutating func readCount(width: Int = 1) throws(Failure) -> Int {
         let start = offset
         let count = try readVariable(UInt64.self)

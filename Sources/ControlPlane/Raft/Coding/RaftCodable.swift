@@ -3,7 +3,7 @@ public import ApusPrimitives
 /// A value with a binary encoding for disk and network: a version byte, then the value.
 ///
 /// The encoding has no checksum or length prefix, so the caller must frame it. Decoding rejects values that are
-/// structurally invalid or could overflow in the core; the protocol checks the rest.
+/// structurally invalid or could overflow in `Raft`'s arithmetic; `Raft.step(_:)` checks the rest.
 public protocol RaftCodable: Sendable {
     /// Writes the value without its version.
     func write(to writer: inout ByteWriter)

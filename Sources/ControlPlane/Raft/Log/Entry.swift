@@ -5,7 +5,7 @@ public struct Entry: Hashable, Sendable {
     public enum Payload: Hashable, Sendable {
         /// The no-op that a new leader appends to learn the commit index (Raft, section 8).
         case empty
-        /// A command for the state machine, which is opaque to the core.
+        /// A command for the state machine. `Raft` does not interpret it.
         case command(Bytes)
         /// The new membership, effective as soon as the entry is in a node's log (dissertation, section 4.1). `context`
         /// is application data, such as the addresses of new members.
@@ -24,7 +24,7 @@ public struct Entry: Hashable, Sendable {
         self.payload = payload
     }
 
-    /// The size in bytes that counts against every limit: the payload plus a fixed overhead.
+    /// The payload's size in bytes plus a fixed overhead. The byte limits of `RaftOptions` use this size.
     public var size: Int {
         switch payload {
         case .empty: Self.overhead

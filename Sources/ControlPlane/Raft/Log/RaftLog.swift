@@ -22,7 +22,7 @@ struct RaftLog: Sendable {
     private var endBefore = 0
     /// The configuration in effect at `compactedIndex`, and all later ones.
     private var configurations: [PlacedConfiguration]
-    /// The last slice, cached so that the disk write and all up-to-date followers share one array.
+    /// The entries last appended or sliced, cached so that the disk write and all up-to-date followers share one array.
     private var recent: [Entry] = []
 
     /// Creates an empty log after `snapshot`, or at index 0 with no members if it is nil.
@@ -45,7 +45,7 @@ struct RaftLog: Sendable {
     /// The index of `configuration`; at most `compactedIndex` if its entry was compacted.
     var configurationIndex: LogIndex { configurations[configurations.count - 1].index }
 
-    /// `index` must not precede `compactedIndex`.
+    /// Returns the configuration in effect at `index`, which must not precede `compactedIndex`.
     func configuration(at index: LogIndex) -> Configuration {
         (configurations.last { $0.index <= index } ?? configurations[0]).configuration
     }
@@ -57,8 +57,8 @@ struct RaftLog: Sendable {
         return slots[offset(of: index)].entry.term
     }
 
-    /// Returns the last index up to `index` whose term is at most `term`. A log that has `term` at `index` cannot match
-    /// this one beyond it. Terms ascend, so this is a binary search.
+    /// Returns the last index up to `index` whose term is at most `term`, by binary search. Another node's log that has
+    /// `term` at `index` cannot match this log beyond the returned index.
     func lastPossibleMatch(upTo index: LogIndex, notAfter term: Term) -> LogIndex {
         let index = min(index, lastIndex)
         guard index > compactedIndex else { return index }
@@ -78,7 +78,7 @@ struct RaftLog: Sendable {
         return end > start ? bytesThrough(end) - bytesThrough(start) : 0
     }
 
-    /// Returns the last index up to which the entries from `first` fit in `bytes`; at least `first`, which must exist.
+    /// Returns the end of the longest range from `first` that fits in `bytes`. It includes `first`, which must exist.
     func last(from first: LogIndex, through limit: LogIndex, upTo bytes: Int) -> LogIndex {
         let limit = min(limit, lastIndex)
         let ceiling = bytesThrough(first.previous).addingReportingOverflow(bytes)
@@ -105,7 +105,7 @@ struct RaftLog: Sendable {
         return firstIndex + low
     }
 
-    /// The whole range must be in the log.
+    /// Returns the entries from `first` through `last`, which must all be in the log, and caches them in `recent`.
     mutating func slice(from first: LogIndex, through last: LogIndex) -> [Entry] {
         guard first <= last else { return [] }
         if recent.first?.index == first, recent.last?.index == last { return recent }
@@ -113,7 +113,7 @@ struct RaftLog: Sendable {
         return recent
     }
 
-    /// Like `slice`, but bypasses the cache, which is reserved for sending and writing.
+    /// Like `slice`, but bypasses the `recent` cache, which is reserved for entries being sent or written to disk.
     func copy(from first: LogIndex, through last: LogIndex) -> [Entry] {
         guard first <= last else { return [] }
         return slots[offset(of: first)...offset(of: last)].map(\.entry)
@@ -128,7 +128,7 @@ struct RaftLog: Sendable {
                 configurations.append(PlacedConfiguration(index: entry.index, configuration: configuration))
             }
         }
-        // A follower writes the entries of one message as one slice.
+        // Cache the entries, because a follower next asks `slice` for the same range to write it to disk.
         recent = entries
     }
 

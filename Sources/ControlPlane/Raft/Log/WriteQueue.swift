@@ -13,7 +13,7 @@ struct WriteQueue: Sendable {
     private(set) var nextSequence: UInt64 = 1
     private(set) var persistedSequence: UInt64 = 0
     private(set) var durableIndex: LogIndex
-    /// The last index that was handed out in a write.
+    /// The last log index that was included in a `Write`, whether or not that write has completed.
     private(set) var issuedIndex: LogIndex
     private var pending: Deque<Pending> = []
 

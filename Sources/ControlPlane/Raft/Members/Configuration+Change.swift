@@ -1,6 +1,6 @@
 // Membership changes (Raft, section 6; dissertation, sections 4.1 to 4.3).
 extension Configuration {
-    /// Applies `change` to this non-joint configuration, and returns the final or the intermediate joint one.
+    /// Applies `change` to this non-joint configuration. The result is joint if the change needs that transition.
     ///
     /// Adding or removing a single voter needs no joint configuration, because old and new majorities always overlap.
     func applying(_ change: ConfigurationChange) throws(RaftError) -> Configuration {

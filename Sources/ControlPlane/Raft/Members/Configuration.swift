@@ -25,7 +25,7 @@ public struct Configuration: Hashable, Sendable {
 
     public var isJoint: Bool { !outgoingVoters.isEmpty }
 
-    /// Whether `id` votes: in either half while the configuration is joint.
+    /// Whether `id` is in `voters` or `outgoingVoters`.
     public func isVoter(_ id: NodeID) -> Bool { voters.contains(id) || outgoingVoters.contains(id) }
 
     /// All nodes that receive the log, in ascending order.

@@ -4,9 +4,9 @@ public import ApusPrimitives
 /// voter, or if `leaving` is `.explicit`.
 public struct ConfigurationChange: Hashable, Sendable {
     public enum Step: Hashable, Sendable {
-        /// Also promotes a learner.
+        /// Adds a voter, or promotes a learner to a voter.
         case addVoter(NodeID)
-        /// Also demotes a voter.
+        /// Adds a learner, or demotes a voter to a learner.
         case addLearner(NodeID)
         case remove(NodeID)
     }
@@ -18,7 +18,7 @@ public struct ConfigurationChange: Hashable, Sendable {
         case explicit
     }
 
-    /// Applied in order, as one change. An empty list leaves the joint configuration.
+    /// The steps, which are applied in order as one change. An empty list ends the current joint configuration.
     public var steps: [Step]
     public var leaving: Leaving
     /// Application data that is stored in the entry.

@@ -28,7 +28,7 @@ struct Progress: Sendable {
     /// Whether the member has responded since the last quorum check.
     var isRecentlyActive = true
     var ackedRound: UInt64 = 0
-    /// `matchIndex` at the last heartbeat response. If it has not advanced since, an append may be lost.
+    /// The `matchIndex` at the last heartbeat response. If it is unchanged at the next response, an append may be lost.
     var matchAtHeartbeat: LogIndex?
 
     private var inflight: Deque<(last: LogIndex, bytes: Int)> = []
@@ -77,7 +77,7 @@ struct Progress: Sendable {
         forgetInflight()
     }
 
-    /// Continues after the probe's entries, since the follower may first acknowledge only those already on disk.
+    /// Starts pipelining after the entries that the probe carried, even if the follower has acknowledged only some.
     mutating func replicate() {
         state = .replicate
         nextIndex = max(matchIndex, probedIndex).next

@@ -1,5 +1,5 @@
-/// Majority arithmetic. An empty set of voters agrees to everything, so the empty outgoing half of a non-joint
-/// configuration never blocks a decision.
+/// Majority arithmetic. An empty set of voters agrees to everything, so the empty `outgoingVoters` of a non-joint
+/// configuration never block a decision.
 enum Quorum {
     enum Verdict: Hashable {
         case won
@@ -25,7 +25,7 @@ enum Quorum {
         return values[values.count - majority(of: values.count)]
     }
 
-    /// The largest value that both halves of the configuration reach (Raft, section 6).
+    /// Returns the largest value that a majority of both the new and the outgoing voters reaches (Raft, section 6).
     static func agreed(_ peers: [Progress], _ value: (Progress) -> UInt64) -> UInt64 {
         withUnsafeTemporaryAllocation(of: UInt64.self, capacity: max(1, peers.count)) { buffer in
             func half(_ belongs: (Progress) -> Bool) -> UInt64 {

@@ -28,17 +28,17 @@ struct ReadQueue: Sendable {
     private var rounds: Deque<Round> = []
     /// The last round of heartbeats.
     private(set) var round: UInt64 = 0
-    /// The first round of each tick. Leases are measured in ticks, so the later rounds are not needed.
+    /// The first heartbeat round of each tick. Leases are measured in ticks, so a tick's later rounds are not needed.
     private var starts: Deque<(round: UInt64, tick: UInt64)> = []
     /// The start tick of the last round that a majority confirmed.
     private(set) var confirmedTick: UInt64?
-    /// Set once `timeoutNow` is sent for a transfer, which rules out a lease for the rest of the term.
+    /// Set once this leader sends `timeoutNow` to transfer leadership. It holds no read lease for the rest of the term.
     var isLeaseForfeited = false
 
     // Follower state.
     private(set) var unsent: [ReadID] = []
     private var forwarded: Deque<Forwarded> = []
-    /// Identifies a forwarded batch. It starts at random, so that a response from before a restart matches none.
+    /// The ID of the next forwarded batch. It starts at random, so that no response from before a restart matches.
     private var nextTicket: UInt64
 
     init(firstTicket: UInt64) {
@@ -91,7 +91,7 @@ struct ReadQueue: Sendable {
         count += 1
     }
 
-    /// Batches the unsent reads, and returns the ticket to send to the leader.
+    /// Moves the unsent reads into one forwarded batch, and returns the batch's ID to send to the leader.
     mutating func sendUnsent(tick: UInt64) -> ReadID {
         let ticket = ReadID(nextTicket)
         nextTicket &+= 1
@@ -116,7 +116,7 @@ struct ReadQueue: Sendable {
         return expired
     }
 
-    // MARK: Both
+    // MARK: At any node
 
     mutating func abandon() -> [Origin] {
         var all = rounds.flatMap(\.reads) + waiting

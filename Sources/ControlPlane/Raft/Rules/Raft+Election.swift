@@ -4,8 +4,8 @@ import DequeModule
 // Elections (Raft, section 5.2 and 5.4.1; pre-vote and check-quorum: dissertation, sections 9.6, 6.2 and 4.2.3).
 extension Raft {
     /// Campaigns without waiting for the election timeout. Does nothing on a leader, a non-voter, or a node whose disk
-    /// is full or stalled. With `checkQuorum`, it also does nothing while there is a live leader, because the promise
-    /// not to vote includes voting for itself.
+    /// is full or stalled. With `checkQuorum`, it also does nothing while there is a live leader, because a follower
+    /// promises that leader not to vote for any candidate, including itself.
     public mutating func campaign() {
         guard role != .leader, isPromotable, !withholdsVote else { return }
         if options.preVote { startPreVote() } else { startElection(isTransfer: false) }
@@ -14,7 +14,7 @@ extension Raft {
     /// Skips the pre-vote, and asks voters to disregard the current leader (dissertation, section 3.10).
     mutating func campaignForTransfer() {
         guard role == .follower, isPromotable else { return }
-        // A leader that requests a transfer has forfeited its lease.
+        // The leader gave up its read lease when it requested the transfer, so this node may vote again.
         ticksSinceLeader = options.electionTicks
         startElection(isTransfer: true)
     }
@@ -22,8 +22,8 @@ extension Raft {
     /// Only a voter with a working disk may campaign.
     var isPromotable: Bool { isNeededAsVoter && !isDiskStalled && isWritable }
 
-    /// A voter may have to campaign until its removal is committed, because it may be the only node with that entry.
-    /// Its own vote does not count (dissertation, section 4.2.2).
+    /// Whether this node is a voter, or its removal is not committed yet. In the latter case it may have to campaign,
+    /// as the only node with the removal entry, but its own vote does not count (dissertation, section 4.2.2).
     private var isNeededAsVoter: Bool {
         let configurationIndex = log.configurationIndex
         return configuration.isVoter(id)
@@ -52,7 +52,7 @@ extension Raft {
             transferTarget = nil
             chunkRequests = []
             needsSnapshot = false
-            // A former leader has promised nothing, so it may vote immediately.
+            // Only followers promise to withhold their vote, so a former leader may vote immediately.
             ticksSinceLeader = options.electionTicks
         }
         role = .follower
@@ -95,7 +95,7 @@ extension Raft {
             send(
                 .voteRequest(lastIndex: log.lastIndex, lastTerm: log.lastTerm, isTransfer: isTransfer), to: voter)
         }
-        // Its own vote counts only once it is durable; see `votePersisted()`.
+        // The candidate's vote for itself counts only once it is on disk; see `votePersisted()`.
     }
 
     private var otherVoters: [NodeID] {
@@ -130,7 +130,7 @@ extension Raft {
             if votedFor != candidate { isVoteUnwritten = true }
             votedFor = candidate
             electionElapsed = 0
-            // A leader that requests a transfer has forfeited its lease.
+            // The leader gave up its read lease when it requested the transfer, so this node may vote again.
             if isTransfer { ticksSinceLeader = options.electionTicks }
         }
         send(.vote(granted: granted), to: candidate)
@@ -161,8 +161,8 @@ extension Raft {
     mutating func countVote(from voter: NodeID, isGranted: Bool) {
         guard role == .candidate else { return }
         switch count(isGranted, from: voter) {
-        // Its own vote must be durable first. Otherwise it could restart, win the same term again, and write different
-        // entries at the same indexes.
+        // The candidate's vote for itself must be durable first. Otherwise it could restart, win the same term again,
+        // and write different entries at the same indexes.
         case .won: if isVoteDurable { becomeLeader() }
         case .lost: becomeFollower(in: term, leader: nil)
         case .pending: break

@@ -9,7 +9,7 @@ extension Raft {
         return true
     }
 
-    /// Figure 2, AppendEntries.
+    /// Handles an AppendEntries request from the leader (Raft, figure 2).
     mutating func handleAppend(
         from sender: NodeID, previousIndex: LogIndex, previousTerm: Term, entries: [Entry], leaderCommit: LogIndex
     ) {
@@ -43,8 +43,8 @@ extension Raft {
         return nil
     }
 
-    /// Without room, a follower ignores appends, and the leader retries periodically. The size limit applies only while
-    /// there are committed entries, which applying and snapshotting can compact.
+    /// Whether a follower can accept more entries; if not, it ignores appends, which the leader retries. The limit
+    /// `maximumLogBytes` applies only while the log has committed entries, because only those can be compacted.
     private var hasRoom: Bool {
         isWritable && (log.bytes < options.maximumLogBytes || commitIndex == log.compactedIndex)
     }
@@ -65,8 +65,8 @@ extension Raft {
         commitIndex = max(commitIndex, min(index, log.lastIndex))
     }
 
-    /// Acknowledges the durable part of the matched log, once for all appends since the last acknowledgement. The rest
-    /// is acknowledged when it becomes durable.
+    /// Tells the leader how much of this log both matches the leader's and is on disk. One message covers all appends
+    /// since the last acknowledgement. Entries that are still being written are acknowledged later.
     mutating func acknowledge() {
         guard let leader else { return }
         let durable = min(matchedIndex, writes.durableIndex)

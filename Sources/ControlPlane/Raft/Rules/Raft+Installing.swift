@@ -4,7 +4,7 @@ import ApusPrimitives
 extension Raft {
     mutating func handleChunk(_ chunk: SnapshotChunk, from sender: NodeID) {
         let index = chunk.snapshot.index
-        // The log already covers the snapshot: "retain log entries following it and reply".
+        // If the log already has the snapshot's last entry, keep the log and just acknowledge (figure 13, step 6).
         if index <= commitIndex || log.term(at: index) == chunk.snapshot.term {
             commit(through: index)
             matchedIndex = max(matchedIndex, commitIndex)
@@ -13,7 +13,7 @@ extension Raft {
         }
         guard isWritable, unwrittenChunk == nil else { return }
         if incoming?.isOf(chunk) != true {
-            // A different snapshot must start at offset 0.
+            // This chunk belongs to a snapshot that is not being received yet, so the transfer must start at offset 0.
             guard chunk.offset == 0 else { return send(.snapshotProgress(index: index, nextOffset: 0), to: sender) }
             incoming = IncomingSnapshot(of: chunk)
         }
@@ -24,8 +24,8 @@ extension Raft {
         if chunk.isLast { install(chunk.snapshot) }
     }
 
-    /// Replaces the whole log. No old entry is sent, written or applied after this, and the new log is used once the
-    /// last chunk is durable.
+    /// Replaces the whole log with an empty one that follows the snapshot. No old entry is sent, written or applied
+    /// after this call, and the new log is used once the snapshot's last chunk is durable.
     private mutating func install(_ metadata: SnapshotMetadata) {
         writes.truncated(from: commitIndex.next)
         writes.replaced(through: metadata.index)

@@ -3,7 +3,7 @@ import ApusPrimitives
 // Membership (Raft, section 6; dissertation, chapter 4).
 extension Raft {
     /// Proposes a membership change, which takes effect as soon as it is in the log. It completes when its entry is
-    /// applied or, for a joint configuration that is left automatically, when the next configuration entry is.
+    /// applied. If it enters a joint configuration that ends automatically, it completes when that end is applied.
     ///
     /// - Throws: `notLeader`; `transferring`; `storage`; `busy`; `changeUnderWay`; `invalid` if no voter would remain,
     ///   or there is no joint configuration to leave.
@@ -50,7 +50,7 @@ extension Raft {
         releaseConfirmedReads()
     }
 
-    /// Once the configuration is committed, leaves it if it is joint, or steps down if it removes this leader.
+    /// Once the latest configuration is committed, ends it if it is joint, or steps down if it excludes this leader.
     mutating func configurationMayBeCommitted() {
         guard hasCommittedInTerm, log.configurationIndex <= commitIndex else { return }
         if configuration.isJoint {
@@ -62,8 +62,8 @@ extension Raft {
         }
     }
 
-    /// "The leader steps down once it has committed the C-new log entry" that excludes it (Raft, section 6). It first
-    /// sends the commit index to the others, and asks one of them to campaign.
+    /// Steps down, because a committed configuration excludes this leader (Raft, section 6). The leader first sends the
+    /// commit index to the followers, and asks one of them to campaign.
     private mutating func leaveLeadership() {
         isReplicationDue = true
         for position in peers.indices { peers[position].isProbeSent = false }

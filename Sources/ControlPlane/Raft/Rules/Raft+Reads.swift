@@ -16,7 +16,7 @@ extension Raft {
         }
     }
 
-    /// Before it has committed in its term a leader may not know what its predecessors committed (Raft, section 8).
+    /// Whether this leader has committed an entry in its term. Before that, its commit index may lag (Raft, section 8).
     var hasCommittedInTerm: Bool { role == .leader && commitIndex >= firstIndexOfTerm }
 
     /// Whether no other node can have won an election: a majority heard from this leader less than `electionTicks` ago,

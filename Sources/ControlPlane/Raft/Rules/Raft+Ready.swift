@@ -7,8 +7,8 @@ extension Raft {
             || lastStanding != standing
     }
 
-    /// Returns `takeReady()` if `hasReady`, and nil otherwise. This avoids the copy of the node that reading a computed
-    /// property can cause.
+    /// Returns `takeReady()` if `hasReady`, and nil otherwise. Prefer it to reading `hasReady` from outside, which can
+    /// make Swift copy the whole `Raft` value.
     public mutating func nextReady() -> Ready? {
         hasReady ? takeReady() : nil
     }
@@ -46,7 +46,7 @@ extension Raft {
     private mutating func takeRestore() -> SnapshotMetadata? {
         guard let restore = pendingRestore else { return nil }
         pendingRestore = nil
-        // A newer snapshot may already be being written. It is restored after this one.
+        // If a newer snapshot is already being written to disk, a later `Ready` restores it after `restore`.
         handedIndex = max(handedIndex, restore.index)
         return restore
     }

@@ -63,7 +63,7 @@ extension Raft {
 
     // MARK: Sending
 
-    /// Sends the new entries, in batches, to each follower whose window has room.
+    /// Sends the new entries, in batches, to each follower that is below its limit of unacknowledged appends.
     mutating func replicate() {
         guard isReplicationDue else { return }
         isReplicationDue = false
@@ -162,7 +162,7 @@ extension Raft {
         releaseConfirmedReads()
     }
 
-    /// The follower is alive, so if it makes no progress, an append or its response may have been lost.
+    /// Called on a heartbeat response. If a live follower makes no progress, an append or its response may be lost.
     private mutating func resendIfStalled(_ position: Int) {
         let match = peers[position].matchIndex
         let isStuck = peers[position].matchAtHeartbeat == match

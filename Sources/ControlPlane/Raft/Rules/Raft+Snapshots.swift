@@ -76,7 +76,7 @@ extension Raft {
         send(.snapshot(chunk), to: request.to)
     }
 
-    /// Reports that the file is missing, corrupt or too short. The follower is probed again.
+    /// Reports that the requested snapshot file is missing, corrupt or too short. The leader probes the follower again.
     public mutating func chunkUnavailable(_ request: Ready.ChunkRequest) {
         guard let position = peerPosition(asking: request) else { return }
         peers[position].probe(from: .zero)
@@ -92,7 +92,7 @@ extension Raft {
         return position
     }
 
-    /// Continues at the follower's offset, which may jump forwards or backwards after either side restarts.
+    /// Continues a snapshot transfer at the follower's `nextOffset`, which may jump after either node restarts.
     mutating func snapshotProgressed(at follower: NodeID, index: LogIndex, nextOffset: UInt64) {
         guard role == .leader, let position = peerPosition(of: follower) else { return }
         peers[position].isRecentlyActive = true

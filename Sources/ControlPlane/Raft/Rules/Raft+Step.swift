@@ -6,7 +6,7 @@ extension Raft {
     public mutating func step(_ message: Message) {
         guard message.to == id, message.from != id, message.isPlausible else { return }
         switch message.body {
-        // These carry a proposed term, which must not advance this node's term.
+        // These pre-vote messages carry a proposed term, which must not advance this node's term.
         case .preVoteRequest(let lastIndex, let lastTerm):
             return handlePreVoteRequest(message, lastIndex: lastIndex, lastTerm: lastTerm)
         case .preVote(granted: true):

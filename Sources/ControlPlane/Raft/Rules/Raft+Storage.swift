@@ -8,7 +8,7 @@ extension Raft {
         let message: Message
     }
 
-    /// Further messages are dropped, which is safe because any message may be lost.
+    /// The limit of `heldMessages`. Further messages are dropped, which is safe because any message may be lost.
     static let maximumHeldMessages = 1_024
 
     var isVoteDurable: Bool { !isVoteUnwritten && writes.persistedSequence >= voteSequence }
@@ -18,7 +18,7 @@ extension Raft {
         return ticks - oldest >= UInt64(options.stalledDiskTicks)
     }
 
-    /// Holds the message until the term and vote are durable, so that a restart cannot contradict what was sent.
+    /// Sends a message, but holds it until the term and vote are durable, so that a restart cannot contradict it.
     mutating func send(_ body: Message.Body, to receiver: NodeID, in messageTerm: Term? = nil) {
         let message = Message(from: id, to: receiver, term: messageTerm ?? term, body: body)
         if isVoteDurable {

@@ -33,19 +33,19 @@ extension Raft {
         }
     }
 
-    /// Returns whether a majority responded since the last check, and resets the flags (dissertation, section 6.2).
+    /// Returns whether a majority responded since the last check, and clears `isRecentlyActive` (dissertation, 6.2).
     private mutating func hasActiveQuorum() -> Bool {
         let active = Quorum.agreed(peers) { $0.id == id || $0.isRecentlyActive ? 1 : 0 }
         for position in peers.indices {
-            // Abandon the transfer, so that a dead follower does not pin a snapshot file.
+            // Abandon a snapshot transfer to a silent follower, so that the snapshot's file can be deleted.
             if !peers[position].isRecentlyActive, peers[position].transfer != nil { peers[position].probe(from: .zero) }
             peers[position].isRecentlyActive = false
         }
         return active >= 1
     }
 
-    /// A leader with a stalled disk still sends heartbeats, so it would never be replaced. The most up-to-date follower
-    /// takes over.
+    /// Steps down, and asks the most up-to-date follower to take over. Otherwise a leader with a stalled disk would
+    /// keep sending heartbeats, and never be replaced.
     private mutating func stepDownForStalledDisk() {
         if let successor { send(.timeoutNow, to: successor) }
         becomeFollower(in: term, leader: nil)

@@ -2,7 +2,7 @@
 struct IncomingSnapshot: Sendable {
     let metadata: SnapshotMetadata
     let source: NodeID
-    /// The bytes handed out in writes. `durable` counts those that are on disk.
+    /// The number of bytes that were passed on in a `Write`. `durable` counts those that have reached the disk.
     var received: UInt64
     var durable: UInt64
     var isResponseOwed = false

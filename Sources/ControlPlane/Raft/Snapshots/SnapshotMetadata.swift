@@ -2,9 +2,9 @@
 public struct SnapshotMetadata: Hashable, Sendable {
     /// The index of the last entry that the snapshot includes.
     public let index: LogIndex
-    /// The term of that entry.
+    /// The term of the entry at `index`.
     public let term: Term
-    /// The members as of that entry.
+    /// The cluster's members as of `index`.
     public let configuration: Configuration
 
     public init(index: LogIndex, term: Term, configuration: Configuration) {

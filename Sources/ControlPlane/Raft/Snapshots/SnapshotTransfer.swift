@@ -1,9 +1,9 @@
 /// The state of sending a snapshot to a follower. Only one chunk is in flight, which bounds memory.
 struct SnapshotTransfer: Sendable {
     enum Stage: Sendable {
-        /// The owner is reading the chunk at `offset`.
+        /// The chunk at `offset` is being read from disk, in response to a `Ready.ChunkRequest`.
         case reading
-        /// Returns to `reading` when the follower reports a new offset, or after a timeout.
+        /// The chunk was sent. The stage returns to `reading` when the follower reports a new offset, or on a timeout.
         case sent
     }
 

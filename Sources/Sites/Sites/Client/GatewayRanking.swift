@@ -1,4 +1,4 @@
-/// Ranks the gateways of a `SiteClient`: healthy, then minority or draining, then failed; each group by latency.
+/// Ranks the gateways of a `SiteClient`: healthy, then degraded, then failed ones, and each group by latency.
 struct GatewayRanking: Sendable {
     enum Outcome: Sendable {
         case responded
@@ -31,7 +31,7 @@ struct GatewayRanking: Sendable {
     /// Whether the best gateway is healthy and has responded to a probe.
     var hasFavourite: Bool { order.first.map { entries[$0].tier == 0 && entries[$0].latency != nil } ?? false }
 
-    /// `probeTime` is nil for a regular request, whose duration says little about the network.
+    /// Records an outcome and ranks again. Only probes pass `probeTime`: other requests do not measure the network.
     mutating func note(_ outcome: Outcome, of gateway: Int, probeTime: Duration? = nil) {
         if outcome == .failed {
             entries[gateway].penalty = Self.failurePenalty

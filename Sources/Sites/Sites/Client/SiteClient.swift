@@ -20,7 +20,7 @@ public final class SiteClient: Sendable {
 
     private enum Event: Sendable {
         case ended(gateway: Int, Result<SiteResponse, GatewayFailure>)
-        /// The attempt timeout of the gateway has passed.
+        /// The gateway has not responded within the attempt timeout, so the next gateway is tried as well.
         case late(gateway: Int)
     }
 
@@ -49,7 +49,7 @@ public final class SiteClient: Sendable {
         state = Locked(State(ranking: GatewayRanking(count: gateways.count)))
     }
 
-    /// - Throws: as `init(_:settings:)`.
+    /// Creates a client for the gateways at `urls`. Throws the same errors as `init(_:settings:)`.
     public convenience init(urls: [String], settings: SiteClientSettings = SiteClientSettings()) throws {
         try self.init([Site(name: "", urls: urls)], settings: settings)
     }

@@ -28,7 +28,7 @@ public struct SiteResponse: Sendable {
     public var body: [UInt8]
     /// The URL of the gateway that responded.
     public var url: String
-    /// The site's name from the `Apus-Site` header, or else from the site file.
+    /// The site's name from the `Apus-Site` header, or else the `Site.name` that the client was given.
     public var site: String?
     /// The flags that follow the name in the `Apus-Site` header, such as `minority`.
     public var remarks: [String]

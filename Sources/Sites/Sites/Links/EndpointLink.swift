@@ -19,7 +19,7 @@ final class EndpointLink: Sendable {
 
     func connect() -> LinkConnection { LinkConnection(dialer) }
 
-    /// - Throws: as `LinkConnection.call`.
+    /// Calls `method` on the current connection. Throws the same errors as `LinkConnection.call`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         let connection = current()
         let (start, responses) = (TimeSource.continuous.now(), connection.responses)

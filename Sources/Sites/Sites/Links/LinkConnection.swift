@@ -39,13 +39,13 @@ final class LinkConnection: Sendable {
         }
     }
 
-    /// - Throws: `LinkFailure`, `CancellationError`.
+    /// Waits for the handshake. Throws `LinkFailure` or `CancellationError`.
     @discardableResult func opened() async throws -> any LinkTransport {
         open()
         return try await transport.value
     }
 
-    /// - Throws: The endpoint's `Problem`, or 413 or 504; `LinkFailure`; `CancellationError`.
+    /// - Throws: The endpoint's `Problem`; a `Problem` 413 or 504; `LinkFailure`; `CancellationError`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         var message = ByteWriter()
         message.write(method.signature.name)

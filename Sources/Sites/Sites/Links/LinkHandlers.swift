@@ -41,7 +41,7 @@ final class LinkHandshakeObserver: ChannelInboundHandler {
         guard case TLSUserEvent.handshakeCompleted = event else { return context.fireUserInboundEventTriggered(event) }
         do {
             try completed()
-            // The frame server sends its greeting now, which saves a round trip.
+            // This event makes the RPC frame server send its greeting immediately, which saves a round trip.
             context.fireChannelReadComplete()
         } catch {
             context.close(promise: nil)

@@ -16,7 +16,7 @@ struct LinkListener: Sendable {
 
     /// The time limit for authentication, which allows two round trips of the slowest usable link and a retransmission.
     static let authenticationTimeout = TimeAmount.seconds(5)
-    /// A calling process keeps three connections, and a few more while the link is slow.
+    /// The limit of authenticated connections. Each calling process keeps three, and a few more on a slow link.
     private static let maxAuthenticated = 2048
     private static let maxUnauthenticated = 512
     private static let backlog: Int32 = 4096

@@ -36,7 +36,7 @@ enum LinkMessage {
         return try encoder.encode(value).withUnsafeBytes { Array($0) }
     }
 
-    /// - Throws: a `Problem` with `status`.
+    /// Decodes the output of `encode`. Throws a `Problem` with the HTTP status `status` if the bytes are invalid.
     static func decode<Value: Decodable>(_ bytes: [UInt8], blaming status: Int) throws -> Value {
         if Value.self == [UInt8].self, let value = bytes as? Value { return value }
         let decoder = JSONDecoder()

@@ -13,7 +13,7 @@ struct TLSTransport: LinkTransport {
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
     static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> TLSTransport? {
-        // A site sends its name as the PSK hint, so checking it costs no round trip.
+        // The server sends its site's name as the TLS pre-shared key hint, so checking the name costs no round trip.
         let name = Locked<String?>(nil)
         let tls = try PreSharedKeyTLS.client(identity: "site") { hint in
             name.withLock { $0 = hint }

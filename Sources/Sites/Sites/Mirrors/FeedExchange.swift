@@ -3,7 +3,7 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 
-/// Serves one local table to the other sites, and fetches copies of theirs.
+/// Serves one of this site's tables (settings or service instances) to the other sites, and fetches copies of theirs.
 final class FeedExchange: Sendable {
     /// Another site's whole table.
     struct Fetched: Sendable {
@@ -39,7 +39,7 @@ final class FeedExchange: Sendable {
         }
     }
 
-    /// The lag behind each other site.
+    /// How far this site's copy lags behind each of the other sites.
     var peers: [ReplicationProgress.Peer] {
         let (applied, now) = (state.withLock { $0.applied }, network.time.now())
         return network.otherSites.map {
@@ -56,7 +56,7 @@ final class FeedExchange: Sendable {
         return value
     }
 
-    /// Must not be called concurrently.
+    /// Makes `table` the content that other sites fetch. Must not be called concurrently.
     func publish(_ table: [Bytes: Bytes]) {
         var feed = state.withLock { $0.feed } ?? ChangeFeed()
         feed.publish(table)

@@ -14,7 +14,7 @@ struct MirroredApplication: Sendable {
         var incoming: SharedSetting?
     }
 
-    /// These names must match `ConfigLayout`.
+    /// The keys of the overrides' timestamps and of published files. They must match those in `ConfigLayout`.
     private static let stamps: Bytes = ".written"
     private static let files: Bytes = ".files/"
 
@@ -24,7 +24,7 @@ struct MirroredApplication: Sendable {
     private var stored: StorePrefixCache
     private var records: [Bytes: SettingRecord] = [:]
     private var digests: [Bytes: Bytes] = [:]
-    /// The config center's timestamp of each override, by the machine's clock.
+    /// When each override was written, as recorded by the `ConfigCenter`, in microseconds on this machine's clock.
     private var written: [String: Int64] = [:]
 
     init(namespace: String) {
@@ -37,7 +37,7 @@ struct MirroredApplication: Sendable {
         stored = StorePrefixCache("apus/sites/settings/" + name)
     }
 
-    /// The settings whose records are up to date, keyed by `name` plus the entry.
+    /// The settings whose `SettingRecord` matches their current value, by their key including the prefix `name`.
     var settings: [Bytes: SharedSetting] {
         records.reduce(into: [:]) { settings, pair in
             guard pair.value.digest == digests[pair.key] else { return }
@@ -46,7 +46,7 @@ struct MirroredApplication: Sendable {
         }
     }
 
-    /// Returns whether anything has changed.
+    /// Reloads the settings and their records from the store. Returns whether anything has changed.
     mutating func refresh(from store: any CoordinationStore) async throws -> Bool {
         let hasNewValues = try await values.refresh(from: store)
         if hasNewValues {
@@ -61,8 +61,8 @@ struct MirroredApplication: Sendable {
 
     /// Returns the next transaction, or nil if all local changes are recorded and nothing in `others` is newer.
     ///
-    /// `others` has the other sites' newest versions. `wasWatched` means that the previous read was recent, so a change
-    /// that has no timestamp must be recent too.
+    /// `others` has the other sites' newest versions. `wasWatched` means that the store was last read only moments ago,
+    /// so a local change without a timestamp of its own must be recent.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -81,8 +81,8 @@ struct MirroredApplication: Sendable {
         return steps.isEmpty ? nil : try transaction(steps, at: now)
     }
 
-    /// Returns the timestamp for a local change. A change that has none and is found after a gap in the reads may come
-    /// from a backup, so it gets the lowest timestamp that still wins over the version that it replaced.
+    /// Returns the timestamp for a change made at this site. Unless `wasWatched`, a change that has no timestamp may
+    /// come from a restored backup, so it gets the lowest timestamp that still wins over the version that it replaced.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
@@ -109,7 +109,7 @@ struct MirroredApplication: Sendable {
         for var step in steps {
             if let incoming = step.incoming {
                 let value = try localized(incoming, at: step.entry, now)
-                // A running config center ignores an override unless its timestamp is newer than the one that it knows.
+                // A running `ConfigCenter` ignores an override unless its timestamp has advanced, so advance it.
                 if !step.entry.hasPrefix(Self.files) {
                     step.record.written = max(now.machine, written[step.entry.text, default: 0] &+ 1)
                     written[step.entry.text] = step.record.written
@@ -127,7 +127,8 @@ struct MirroredApplication: Sendable {
         return request
     }
 
-    /// Raises a file's serial and version above the local ones, or the config centers would revert it as outdated.
+    /// Returns the value to store for another site's setting. For a published file, it raises `ConfigRelease.serial` (a
+    /// timestamp) and `version` above this site's values, or each `ConfigCenter` would revert the file as outdated.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }
         let old = release(values.entries[entry]?.value, at: entry)

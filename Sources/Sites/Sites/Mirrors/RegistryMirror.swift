@@ -33,7 +33,7 @@ struct RegistryMirror: Sendable {
         var cache = StorePrefixCache(SiteMirror.instancePrefix(of: site))
         var settled: ChangeFeed.Cursor?
         await network.repeatingWhileActive("replicating the registry of \(site)") {
-            // Read before the fetch, so that newer data from another local endpoint is not overwritten.
+            // Read the store before fetching, so that newer data from another endpoint of this site is not overwritten.
             if try await cache.refresh(from: store) { settled = nil }
             let fetched = try await exchange.fetch(from: site)
             if settled != fetched.cursor {
@@ -44,7 +44,7 @@ struct RegistryMirror: Sendable {
         }
     }
 
-    /// Returns false if another endpoint wrote concurrently.
+    /// Writes the differences between `table` and `cache` to the store. Returns false if another endpoint wrote first.
     private func write(_ table: [Bytes: Bytes], over cache: StorePrefixCache) async throws -> Bool {
         var rest = Set(table.keys).union(cache.entries.keys).filter { table[$0] != cache.entries[$0]?.value }
             .sorted()[...]

@@ -52,7 +52,7 @@ struct SettingRecord: Sendable {
     var version: SettingVersion
     /// The value's digest, or nil if the setting is deleted.
     var digest: Bytes?
-    /// The timestamp that the config center has for the setting.
+    /// When the setting was written, as recorded by this site's `ConfigCenter`.
     var written: Int64
 
     var encoded: Bytes {

@@ -11,14 +11,14 @@ struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
         var uncopied: [String] = []
-        /// Whether the store was unavailable since the last round, and may have been restored.
+        /// Whether the store was unavailable since the last `round`, and so may have been restored from a backup.
         var hasGap: Bool = false
     }
 
     private struct Work {
         var applications: [MirroredApplication]
         var clock: SharedClock
-        /// The cursors of the copies that the last round applied; nil if it did not complete.
+        /// For each other site, the feed position that the last `round` merged. Nil if that call did not complete.
         var settled: [String: ChangeFeed.Cursor]?
     }
 
@@ -101,7 +101,7 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Read the clock after the store, or a newer change would be backdated to this reading.
+            // Read the clock after the store. Otherwise a change made in between would get too early a timestamp.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -8,7 +8,7 @@ import Foundation
 /// The wall clock of the site that is furthest ahead. Every site can compute it from the offsets that probes measure,
 /// so changes during a partition are ordered correctly even if the clocks are wrong.
 struct SharedClock: Sendable {
-    /// One moment on two clocks, in microseconds since 1970.
+    /// One moment on both the shared clock and this machine's clock, in microseconds since 1970.
     struct Reading: Sendable {
         let shared: Int64
         /// The local wall clock, which the config center uses for its timestamps.
@@ -17,16 +17,16 @@ struct SharedClock: Sendable {
         init(lead: Int64) { shared = machine &+ lead }
     }
 
-    /// The tolerance in microseconds. A smaller offset counts as measurement error, and a smaller change is not stored.
+    /// Clock offsets up to this many microseconds count as zero, and changes of an offset up to it are not stored.
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes
-    /// The offsets by site, in microseconds. They are persisted in case of a restart during a partition.
+    /// Each other site's clock offset, in microseconds. It is persisted in case of a restart during a partition.
     private var stored: [String: Int64]?
 
     init(site: String) { key = Bytes("apus/sites/clocks/\(site)") }
 
-    /// Returns how far the shared clock is ahead of the machine's, in microseconds.
+    /// Returns how far the shared clock is ahead of this machine's clock, in microseconds.
     mutating func lead(_ network: SiteNetwork, _ store: any CoordinationStore) async throws -> Int64 {
         if stored == nil {
             let found = try await Deadline.within(StorePrefixCache.timeout) { [key] in try await store.get(key) }

@@ -17,7 +17,7 @@ public struct SiteMirror: Sendable {
         (self.namespaces, self.registry) = (namespaces, registry)
     }
 
-    /// Returns `apus/sites/services/<site>/`, which is followed by `<service>/<id>` in each key. No balancer reads it.
+    /// Returns the key prefix of the instances copied from `site`. `<service>/<id>` follows. Load balancers ignore it.
     public static func instancePrefix(of site: String) -> Bytes { Bytes("apus/sites/services/\(site)/") }
 
     /// Returns the last replicated instances of another site. They are kept while that site is down.

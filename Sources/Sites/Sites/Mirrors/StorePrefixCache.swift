@@ -6,7 +6,7 @@ import ApusResilience
 /// A cache of the keys with a prefix, refreshed by polling. Unlike a watch, it notices when the store is restored.
 struct StorePrefixCache: Sendable {
     static let timeout = Duration.seconds(5)
-    /// The maximum number of keys in one transaction. With their records, they stay below etcd's 128 operations.
+    /// The maximum keys in one transaction. Each may need a second write for its `SettingRecord`, and etcd allows 128.
     static let batchKeys = 48
     /// The maximum bytes of values in a transaction, unless it has only one key.
     static let batchBytes = 512 * 1024
@@ -14,7 +14,7 @@ struct StorePrefixCache: Sendable {
     let prefix: Bytes
     /// The cached entries, keyed without the prefix.
     private(set) var entries: [Bytes: KeyValue] = [:]
-    /// Detects changes: any write raises the highest revision, and a deletion without a write lowers the count.
+    /// The key count and highest revision at the last reload. Every write or deletion changes at least one of them.
     private var mark: (count: Int, revision: Revision?)?
 
     init(_ prefix: Bytes) { self.prefix = prefix }

@@ -15,12 +15,12 @@ public struct DoorStatus: Sendable, Codable {
     /// How long the drill has lasted.
     public var drillMilliseconds: Int64?
     public var view: SiteView
-    /// The report of the endpoint's own site. Its `copies` include the settings and the registry.
+    /// The health report of the endpoint's own site, including the replication progress of settings and registry.
     public var report: SiteReport
     public var lastReports: [LastReport]
     /// The error of a failing probe, by site.
     public var failures: [String: String]
-    /// Nil if the endpoint runs a release before TLS.
+    /// The endpoint's use of the pre-TLS handshake. Nil if the endpoint runs a release that predates TLS.
     var legacyHandshake: LegacyHandshakeStatus?
 }
 

@@ -1,6 +1,6 @@
 import ApusConsistency
 
-/// The impact of a drill. Times are measured by the operator, from when the command was sent.
+/// The impact of a failover drill. `SiteOperator` measures the times from when it sent the drill command.
 public struct DrillReport: Sendable, Codable {
     /// The unreplicated keys of one store.
     public struct Keys: Sendable, Codable, Equatable {
@@ -15,14 +15,14 @@ public struct DrillReport: Sendable, Codable {
     public var drill: SiteDrill?
     /// How long the previous drill had lasted.
     public var previousDrillMilliseconds: Int64?
-    /// The time until all other responding sites saw the new condition; nil on timeout.
+    /// The time until all other responding sites saw the site's new `SiteCondition`; nil on timeout.
     public var agreedMilliseconds: Int64?
     /// The time until a draining site had replicated everything, or a returning one had caught up in both directions.
     /// Nil on timeout, and for `fail`.
     public var copiedMilliseconds: Int64?
     /// The site's unreplicated keys when the command took effect.
     public var delayed: [Keys] = []
-    /// The site's unreplicated keys at the end.
+    /// The site's unreplicated keys when this report was completed.
     public var uncopied: [Keys] = []
     /// The site's last known unreplicated keys, if it no longer responds.
     public var lost: [Keys] = []

@@ -43,10 +43,11 @@ extension SiteOperator {
 }
 
 extension DrillReport {
-    /// `sinceOrder` is the time from the command to the start of the survey.
+    /// Updates the report from `survey`. `sinceOrder` is the time from the drill command to the start of that survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // Other sites get no reports during a `fail` drill, so use their copy only if it is newer than the command.
+            // Other sites get no reports during a `fail` drill, so use their last report only if it is newer than the
+            // drill command.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -90,7 +91,8 @@ extension SiteSurvey {
             ? "\(left) of \(sites.count) sites would be left, which is not a majority" : nil
     }
 
-    /// Lists the sites that do not see the expected condition yet. Without a majority, a failed site is only `unknown`.
+    /// Lists the sites that do not yet see `site` in the condition that `drill` should cause. Without a majority of
+    /// live sites, a failed site is expected to be `unknown` instead of `down`.
     fileprivate func disagreeing(with drill: SiteDrill?, at site: String) -> [String] {
         let hasQuorum = alive.count > sites.count / 2
         let expected: SiteCondition =

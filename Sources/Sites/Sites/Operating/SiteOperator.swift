@@ -3,7 +3,7 @@ import ApusRPC
 import ApusResilience
 import ApusSiteHealth
 
-/// Queries the status of all site endpoints, and runs drills. It needs the key, and belongs to no site.
+/// Queries the status of all site endpoints, and runs failover drills. It needs the `SiteKey`, and belongs to no site.
 public struct SiteOperator: Sendable {
     /// The timeout for one endpoint: four round trips of a slow link, and some retransmissions.
     private static let timeout = Duration.seconds(6)
@@ -67,7 +67,7 @@ public struct SiteOperator: Sendable {
         return (SiteSurvey(names: map.sites.map(\.name), statuses: statuses, failures: failures), responding)
     }
 
-    /// - Throws: `SiteError` `.unreachable`.
+    /// Calls `method` on the first of `links` that responds. Throws `SiteError` `.unreachable` if none does.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, anyOf links: [EndpointLink])
         async throws
         -> Output

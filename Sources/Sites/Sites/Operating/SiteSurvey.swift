@@ -7,7 +7,7 @@ public struct SiteSurvey: Sendable, Codable {
         public var name: String
         /// The condition as the sites with a majority see it, or else as the site sees itself.
         public var condition: SiteCondition
-        /// The status of its first responding endpoint, if any.
+        /// The status of the site's first responding endpoint, if any.
         public var status: DoorStatus?
         /// The error of each endpoint that did not respond.
         public var failures: [String]

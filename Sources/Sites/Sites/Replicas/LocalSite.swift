@@ -7,7 +7,7 @@ public struct LocalSite: Sendable {
     public let name: String
     /// The names of the other sites, in the order of the site file.
     public let others: [String]
-    /// The connections to all sites. Run it as a service; it throws if the map lacks `name`.
+    /// The connections to all sites. Run the network as a service; its `run` throws if the `SiteMap` lacks `name`.
     public let network: SiteNetwork
 
     public init(_ name: String, of map: SiteMap, settings: SiteSettings = SiteSettings(), logger: Logger) {

@@ -13,7 +13,7 @@ public final class SiteActivity: Sendable {
         fileprivate let activity: SiteActivity
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
-        /// Waits as `SiteActivity.wait(since:)` does, and then runs `work`. After an error the process stays awake, to retry.
+        /// Runs `work` after `SiteActivity.wait(since:)`. An error keeps the process's loops awake, so that they retry.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {
@@ -44,7 +44,7 @@ public final class SiteActivity: Sendable {
     /// The longest suspension. A loop then runs anyway, to find changes that were never reported.
     public static let resyncInterval: Duration = .seconds(60)
 
-    /// How long a change is reported, and how long the loops continue after the last report. It spans several probes.
+    /// How long probes keep reporting a change, and how long loops keep running after that. It spans several probes.
     private let linger: Duration
     private let time: TimeSource = .continuous
     private let state: Locked<State>
@@ -64,7 +64,7 @@ public final class SiteActivity: Sendable {
     /// Returns a gate for one loop.
     public func makeGate() -> Gate { Gate(activity: self) }
 
-    /// Returns immediately unless the sites have been idle since `start`, and otherwise at the next change or after `resyncInterval`.
+    /// Suspends until the next change or `resyncInterval`, but only if the sites have been idle since `start`.
     ///
     /// - Parameter start: when the loop's last iteration began, on `TimeSource.continuous`.
     /// - Throws: `CancellationError`.
@@ -79,7 +79,7 @@ public final class SiteActivity: Sendable {
         try Task.checkCancellation()
     }
 
-    /// Returns how far a copy may be behind, if a gated loop of this process fetched it `age` ago. Idle time does not count.
+    /// Returns how outdated data may be that a loop using a `Gate` fetched `age` ago. Time spent idle does not count.
     public func lag(ofCopyAged age: Duration) -> Duration {
         state.withLock { state in
             let now: MonotonicTime = time.now()
@@ -101,7 +101,7 @@ public final class SiteActivity: Sendable {
         wake()
     }
 
-    /// Wakes only this process. Reporting a received change again would keep the sites awake forever.
+    /// Wakes only this process's loops. Reporting a received change to the other sites would keep all awake forever.
     func wake() {
         let wakeUp: Signal<Void>? = state.withLock { state in
             let now: MonotonicTime = time.now()

@@ -57,7 +57,7 @@ public final class SiteReplica: Service {
     private let opening: Signal<Void> = Signal()
     private let created: MonotonicTime = TimeSource.continuous.now()
     private let isOpen: Locked<Bool> = Locked(false)
-    /// Whether `replication()` drives the store.
+    /// Whether the service from `replication()` replicates the store, pausing while the sites are idle.
     private let sleepsWhenIdle: Locked<Bool> = Locked(false)
 
     /// - Parameters:
@@ -96,7 +96,7 @@ public final class SiteReplica: Service {
         return ClosureService(replicate)
     }
 
-    /// The methods that the instance should serve: the changes of the store, and those of `ID`.
+    /// The RPC services that the instance should serve: the store's replication, and `ID.state` and `ID.catchUp`.
     public var rpc: [RPCService] {
         let own: RPCService = RPCService(id.service) { service in
             service.on(id.state) { [self] _ in

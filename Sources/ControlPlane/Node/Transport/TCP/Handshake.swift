@@ -8,7 +8,7 @@ enum Lane: UInt8 {
     case snapshots = 2
     /// Requests to the leader and their responses, which Raft messages would otherwise delay.
     case calls = 3
-    /// A joining node asks for the cluster's description. The response follows the `Welcome`, and ends the stream.
+    /// A joining node asks for the cluster's description. It is sent after the `Welcome`, and the connection closes.
     case inquiry = 4
 }
 
@@ -38,7 +38,7 @@ struct Hello: Equatable {
         return writer.bytes
     }
 
-    /// - Throws: `NodeError` `.wrongPeer`, with the reason.
+    /// - Throws: `NodeError` with the code `.wrongPeer` if the bytes are not a valid `Hello` of this version.
     init(decoding bytes: [UInt8]) throws {
         do {
             var reader = ByteReader(bytes)
@@ -100,7 +100,6 @@ struct Welcome: Equatable {
         self.isRemoved = isRemoved
     }
 
-    /// - Throws: `NodeError` `.wrongPeer`.
     init(decoding bytes: [UInt8]) throws {
         do {
             var reader = ByteReader(bytes)

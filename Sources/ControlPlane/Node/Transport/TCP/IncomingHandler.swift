@@ -11,7 +11,7 @@ final class IncomingHandler: ChannelInboundHandler {
     private var frames = PeerFrameReader(maximumBytes: Hello.maximumBytes)
     /// Set once the handshake is accepted.
     private(set) var hello: Hello?
-    /// Orders the connections by age.
+    /// A number that grows with each accepted connection, so that `TCPHub` can find the oldest.
     var arrival: UInt64 = 0
     private var received: [Message] = []
     private var calls: [PeerCall] = []
@@ -94,7 +94,7 @@ final class IncomingHandler: ChannelInboundHandler {
         write(Welcome())
     }
 
-    /// Responds to an inquiry. The handshake timeout still applies.
+    /// Sends the cluster's description to a joining node. The handshake timeout keeps running meanwhile.
     private func respondToInquiry() {
         guard let context, let about = hub.about else { return }
         write(Welcome())

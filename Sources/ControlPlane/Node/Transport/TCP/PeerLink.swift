@@ -11,7 +11,7 @@ final class PeerLink {
     /// backoff to `connecting` again. `closed` is final.
     private enum State {
         case idle
-        /// Includes the handshake.
+        /// The TCP connection or the handshake is in progress.
         case connecting(Scheduled<Void>?)
         case open(any Channel)
         case waiting(Scheduled<Void>)
@@ -188,7 +188,8 @@ final class PeerLink {
     /// Handles a configuration error, which needs an operator: logs it once, and retries with the maximum backoff.
     private func needsCorrection(_ what: Logger.Message, _ reason: String) {
         failures = 30
-        // Log on one lane only, and ignore the reason: one cause may appear as an alert or as a lost connection.
+        // Log only for the `.messages` connection, and not again for a new `reason`: the same misconfiguration
+        // may appear as a TLS alert or as a lost connection.
         if lastWarning != "\(what)", lane == .messages {
             lastWarning = "\(what)"
             hub.logger.error(what, metadata: ["node": "\(hub.id)", "peer": "\(peer)", "reason": "\(reason)"])
@@ -196,7 +197,7 @@ final class PeerLink {
         lastError = reason
     }
 
-    /// Ignores the close of an earlier channel.
+    /// Handles the close of `channel`, unless a newer channel has already replaced it.
     func ended(_ channel: any Channel) {
         guard self.channel === channel else { return }
         self.channel = nil
@@ -219,7 +220,7 @@ final class PeerLink {
     private func reconnect() {
         guard case .waiting = state else { return }
         state = .idle
-        // The snapshot lane reconnects only when there is a chunk to send.
+        // The connection for snapshots is reopened only when there is a chunk to send.
         if lane != .snapshots { connect() }
     }
 

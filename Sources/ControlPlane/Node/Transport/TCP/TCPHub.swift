@@ -44,7 +44,7 @@ final class TCPHub {
     func update(peers: [Member], removed: Set<NodeID>) {
         if isStopped { return }
         self.removed = removed
-        // Removed peers then reconnect, and learn of their removal in the handshake.
+        // Close the connections of removed peers. They reconnect, and learn of their removal in the handshake.
         for handler in incoming.values where handler.hello.map({ removed.contains($0.from) }) == true {
             handler.close()
         }
@@ -141,7 +141,7 @@ final class TCPHub {
         return NodeError(.wrongPeer, reason)
     }
 
-    /// Closes the peer's earlier connection on this lane, which is dead even if this side has not noticed.
+    /// Closes the peer's earlier connection for the same `Lane`, which is dead even if this node has not noticed.
     func greeted(_ handler: IncomingHandler, _ hello: Hello) {
         if hello.lane == .inquiry { return }
         for other in incoming.values

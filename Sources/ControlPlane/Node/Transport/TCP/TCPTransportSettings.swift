@@ -6,7 +6,7 @@ public struct TCPTransportSettings: Sendable {
     /// The maximum frame size; a connection that announces more is closed. Must be at least a quarter above
     /// `RaftOptions.maximumMessageBytes`, `snapshotChunkBytes` and `NodeSettings.maximumCommandBytes`.
     public var maximumFrameBytes = 8 << 20
-    /// The maximum inbound connections. At the limit, a new one evicts one without a handshake, or is rejected.
+    /// The maximum number of inbound connections. A further one evicts an unfinished handshake, or else is rejected.
     public var maximumConnections = 64
     /// The time allowed from connecting until the handshake is complete.
     public var handshakeTimeout = Duration.seconds(5)
@@ -17,7 +17,7 @@ public struct TCPTransportSettings: Sendable {
     public var minimumBackoff = Duration.milliseconds(50)
     public var maximumBackoff = Duration.seconds(1)
 
-    /// With nil, traffic is plaintext, and anyone who reaches the port and knows the cluster's name is a peer.
+    /// The TLS settings. If nil, traffic is plaintext, and anyone who knows the cluster's name can connect as a peer.
     public var tls: TCPTransportTLS?
 
     public init() {}

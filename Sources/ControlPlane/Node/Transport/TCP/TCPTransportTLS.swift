@@ -31,7 +31,7 @@ public struct TCPTransportTLS: Sendable {
         client.sslContextCallback = configuration.sslContextCallback
     }
 
-    /// Created once at startup, which loads and validates the certificate files.
+    /// The TLS contexts. They are created once at startup, which loads and validates the certificate files.
     struct Contexts: Sendable {
         let server: NIOSSLContext
         let client: NIOSSLContext

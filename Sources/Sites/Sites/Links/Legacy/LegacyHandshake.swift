@@ -33,7 +33,7 @@ final class LegacyHandshake: Sendable {
         if isOn { logger?.warning("the legacy handshake between sites is on; \(Self.turnOff)") }
     }
 
-    /// Connects to an endpoint that has responded to TLS in another protocol.
+    /// Connects with the legacy handshake, after the endpoint responded to a TLS handshake in another protocol.
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
     func connect(to endpoint: DoorID, at address: SiteAddress, key: SiteKey) async throws -> any LinkTransport {
@@ -77,8 +77,8 @@ final class LegacyHandshake: Sendable {
 /// The use of the legacy handshake by the process of one site endpoint.
 struct LegacyHandshakeStatus: Sendable, Codable {
     var isOn: Bool
-    /// The sites that it calls with the legacy handshake.
+    /// The sites that the process calls with the legacy handshake.
     var callees: [String]
-    /// The number of authenticated incoming connections that use it.
+    /// The number of authenticated incoming connections that use the legacy handshake.
     var callers: Int
 }

@@ -7,7 +7,7 @@ enum LegacyMessage {
     struct Identity: Codable {
         var site: String
         var index: Int
-        /// Nil from a release before TLS. The identity is authenticated, so an attacker cannot force a downgrade.
+        /// Nil if the endpoint's release predates TLS. The value is authenticated, so nobody can force a downgrade.
         var speaksTLS: Bool?
     }
 

@@ -5,7 +5,7 @@ import ApusResilience
 /// The calling side of the legacy handshake. It trusts only authenticated data, and sends no deadline or trace context,
 /// which would be in plaintext.
 struct LegacyTransport: LinkTransport {
-    /// The peer's frame limit, less space for the header, the call number and the tag.
+    /// The peer's frame limit, less space for the header, the call number and the cipher's authentication tag.
     private static let maxMessageBytes = FrameSettings().maxMessageBytes - 64
 
     let client: FrameClient

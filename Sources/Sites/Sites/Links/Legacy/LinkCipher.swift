@@ -8,7 +8,7 @@ import Foundation
 /// decrypted with a key stolen later. A call's number is the nonce of its request and its response, which ties each
 /// response to its request.
 struct LinkCipher: Sendable {
-    /// One side's part of the exchange.
+    /// One side's part of the X25519 key exchange.
     struct Handshake {
         private static let version: UInt8 = 1
         private static let keyBytes = 32
@@ -24,7 +24,7 @@ struct LinkCipher: Sendable {
             return text + HMAC<SHA256>.authenticationCode(for: text, using: key.secret)
         }
 
-        /// Returns nil if the peer's greeting uses another key or version.
+        /// Derives the cipher from the peer's greeting `other`. Returns nil if that uses another key or version.
         func finish(_ other: [UInt8], asCaller: Bool) -> LinkCipher? {
             let (text, proof) = (other.prefix(1 + Self.keyBytes), Array(other.dropFirst(1 + Self.keyBytes)))
             guard text.first == Self.version,
