@@ -11,13 +11,13 @@ extension Gateway {
         var routing: Routing
         var settings: GatewaySettings
         var sockets: [ListeningSocket] = []
-        /// Nil unless the gateway is running.
+        /// The event loops; nil unless the gateway is running.
         var group: (any EventLoopGroup)?
         /// The listeners that wait for a certificate, and so have no socket.
         var closed: [ListenerSetup] = []
-        /// Why the files for TLS to some services are unusable.
+        /// The reason why the files of an `UpstreamTLS` cannot be used, for each one that failed to load.
         var upstreamFaults: [UpstreamTLS: String] = [:]
-        /// The stamps of the TLS files for services, by path, as last read. Empty unless the gateway watches them.
+        /// The `FileStamp` of each upstream TLS file as last read, by path. Empty unless the gateway watches the files.
         var upstreamFiles: [String: FileStamp] = [:]
 
         var setups: [ListenerSetup] { sockets.map(\.setup) + closed }
@@ -25,16 +25,16 @@ extension Gateway {
 
     /// Replaces the routes; waits until the gateway runs. Requests in flight complete as they began.
     ///
-    /// - Throws: `GatewayError` when a file cannot be used or the gateway has ended. Nothing has changed then.
+    /// - Throws: `GatewayError` when a file cannot be used or the gateway has ended. A failed update changes nothing.
     public func update(routes: [GatewayRoute]) async throws {
         try await update(routing: Routing(routes), settings: nil)
     }
 
     /// Replaces the settings, except `threads` and `eventLoopGroup`; waits until the gateway runs. Listeners whose
-    /// address stays keep their socket. The connections of a removed or changed one end after their requests.
+    /// address stays keep their socket. The connections of a removed or changed listener end after their requests.
     ///
     /// - Throws: `GatewayError` for an invalid value, a file that cannot be used, an address that is taken, or when
-    ///   the gateway has ended. Nothing has changed then.
+    ///   the gateway has ended. A failed update changes nothing.
     public func update(settings: GatewaySettings) async throws {
         try await update(routing: nil, settings: settings)
     }
@@ -112,7 +112,7 @@ extension Gateway {
         var (open, closed) = ([ListenerSetup](), [ListenerSetup]())
         let (known, waits) = (next.setups, next.settings.waitsForCertificates)
         for listener in next.settings.allListeners {
-            // An unchanged listener keeps the keys of its session tickets.
+            // Reuse the setup of an unchanged listener, so that its TLS session tickets stay valid.
             let kept = known.first { $0.listener == listener && $0.fault == nil && (waits || $0.faults.isEmpty) }
             let setup: ListenerSetup
             do {
@@ -123,7 +123,7 @@ extension Gateway {
             if setup.canOpen(under: next.routing.policy) {
                 open.append(setup)
             } else if next.sockets.contains(where: { listener.continues($0.setup.listener) }) {
-                // A mistyped path must not close a port that is in use.
+                // Fail the update, so that a mistyped certificate path cannot close a port that is in use.
                 throw .invalid("cannot set up TLS: \(setup.faults.joined(separator: "; "))")
             } else {
                 closed.append(setup)

@@ -139,12 +139,12 @@ public final class Gateway: Service {
         }
         reminder.cancel()
         configuration.withLock { $0.group = nil }
-        // An update in progress still needs the event loops.
+        // Wait for an update in progress, because it still needs the event loops.
         await Task { try? await updating.withPermit {} }.value
         await close(configuration.withLock { $0.sockets })
         await drain(workers)
         await stop(workers)
-        // A separate task saves the last decision even after a cancellation.
+        // Save the state of the canaries in a separate task, so that it is saved even after a cancellation.
         await Task { await core.canaries.synchronize(self) }.value
         if settings.accessLog != nil {
             await core.accessLog.flush(within: TimeAmount(settings.drainTimeout), on: group.next())

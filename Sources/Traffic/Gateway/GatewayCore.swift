@@ -15,11 +15,11 @@ final class GatewayCore: Sendable {
     let origin: SharedOrigin
     let names: NameCache
     let endpointHealth: HealthTable = HealthTable()
-    /// Nil without a registry, and in a sidecar, which looks up addresses itself.
+    /// The mesh identities by address; nil without a service registry, and in a sidecar, which has its own lookup.
     let meshAddresses: MeshAddresses?
     let acme: ACMEManager = ACMEManager()
     let canaries: CanaryStorage = CanaryStorage()
-    /// The maximum that the limit on open files allows, since each connection may need two descriptors.
+    /// The most client connections that the limit on open files allows, since each may need two descriptors.
     let possibleConnections = (FileLimit.current - reservedFiles) / 2
     private let connections = Locked(0)
     /// The connection count. It is set under the lock of `connections`, so that no loop overwrites a newer count.
@@ -46,7 +46,7 @@ final class GatewayCore: Sendable {
 
     var factory: any MetricsFactory { registry ?? ApusObservability.lateBoundMetrics }
 
-    /// The factory for route metrics. A sidecar uses `SidecarMetrics`, so that its calls do not count as the gateway's.
+    /// The factory for route metrics. In a sidecar it discards them, because `SidecarMetrics` counts the requests.
     var routeFactory: any MetricsFactory { sidecar == nil ? factory : NOOPMetricsHandler.instance }
 
     var connectionCount: Int { connections.withLock { $0 } }
@@ -90,7 +90,7 @@ final class GatewayCore: Sendable {
             body: Array(report.json.utf8))
     }
 
-    /// The lines of `/traffic` about DNS names and health checks.
+    /// The lines about DNS names and health checks on the admin listener's `/traffic` page.
     var upstreamReport: String { (names.report + endpointHealth.report).map { $0 + "\n" }.joined() }
 
     func exposition() -> LocalReply {

@@ -7,7 +7,7 @@ public struct GatewayError: Error, CustomStringConvertible {
         public static let cannotListen = Code(name: "cannotListen")
         /// A setting is invalid; the message names the value.
         public static let invalidSetting = Code(name: "invalidSetting")
-        /// `run` was called a second time, or `update` after the end.
+        /// `run` was called a second time, or `update` was called after the gateway had stopped.
         public static let alreadyRun = Code(name: "alreadyRun")
     }
 

@@ -35,7 +35,7 @@ final class GatewayMetrics {
     }
 }
 
-/// The series of one route and service.
+/// The metrics of one pair of route and service.
 final class RouteMetrics {
     private let labels: [(String, String)]
     private let factory: any MetricsFactory
@@ -44,7 +44,7 @@ final class RouteMetrics {
     private let durations: Timer?
     private let retries: Counter?
 
-    /// - Parameter route: nil for requests without one, which are only counted.
+    /// - Parameter route: the route's name; nil for requests that match no route, which are counted but not timed.
     init(route: String?, service: String, factory: any MetricsFactory) {
         let labels = [("route", route ?? "none"), ("service", service)]
         (self.labels, self.factory) = (labels, factory)

@@ -10,7 +10,7 @@ extension GatewayRoute {
     /// Returns a route that forwards the connections of a listener byte for byte, including their TLS if they use it.
     ///
     /// Of the route's properties, `maxAttempts` (to connect), `tls` and `access` apply, and `timeout` is the idle timeout.
-    /// A connection has no credentials, so it is closed if `access`, even that of the settings, requires any.
+    /// A TCP connection has no credentials, so it is closed if `access` or `GatewaySettings.access` requires any.
     ///
     /// - Parameters:
     ///   - listener: the name of a listener. The gateway throws a `GatewayError` if it has no such listener.
@@ -49,7 +49,7 @@ extension GatewayPolicy.Route {
 }
 
 extension GatewayPolicy {
-    /// - Parameter given: the source of `routes`, in the same order.
+    /// - Parameter given: the `GatewayRoute`s that `routes` was built from, in the same order.
     mutating func addTCPRoutes(of given: [GatewayRoute]) {
         var rules: [String: [ServerNameTable.Rule]] = [:]
         for case (let index, let tcp?) in given.map(\.tcp).enumerated() {

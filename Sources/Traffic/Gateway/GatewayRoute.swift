@@ -11,7 +11,7 @@ public struct GatewayRoute: Sendable, Hashable {
     }
 
     public var match: Match
-    /// The name under which the instances are registered.
+    /// The name under which the service's instances are registered.
     public var service: String
     /// The allowed methods; nil means all. Other methods get 405.
     public var methods: [String]?
@@ -29,8 +29,8 @@ public struct GatewayRoute: Sendable, Hashable {
     /// Whether the service deduplicates a POST or PATCH by its `Idempotency-Key`. Only then is such a request retried
     /// after part of it was sent.
     public var honoursIdempotencyKey = false
-    /// With `Balancing.consistentHash`, the header whose value chooses the instance. If this is nil or the header is
-    /// missing, the path chooses it.
+    /// With `Balancing.consistentHash`, the header whose value is hashed to choose the instance. If this is nil or the
+    /// header is missing, the request's path is hashed instead.
     public var routingHeader: String?
     /// The key by which requests to a partitioned service find their partition. A request without that key goes to any
     /// partition. With nil, all requests go to partition 1. Services without partitions ignore it.
@@ -51,7 +51,7 @@ public struct GatewayRoute: Sendable, Hashable {
     public var healthCheck: UpstreamHealthCheck?
     /// Whether the route is for CONNECT. If so, `path` is a host with a port.
     private(set) var isTunnel = false
-    /// Nil unless it is a TCP route.
+    /// The connections that a TCP route matches; nil for an HTTP route.
     var tcp: TCPMatch?
 
     /// A route for CONNECT. The tunnel leads to an instance of `service`; what the client names only selects the route.
@@ -83,7 +83,7 @@ public struct GatewayRoute: Sendable, Hashable {
         self.honoursIdempotencyKey = honoursIdempotencyKey
     }
 
-    /// The path without the kind of match.
+    /// The path in `match`, whether it is an exact path or a prefix.
     var path: String {
         switch match {
         case .exact(let path), .prefix(let path): path

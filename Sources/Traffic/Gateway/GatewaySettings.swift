@@ -19,7 +19,7 @@ public struct GatewaySettings: Sendable {
 
     /// The number of threads if `eventLoopGroup` is nil. Two are enough for most machines.
     public var threads: Int = 1
-    /// The event loops to run on; nil creates `threads` of its own, which end with the gateway.
+    /// The event loops to run on. With nil, the gateway creates `threads` event loops, which end with the gateway.
     public var eventLoopGroup: (any EventLoopGroup)?
 
     /// The maximum number of client connections; further ones get 503. It is capped by the limit on open files.
@@ -31,7 +31,7 @@ public struct GatewaySettings: Sendable {
     public var parkingThreshold: Int = 512
     /// The maximum number of requests in flight on one HTTP/2 connection; further ones get REFUSED_STREAM.
     public var maxConcurrentStreams: Int = 128
-    /// How many resets, settings, pings and the like an HTTP/2 peer may send. Its limits on headers follow from
+    /// How many resets, settings, pings and the like an HTTP/2 peer may send. The limits on headers are derived from
     /// `maxHeaderBytes` and `maxHeaderFields`.
     public var http2Limits = HTTP2Limits()
     /// The maximum size of a request line with its headers; a longer one gets 431.
@@ -86,8 +86,8 @@ public struct GatewaySettings: Sendable {
     public var connectsInProcess = false
     /// How long to keep an idle connection to an instance.
     public var upstreamIdleTimeout: Duration = .seconds(30)
-    /// A request that is unsafe to retry uses a connection only if it was idle for less than this, since the instance
-    /// might just be closing an older one.
+    /// The longest idle time of a pooled connection that a request may use if it is unsafe to retry. The instance might
+    /// be about to close a connection that has been idle for longer.
     public var unsafeReuseLimit: Duration = .seconds(1)
     /// The time between two lookups of an instance whose host is a DNS name, from 10 ms to 24 hours. Each address of the
     /// name is an endpoint.
@@ -119,7 +119,7 @@ public struct GatewaySettings: Sendable {
     public var allowedOrigins: [String] = []
     /// The policy of routes that have none of their own; nil allows every request.
     public var access: AccessPolicy?
-    /// Where gateways divide their shared rate limits and share the state of canaries; the caller runs it.
+    /// The store in which gateways divide shared rate limits and share the state of canaries. The caller must run it.
     public var quotaStore: (any CoordinationStore)?
     /// Where the state of canaries is kept across restarts.
     package var stateDirectory: String?

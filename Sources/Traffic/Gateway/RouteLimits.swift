@@ -1,7 +1,7 @@
 import ApusTraffic
 import NIOCore
 
-/// The size and time limits of one route. Each replaces the `GatewaySettings` property of the same name; nil keeps it.
+/// The size and time limits of one route. Each that is not nil overrides the `GatewaySettings` property of its name.
 public struct RouteLimits: Hashable, Sendable {
     /// A timeout that does not expire in practice: ten years.
     public static let unlimitedTime: Duration = .seconds(10 * 365 * 86_400)
@@ -18,7 +18,7 @@ public struct RouteLimits: Hashable, Sendable {
 
     public init() {}
 
-    /// The limits in force, in the unit of the event loop.
+    /// The limits in force for a route, with times converted to NIO's `TimeAmount`.
     struct Resolved {
         var maxBodyBytes: Int
         let body: TimeAmount

@@ -21,7 +21,7 @@ final class Worker {
     static let readBytes = 64 << 10
     /// The allocator of read buffers. NIO's default shrinks to recent reads, so a longer message would take two reads.
     static let receiveBuffers = AdaptiveRecvByteBufferAllocator(minimum: 2048, initial: 2048, maximum: readBytes)
-    /// The maximum rest of a request body that is read and discarded, so that the connection can be kept.
+    /// The most unread bytes of a request body that are discarded after the response, so that the connection is reused.
     static let maxDiscardedBytes = 64 << 10
     /// The bytes that a request line may have besides its target.
     static let lineAllowance = 64
@@ -37,10 +37,10 @@ final class Worker {
     /// The maximum number of failed requests that one event loop logs in a second.
     static let maxFailureLines = 5
 
-    /// Output buffers that are kept for the next responses.
+    /// The maximum number of output buffers that are kept for reuse by later responses.
     static let maxSpareOutputs = 16
 
-    /// The settings' durations in the event loop's unit.
+    /// The timeouts of `GatewaySettings`, converted to NIO's `TimeAmount`.
     struct Timeouts {
         let client: ClientState.Limits
         let stall, unsafeReuse: TimeAmount
@@ -64,7 +64,7 @@ final class Worker {
     let tasks = FilterTasks()
     private(set) var settings: GatewaySettings
     private(set) var timeouts: Timeouts
-    /// Nil before the start and after the end.
+    /// The active router; nil before the gateway has started and after it has stopped.
     private(set) var router: Router?
     var random = SeededRandom(seed: .random(in: 0 ... .max))
     private var prepared: (router: Router, settings: GatewaySettings)?
@@ -85,7 +85,7 @@ final class Worker {
     private var failureLines = (written: 0, omitted: 0)
     private(set) var isDraining = false
     var upstreams = 0
-    /// Nil except on the gateway's first event loop.
+    /// The checker of all endpoints' health; nil except on the gateway's first event loop.
     var healthChecker: HealthChecker?
     /// The peak number of bytes that were buffered for one peer.
     private(set) var peakBuffered = 0
@@ -174,7 +174,7 @@ final class Worker {
         clients.append(client)
     }
 
-    /// - Returns: whether it was listed.
+    /// Removes a connection from `clients`, and returns whether it was there.
     func unlist(_ client: ClientHandler) -> Bool {
         guard clients.indices.contains(client.position), clients[client.position] === client else { return false }
         let last = clients.removeLast()
@@ -206,7 +206,7 @@ final class Worker {
 
     // MARK: Requests
 
-    /// The `Date` field of this second, as a line.
+    /// Returns the `Date` header line for the current second.
     func dateField() -> [UInt8] {
         let now = HTTPDate.now
         if now != date {
@@ -273,7 +273,7 @@ final class Worker {
         core.logger.warning("upstream request failed", metadata: metadata)
     }
 
-    /// Logs at most once a second, since a wrong certificate fails every request.
+    /// Logs a failed TLS handshake, at most once a second, since a wrong certificate fails every request.
     func tlsFailed(with instance: ServiceInstance, _ reason: String) {
         guard !exchange(&hasReportedTLS, with: true) else { return }
         core.logger.warning(

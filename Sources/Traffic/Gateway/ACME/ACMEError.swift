@@ -10,7 +10,7 @@ struct ACMEError: Error, CustomStringConvertible {
     private(set) var type: String?
     /// The minimum wait before the next attempt.
     var retryAfter: Duration?
-    /// The HTTP status of the response that reported it.
+    /// The HTTP status of the response that reported the error.
     var status: Int?
 
     init(_ description: String) {

@@ -13,7 +13,7 @@ import NIOPosix
 /// Keeps the files of automatic certificates up to date. Listeners read them like any other certificate file.
 final class ACMEManager: Sendable {
     private struct Issued {
-        /// The key and the chain.
+        /// The private key and the certificate chain.
         let pem: String
         let orderedAt: Int64
     }
@@ -21,9 +21,9 @@ final class ACMEManager: Sendable {
     private struct Entry {
         let failures: Gauge
         var schedule: ACMESchedule = ACMESchedule()
-        /// The stamp of the file that `schedule.validity` was read from.
+        /// The `FileStamp` of the certificate file when `schedule.validity` was read from it.
         var certificateStamp: FileStamp?
-        /// The stamp of the schedule's file when it was last read or written.
+        /// The `FileStamp` of the schedule file when that file was last read or written.
         var scheduleStamp: FileStamp?
         /// A certificate that could not be stored yet.
         var issued: Issued?
@@ -39,7 +39,7 @@ final class ACMEManager: Sendable {
     let clock: Locked<WallClock> = Locked(.system)
     /// The state of each certificate, keyed by its path so that a configuration reload does not reset a backoff.
     private let entries: Locked<[String: Entry]> = Locked([:])
-    /// The URLs of accounts, by the authority's directory.
+    /// The URL of the gateway's ACME account with each certificate authority.
     private let accounts: Locked<[String: String]> = Locked([:])
     private let registering: ApusChannels.Semaphore = .init(permits: 1)
 
@@ -182,7 +182,7 @@ final class ACMEManager: Sendable {
                 return Issued(pem: pem, orderedAt: stored.createdAt)
             }
             let order: ACMEOrder = try await session.prepareOrder(for: host, challenges: self.challenges, at: self.now)
-            // No certificate is requested before its key is durable.
+            // Store the order first, so that a crash cannot lose the private key of an issued certificate.
             try await Self.files.run { try acme.write(order, to: acme.orderFile(of: host)) }
             return Issued(pem: try await session.complete(order, for: host), orderedAt: order.createdAt)
         }

@@ -10,7 +10,7 @@ struct ACMEOrder: Codable, Sendable {
     /// The creation time, in seconds since 1970.
     let createdAt: Int64
 
-    /// Returns whether the stored certificate is newer, as it is after running a release that does not resume orders.
+    /// Returns whether the stored certificate is newer than this order, as after a release that did not resume orders.
     func isSuperseded(by validity: ClosedRange<Int64>?, at now: Int64) -> Bool {
         validity.map { createdAt < $0.lowerBound && $0.lowerBound <= now } ?? false
     }

@@ -19,8 +19,8 @@ struct ACMESchedule: Codable, Sendable {
     private(set) var notBefore: Int64 = 0
     /// The earliest renewal. It protects the rate limits when a clock that is ahead makes new certificates look old.
     private var renewAfter: Int64 = 0
-    /// The earliest time to replace a missing certificate: the `renewAfter` of the previous one. A file that is lost
-    /// once is thus replaced immediately, but a program that keeps deleting it cannot use up the rate limits.
+    /// The earliest time to replace a missing certificate: the `renewAfter` of the certificate before it. A lost file
+    /// is thus replaced immediately, but a program that keeps deleting the file cannot use up the rate limits.
     private var replaceAfter: Int64 = 0
 
     /// A certificate is renewed when a third of its lifetime is left, or if it only becomes valid in over a day.

@@ -38,7 +38,7 @@ extension ACMESession {
         return try await post(ACMEAccountKey.json(account), to: url).location()
     }
 
-    /// Creates an order with a new key, and proves control of the name. The caller bounds the time.
+    /// Creates an order with a new key, and proves control of `host`. The caller must apply a timeout.
     mutating func prepareOrder(for host: String, challenges: ACMEChallenges, at now: Int64) async throws -> ACMEOrder {
         let identifiers = ["identifiers": [["type": "dns", "value": host]]]
         let created = try await post(ACMEAccountKey.json(identifiers), to: directory.newOrder)
@@ -65,7 +65,7 @@ extension ACMESession {
         return try await complete(order, for: host)
     }
 
-    /// Finalizes an order unless that has been done, and downloads its certificate. The caller bounds the time.
+    /// Finalizes an order if necessary, and downloads its certificate. The caller must apply a timeout.
     ///
     /// - Returns: the key and the chain, in PEM.
     mutating func complete(_ order: ACMEOrder, for host: String) async throws -> String {

@@ -6,7 +6,7 @@ import Crypto
 import Foundation
 import NIOSSL
 
-/// The files of ACME. All of these methods block.
+/// Reads and writes the account key, certificates, orders and schedules on disk. All of these methods block.
 extension ACMESettings {
     private static let maxKeyBytes: Int = 4096
 
@@ -18,7 +18,7 @@ extension ACMESettings {
             do throws(DiskError) {
                 try DiskFolder.create(fileAt: path, with: Array(P256.Signing.PrivateKey().pemRepresentation.utf8))
             } catch {
-                // A concurrent order has created it.
+                // A concurrent order may have created the key file first.
                 guard error.number == EEXIST else { throw error }
             }
         }
@@ -45,7 +45,7 @@ extension ACMESettings {
 
     /// Returns when the stored certificate of a host is valid, in seconds since 1970.
     ///
-    /// - Throws: the reason why clients cannot be served with it.
+    /// - Throws: an error that says why the certificate cannot be used.
     func validity(of host: String) throws -> ClosedRange<Int64> {
         let path: String = certificate(for: host).chainFile
         do {
@@ -85,7 +85,7 @@ extension ACMESettings {
         return order
     }
 
-    /// Returns a new schedule if none can be read.
+    /// Returns the stored renewal schedule of a host, or a new schedule if the file cannot be read.
     func schedule(of host: String) -> ACMESchedule { (try? Self.read(scheduleFile(of: host))) ?? ACMESchedule() }
 
     func write(_ value: some Encodable, to path: String) throws {

@@ -27,7 +27,7 @@ public struct ACMESettings: Sendable, Hashable {
     public var directoryURL: String = "https://acme-v02.api.letsencrypt.org/directory"
     /// The contact address of a new account.
     public var email: String?
-    /// A PEM file with the roots for HTTPS to the authority. Nil uses the system's.
+    /// A PEM file with the root certificates for HTTPS to the authority. Nil uses the system's root certificates.
     public var trustRootsFile: String?
     /// Nil unless the authority requires external account binding.
     public var externalAccount: ExternalAccount?
@@ -49,7 +49,7 @@ public struct ACMESettings: Sendable, Hashable {
         return certificate
     }
 
-    /// Each authority has its own directory, so that staging certificates are not served after a switch.
+    /// The authority's own subdirectory, so that a staging authority's certificates are not served in production.
     var authorityDirectory: String {
         let name = directoryURL.trimmingPrefix("https://").map { $0.isLetter || $0.isNumber || $0 == "." ? $0 : "-" }
         return "\(stateDirectory)/\(String(name))"

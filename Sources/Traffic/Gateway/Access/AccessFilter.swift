@@ -76,6 +76,6 @@ struct AccessFilter: RequestFilter, Sendable {
 }
 
 extension Request {
-    /// Returns a header's values as received. Any edit drops the forwarding headers, and a client can provoke an edit.
+    /// Returns a header's values as received, since editing the head drops `X-Forwarded-*` and a client can cause that.
     func receivedHeaders(_ name: String) -> [String] { (received ?? head).values(of: name) }
 }

@@ -13,7 +13,7 @@ struct AccessState: Sendable {
 
     init(time: TimeSource = .continuous) { self.time = time }
 
-    /// Returns the first filters of a route; none in a gateway without access rules.
+    /// Returns the access filters, which run before a route's other filters. A gateway without access rules has none.
     ///
     /// - Parameter listenerFilters: the filters of `ListenerPolicies`.
     func filters(for policy: AccessPolicy?, on worker: Worker, listenerFilters: [any RequestFilter] = [])

@@ -11,7 +11,7 @@ public struct AddressRules: Hashable, Sendable {
 
     public init() {}
 
-    /// Returns the nearest hop that is not a trusted proxy, or nil if that is not an address.
+    /// Returns the address of the nearest hop that is not a trusted proxy, or nil if that hop has no valid IP address.
     func client(of request: Request) -> IPAddress? {
         let peer = IPAddress(request.peer.address)
         var forwarded = request.isFromTrustedProxy ? request.forwarded : nil

@@ -18,7 +18,7 @@ struct CredentialCheck: Sendable {
         keys = Dictionary(uniqueKeysWithValues: rules.apiKeys.map { ($0.digest, $0) })
     }
 
-    /// A token takes precedence over a key, because the service sees the token and may assume that it was verified.
+    /// Finds the caller. A token wins over an API key, since the service may assume that the token was verified.
     func identify(_ request: Request) throws(Problem) -> Finding {
         if !verifiers.isEmpty,
             let token = try single("authorization", in: request).flatMap(AuthorizationHeader.bearerToken)

@@ -1,7 +1,7 @@
 import ApusHTTP
 public import ApusSecurity
 
-/// Requires a token from one of the issuers, or one of the API keys. If there are none, all requests are rejected.
+/// Requires a token from one of `issuers`, or one of `apiKeys`. If both lists are empty, all requests are rejected.
 public struct CredentialRules: Hashable, Sendable {
     /// An issuer whose JSON Web Tokens are accepted in `Authorization: Bearer`.
     public struct Issuer: Hashable, Sendable {
@@ -11,9 +11,9 @@ public struct CredentialRules: Hashable, Sendable {
         let algorithms: [SignatureAlgorithm]
 
         /// - Parameters:
-        ///   - name: the `iss` of its tokens.
-        ///   - audiences: a token must name one of them.
-        ///   - keys: nil finds them through the issuer's metadata.
+        ///   - name: the `iss` claim of the issuer's tokens.
+        ///   - audiences: the accepted values of the `aud` claim. A token must have one of them.
+        ///   - keys: the location of the signing keys; nil finds it through the issuer's metadata.
         public init(
             _ name: String, audiences: [String], keys: KeySetLocation? = nil,
             algorithms: [SignatureAlgorithm] = SignatureAlgorithm.allCases

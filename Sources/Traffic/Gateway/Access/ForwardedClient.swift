@@ -4,25 +4,25 @@ import ApusPrimitives
 /// The client as trusted proxies describe it, in `X-Forwarded-*` or in `Forwarded` (RFC 7239).
 ///
 /// Each proxy appends to these headers, so they are read from the end, for as long as the hops are trusted proxies.
-/// A client can forge every entry before that.
+/// A client can forge every entry to the left of those that trusted proxies added.
 final class ForwardedClient {
     private static let schemes: [String: Bool] = ["https": true, "wss": true, "http": false, "ws": false]
 
-    /// Nil if the entry for the client is not an address.
+    /// The client's IP address; nil if the header entry for the client is not an IP address.
     private(set) var address: IPAddress?
     /// The client and the proxies, as far as the headers name them.
     private(set) var hops: [String] = []
     private(set) var isSecure: Bool?
     private(set) var authority: String?
     private(set) var port: Int?
-    /// Whether the peer is in a list of trusted proxies; otherwise every peer is trusted.
+    /// Whether the peer is trusted because `trustedProxies` lists it. False if every peer is trusted.
     let isListed: Bool
 
     /// Returns nil if the headers say nothing about a client.
     ///
     /// - Parameters:
     ///   - proxies: the proxies that are trusted besides the peer.
-    ///   - readsURL: false reads only the address.
+    ///   - readsURL: whether to read the scheme, host and port too, besides the client's address.
     init?(_ head: RequestHead, peer: IPAddress?, proxies: [IPNetwork], readsURL: Bool = true) {
         guard head.fields.contains(where: { $0.kind.describesClient }) else { return nil }
         isListed = !proxies.isEmpty
@@ -60,7 +60,8 @@ final class ForwardedClient {
         }
     }
 
-    /// Quotes are ignored: no valid value contains a separator, and a client could hide the next hop in an open quote.
+    /// Parses a `Forwarded` element. Quotes are ignored, since no valid value has a separator and a client could hide
+    /// the next hop behind an unclosed quote.
     private static func parameters(_ element: String) -> [String: String] {
         var found: [String: String] = [:]
         for pair in element.utf8.filter({ !" \t\"".utf8.contains($0) }).split(separator: UInt8(ascii: ";")) {

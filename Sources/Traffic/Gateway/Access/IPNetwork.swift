@@ -22,6 +22,6 @@ public struct IPNetwork: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension IPAddress {
-    /// The range that one subscriber controls: an IPv4 address, or a whole /64.
+    /// The address range that one customer of an ISP controls: a single IPv4 address, or a whole IPv6 /64.
     var subscriber: UInt128 { isIPv4 ? bits : (bits >> 64) << 64 }
 }

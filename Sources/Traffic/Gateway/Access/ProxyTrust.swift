@@ -31,7 +31,8 @@ struct ProxyTrust {
 
     /// Records the client that a trusted peer describes. Call it before routing, and again with the route's policy.
     func identifyClient(of request: Request, on access: AccessPolicy? = nil) {
-        // In a mesh, the policy decides about proxies, and a service's own headers describe another request.
+        // Skip sidecars. The mesh's policy decides which proxies they trust, and any `X-Forwarded-*` from their own
+        // service describes an earlier request.
         guard request.peer.role == nil else { return }
         let own = access?.addresses.trustedProxies ?? []
         let peer = IPAddress(request.peer.address)
@@ -43,7 +44,7 @@ struct ProxyTrust {
             request.head, peer: peer, proxies: own.isEmpty ? proxies : own, readsURL: request.isFromTrustedProxy)
     }
 
-    /// Returns a warning if `allow` lists cannot use the addresses that proxies name.
+    /// Returns a warning if `trustForwarded` is set without `trustedProxies`, since `allow` then sees only the peer.
     func warnings(for policies: [AccessPolicy]) -> [String] {
         guard isEnabled, proxies.isEmpty, policies.contains(where: { $0.addresses.allow != nil }) else { return [] }
         return [
@@ -66,7 +67,7 @@ struct ProxyTrust {
 }
 
 extension Request {
-    /// Drops the reserved headers of an untrusted peer, as if `Connection` had named them.
+    /// Marks the headers that only proxies may send as hop-by-hop, so that they are not forwarded.
     func distrustPeer() {
         isFromTrustedProxy = false
         let bytes = head.bytes

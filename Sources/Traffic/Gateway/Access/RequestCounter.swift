@@ -56,7 +56,7 @@ final class RequestCounter: Sendable {
         }
     }
 
-    /// A quota for each user would flood the store, so a shared limit with buckets is split evenly among the gateways.
+    /// Counts against this gateway's even share of the limit. A shared quota for each bucket would flood the store.
     private func countLocally(_ bucket: Bucket, gateways: Int) throws(ResilienceError) {
         try state.withLock { state throws(ResilienceError) in
             let (now, part) = (time.now(), state.limit.part(of: gateways))

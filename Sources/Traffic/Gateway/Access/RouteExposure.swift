@@ -3,12 +3,12 @@ import ApusHTTP
 import ApusPatterns
 import ApusTraffic
 
-/// Builds the `GatewayRulesHeader`, which lists for an Apus host the paths that one rule's requests may not reach.
+/// Builds the `GatewayRulesHeader` for one routing rule. It tells an Apus service which paths a request may not reach.
 final class RouteExposure {
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
         let (allowed, denied): (String, String)
-        /// The guard that the request must pass; nil if the rule's own decision holds for every request.
+        /// The access checks that a request must pass to reach the path; nil if `rule.isAllowed` decides for all.
         let check: RouteGuard?
         /// The conditions on headers, the query and the like, under which the entry applies.
         let conditions: RequestMatch?
@@ -28,7 +28,7 @@ final class RouteExposure {
     private var entries: [Entry] = []
     /// The header, if it is the same for every request.
     private var fixed: String?
-    /// Whether the rules exceed the bounds of the header, so that hosts deny every call.
+    /// Whether the entries exceed the header's size limits, in which case the service denies every RPC call.
     private(set) var isTooLong = false
 
     init(rule index: Int, of table: RouteTable, _ policy: GatewayPolicy) {
@@ -55,7 +55,7 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // A rewrite to another service can guard a specific path of this one, but cannot open one or guard all.
+            // A rule that rewrites to another service may only protect a specific path of this rule's service.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }
@@ -84,7 +84,7 @@ final class RouteExposure {
         }
     }
 
-    /// Returns the value of the header, or nil for a request that can reach neither RPC nor the host's own endpoints.
+    /// Returns the header's value, or nil if the request can reach neither an RPC method nor a built-in endpoint.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed
@@ -146,7 +146,7 @@ extension TrafficRoute {
 }
 
 extension GatewayPolicy {
-    /// Returns a warning for each way around `hide` and the guards that the gateway cannot close.
+    /// Returns a warning for each way to bypass `hiddenPrefixes` or access rules that the gateway cannot prevent.
     func exposureWarnings(_ settings: GatewaySettings) -> [String] {
         var warnings: [String] = []
         for listener in settings.allListeners {

@@ -30,7 +30,7 @@ public struct CORSPolicy: Sendable, Hashable {
     ///   - exposedHeaders: the response headers that pages can read, besides those that the standard always allows.
     ///   - allowsCredentials: whether browsers may send cookies and show pages the response. Cannot be combined with a
     ///     `*` in any list, nor with `null`, which any page can obtain.
-    ///   - maxAge: how long browsers may cache this, in whole seconds; they have limits of their own.
+    ///   - maxAge: how long browsers may cache a preflight response, in whole seconds. Browsers cap this time.
     ///   - allowsPrivateNetwork: whether pages from the internet can access the gateway's private network, which
     ///     browsers ask with `Access-Control-Request-Private-Network`.
     /// - Throws: `GatewayError` that names the invalid value.

@@ -2,7 +2,7 @@ import ApusHTTP
 
 /// Targeted cache headers, which address only the caches of the service's own operator.
 extension CacheControl {
-    /// nginx's header. It is not passed on to clients.
+    /// The header in which a service sets the lifetime for nginx's cache. It is not passed on to clients.
     static let accelExpires: String = "x-accel-expires"
 
     /// Returns the directives that replace `Cache-Control` and `Expires`, or nil if no targeted header is valid.

@@ -29,7 +29,7 @@ final class CacheFill: Sendable {
         }
     }
 
-    /// Returns nil after the timeout.
+    /// Waits for the outcome of the request to the service. Returns nil if `timeout` passes first.
     func wait(timeout: Duration) async -> Outcome? {
         try? await Deadline.within(timeout) { [outcome] in try await outcome.value }
     }

@@ -1,4 +1,4 @@
-/// The fills in progress, and the responses that were recently found to be uncacheable, by `CacheLookup.key`.
+/// The `CacheFill`s in progress, and the responses that were recently found to be uncacheable, by `CacheLookup.key`.
 struct CacheFills {
     enum Role {
         case fetch(CacheFill)
@@ -6,7 +6,7 @@ struct CacheFills {
         case bypass
     }
 
-    /// How long requests bypass the lock after an uncacheable response, unless a cacheable one arrives.
+    /// How long requests skip request collapsing after an uncacheable response, unless a cacheable response arrives.
     static let bypassSeconds: Int64 = 120
     /// The size of the hash table `bypassed`. After a collision, requests for the evicted key wait once more.
     private static let bypassSlots: Int = 4096
@@ -22,7 +22,7 @@ struct CacheFills {
         return (mayFetch ? begin(key) : nil).map(Role.fetch) ?? .bypass
     }
 
-    /// Returns nil if there is a fill already.
+    /// Registers a new `CacheFill` for `key`. Returns nil if one is in progress already.
     mutating func begin(_ key: String) -> CacheFill? {
         guard running[key] == nil else { return nil }
         running[key] = CacheFill()
@@ -35,7 +35,7 @@ struct CacheFills {
         bypassed[hash & (Self.bypassSlots - 1)] = isReusable ? nil : (hash, now + Self.bypassSeconds)
     }
 
-    /// Removes and returns the fill of a key.
+    /// Removes and returns the `CacheFill` that is in progress for `key`.
     /// - Parameter expected: the only fill that may be removed; nil removes any fill.
     mutating func remove(_ key: String, expected: CacheFill?) -> CacheFill? {
         expected == nil || running[key] === expected ? running.removeValue(forKey: key) : nil

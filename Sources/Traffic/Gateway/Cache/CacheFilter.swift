@@ -13,7 +13,7 @@ struct CacheFilter: RequestFilter {
     /// Requests with these headers bypass the cache, because only the service can evaluate them.
     private static let bypassing = ["range", "if-match", "if-unmodified-since"]
     private static let conditions: [String] = ["if-none-match", "if-modified-since"]
-    /// A request waits at most twice: the first wait reveals the URL's `Vary`, and the second is for its own variant.
+    /// The limit on waits for a `CacheFill`: one reveals the URL's `Vary`, and one fetches the request's own variant.
     private static let maxWaits: Int = 2
 
     func inspect(_ request: Request) -> Verdict {
@@ -39,8 +39,8 @@ struct CacheFilter: RequestFilter {
     }
 
     /// - Parameters:
-    ///   - waits: how often the request has waited for another one.
-    ///   - deadline: the end of all its waiting.
+    ///   - waits: how often the request has already waited for a `CacheFill`.
+    ///   - deadline: the time after which the request waits for no `CacheFill`.
     private func serve(
         _ request: Request, _ control: CacheControl, scope: String, waits: Int, until deadline: NIODeadline
     )
@@ -68,7 +68,7 @@ struct CacheFilter: RequestFilter {
         switch cache.withFills({ $0.join(key, mayFetch: mayFetch, now: now) }) {
         case .fetch(let fill):
             lookup.fill = fill
-            // Another event loop may have completed its fill since the lookup.
+            // Another event loop may have stored the response since the first lookup.
             let again = CacheLookup(request, control: control, in: cache, scope: scope)
             if let stored = again.stored, stored.isFresh(for: control, now: now) {
                 cache.end(fill, of: key, .repeatLookup)
@@ -99,7 +99,7 @@ struct CacheFilter: RequestFilter {
         return .pass
     }
 
-    /// Sends a copy of the request through the filters after this one, unless a fill is in progress.
+    /// Refreshes `stored` in the background with a copy of the request, unless another request is fetching it.
     private func revalidate(_ stored: StoredResponse, for request: Request, key: String, scope: String) {
         guard let forwarding = request.forwarding, let fill = cache.withFills({ $0.begin(key) }) else { return }
         guard let copy = request.worker.copy(of: request, heads: (request.head, request.received)) else {

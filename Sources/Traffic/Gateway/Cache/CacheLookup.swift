@@ -9,7 +9,7 @@ final class CacheLookup: ExchangeObserver {
 
     /// The matching response, which may be stale.
     private(set) var stored: StoredResponse?
-    /// The fill that other requests wait for, while this request carries it out.
+    /// The `CacheFill` that other requests wait on while this request fetches the response; nil if there is none.
     var fill: CacheFill?
 
     private let request: Request
@@ -50,7 +50,7 @@ final class CacheLookup: ExchangeObserver {
 
     var outlivesClient: Bool { fill?.hasWaiters == true }
 
-    /// - Parameter note: for `Cache-Status` (RFC 9211).
+    /// - Parameter note: the parameters of the `Cache-Status` header (RFC 9211), such as `hit`.
     func reply(_ stored: StoredResponse, note: String) -> LocalReply {
         let now = cache.now()
         let isKnown = stored.isKnown(

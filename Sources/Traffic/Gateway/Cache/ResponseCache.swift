@@ -8,7 +8,7 @@ public final class ResponseCache: Sendable {
         var fills: CacheFills = CacheFills()
         /// The size of the bodies that are still arriving.
         var arrivingBytes = 0
-        /// Write counters, by a hash of the URL. A response that was in flight during a write is not stored.
+        /// Invalidation counts, by URL hash. A response is not stored if the count changed while it was fetched.
         var writes = [Int](repeating: 0, count: ResponseCache.writeCounters)
     }
 
@@ -71,7 +71,7 @@ public final class ResponseCache: Sendable {
 
     func withFills<Result>(_ body: (inout CacheFills) -> Result) -> Result { state.withLock { body(&$0.fills) } }
 
-    /// Ends a fill that produced no response from which to learn whether the key is cacheable.
+    /// Wakes the requests that wait on `fill`, without recording whether the response for `key` is cacheable.
     func end(_ fill: CacheFill, of key: String, _ outcome: CacheFill.Outcome) {
         withFills { $0.remove(key, expected: fill) }?.end(outcome)
     }
@@ -86,7 +86,7 @@ public final class ResponseCache: Sendable {
         fill?.end(isReusable ? .repeatLookup : .uncacheable)
     }
 
-    /// Reserves memory for a body that is arriving; returns false if there is none.
+    /// Reserves memory for a body that is arriving. Returns false if such bodies would exceed `maxBytes` in total.
     func reserve(_ bytes: Int) -> Bool {
         state.withLock { state in
             guard state.arrivingBytes + bytes <= maxBytes else { return false }

@@ -62,7 +62,7 @@ struct StoredResponse: Sendable {
 
     var varies: [String] { CacheControl.elements(of: self["vary"]?.lowercased()) }
 
-    /// An estimate of its size in memory.
+    /// An estimate of the response's size in memory.
     var bytes: Int {
         body.capacity + 512 + fields.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count + 64 }
             + selectors.reduce(0) { $0 + $1.key.utf8.count + ($1.value?.utf8.count ?? 0) + 64 }
@@ -95,7 +95,8 @@ struct StoredResponse: Sendable {
         mayBeStale(for: request.seconds("stale-if-error") ?? control.seconds("stale-if-error"), now: now)
     }
 
-    /// As in nginx, `s-maxage` does not forbid stale responses: frameworks send it with `stale-while-revalidate`.
+    /// Returns whether the response may be served up to `seconds` after it expired. As in nginx, `s-maxage` does not
+    /// forbid that, because frameworks send it together with `stale-while-revalidate`.
     private func mayBeStale(for seconds: Int64?, now: Int64) -> Bool {
         guard let seconds, !["no-cache", "must-revalidate", "proxy-revalidate"].contains(where: control.has) else {
             return false
@@ -132,7 +133,7 @@ struct StoredResponse: Sendable {
         return modified <= since.unixSeconds
     }
 
-    /// Returns the fields to send to a client: those of a 304 if `isKnown`, and otherwise all.
+    /// Returns the header fields to send to a client: only the fields of a 304 response if `isKnown`, otherwise all.
     func fields(isKnown: Bool, now: Int64) -> Fields {
         fields.filter { isKnown ? Self.repeated.contains($0.name) : $0.name != CacheControl.accelExpires } + [
             ("age", String(age(at: now)))

@@ -1,16 +1,16 @@
 import ApusPatterns
 import ApusTraffic
 
-/// A rule as it applies to the requests of one scheme, in a form that can be compared with others.
+/// A routing rule as it applies to one URL scheme, in a form that can be compared with other rules.
 struct CheckedRule {
     let rule: RuleTable.Rule
-    /// The common prefix of its paths, in lower case.
+    /// The literal prefix of all paths that the rule matches, in lower case.
     private let start: [UInt8]
     /// The methods that match; nil for all.
     private(set) var methods: Set<String>?
-    /// The conditions other than those on the scheme and those in `methods`.
+    /// The rule's conditions, except for conditions on the scheme and those that `methods` represents.
     private var conditions: [RequestCondition] = []
-    /// Why no request can match; nil if one can.
+    /// The reason why no request can match the rule; nil if the rule can match.
     private(set) var obstacle: String?
 
     var path: TextMatch { rule.match.path }

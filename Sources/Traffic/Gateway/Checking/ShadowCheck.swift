@@ -1,10 +1,10 @@
 import ApusTraffic
 
-/// Finds the rules that no request reaches, and the guarded rules that an earlier rule lets requests bypass.
+/// Finds routing rules that no request reaches, and rules whose access checks an earlier rule lets requests bypass.
 struct ShadowCheck {
     /// The limit on the work of comparing rules in pairs. Once it is reached, the remaining rules count as reachable.
     static let maxWork: Int = 20_000_000
-    /// The work of a full comparison, in units of `CheckedRule.mayOverlap`.
+    /// The cost of fully comparing two rules, where one call of `CheckedRule.mayOverlap` costs 1.
     private static let comparisonWork: Int = 100
 
     private let policy: GatewayPolicy
@@ -16,7 +16,7 @@ struct ShadowCheck {
 
     init(_ policy: GatewayPolicy) { self.policy = policy }
 
-    /// A rule that one listener or host reaches is not reported as unreachable on the others.
+    /// The warnings. A rule is reported as unreachable only if it is unreachable on every listener and host.
     var findings: [(route: Int, message: String)] {
         rules.compactMap { rule in
             (reachable.contains(rule) ? bypassed[rule] : unreachable[rule]).map { (rule.route, $0) }

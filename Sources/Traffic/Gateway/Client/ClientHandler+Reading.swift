@@ -18,7 +18,7 @@ extension ClientHandler {
         armTimer()
     }
 
-    /// - Returns: whether to continue.
+    /// Parses the next part of the input, and returns whether `process` should call this method again.
     private func step() -> Bool {
         switch state.phase {
         case .idle, .head: return isWritable && inbound.readableBytes > 0 && readHead()

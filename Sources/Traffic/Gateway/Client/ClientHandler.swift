@@ -27,7 +27,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     let origin: Origin
     let worker: Worker
     let peer: Peer
-    /// The index of this handler in the worker's list.
+    /// The index of this handler in `Worker.clients`.
     var position = 0
     var state: ClientState
     private(set) var context: ChannelHandlerContext?
@@ -48,7 +48,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     var output: Output?
     var writer: DirectSocket?
     var responseIsChunked = false
-    /// Whether closing the connection ends the body. If so, a close before all is written must reset the connection.
+    /// Whether closing the connection ends the body. If so, an incomplete body must end with a TCP reset instead.
     var responseEndsWithClose: Bool = false
     var outputIsShut = false
     var unsentWatch = UnsentWatch()
@@ -93,8 +93,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
         }
     }
 
-    /// Called when `peer.address` is final. A source above its limit gets no response, because sending one would keep
-    /// the connection open.
+    /// Applies `maxConnectionsPerSource` once `peer.address` is final. A connection above the limit is closed without a
+    /// response, because sending a response would keep it open.
     func identified() {
         if state.takesRequests, !worker.core.admit(peer, limit: worker.settings.maxConnectionsPerSource) { abort() }
         if peer.isTCP { beginTunnel() }
@@ -119,7 +119,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
 
     func channelReadComplete(context: ChannelHandlerContext) {
         if http2 != nil { context.fireChannelReadComplete() }
-        // If the client has shut its side, the channel closes before the batch is written.
+        // Write the batched output now: if the client has half-closed, the channel closes before the batch runs.
         writer?.writeBatch()
     }
 
@@ -175,7 +175,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
         }
     }
 
-    /// False for HTTP/2, which applies its own back-pressure to the channel's reads.
+    /// Whether a `ReadBatch` may read the socket. It may not for HTTP/2, which applies its own back-pressure.
     var takesInput: Bool { http2 == nil && takesMore }
 
     func requestTakesMore() {

@@ -5,7 +5,7 @@ import NIOCore
 final class Peer {
     /// The client's IP address, taken from the PROXY protocol if that is used.
     var address = "unknown"
-    /// Nil unless the PROXY protocol has named a client.
+    /// The client's connection as a PROXY protocol header describes it; nil if no such header has named a client.
     var proxied: ProxiedConnection?
     /// The two ends of the connection itself.
     var remoteSocket: SocketAddress?
@@ -26,7 +26,7 @@ final class Peer {
     var awaitsServerName: Bool = false
     /// Whether the connection is for a TCP route instead of HTTP.
     var isTCP: Bool = false
-    /// The destinations of its TCP route, until one is chosen; nil without a route.
+    /// The destinations of the connection's TCP route; nil without a route, and once a destination has been chosen.
     var tcpTarget: RouteTarget?
 
     /// Nil unless the listener belongs to a sidecar. The properties below apply only to sidecars.

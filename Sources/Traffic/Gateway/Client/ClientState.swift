@@ -25,7 +25,7 @@ struct ClientState: Hashable {
         case close
         /// Respond with 408, and close the connection.
         case rejectHead
-        /// The request body or the response is late, and the exchange handles that.
+        /// The request body or the response is late. The request's `Exchange` handles this timeout.
         case exchange
     }
 
@@ -124,7 +124,7 @@ struct ClientState: Hashable {
         }
     }
 
-    /// Extends the deadline of a client that is still sending, since it may read the response only when it is done.
+    /// Extends the deadline of a client that is still sending, since it may not read the response before it finishes.
     mutating func clientStillSends(at now: NIODeadline) {
         guard phase == .discarding || phase == .lingering, let deadline else { return }
         self.deadline = max(deadline, LingeringClose.deadline(afterInputAt: now, respondedAt: respondedAt))

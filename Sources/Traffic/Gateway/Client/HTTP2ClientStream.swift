@@ -12,7 +12,7 @@ final class HTTP2ClientStream: Downstream {
     private var pending: ByteBuffer?
     /// The deadline for the client to read the rest of a complete response.
     private var restDue = NIODeadline.distantFuture
-    /// The `stallTimeout` of the request, once that has ended.
+    /// The request's `stallTimeout`, saved when the request ends with part of its response still queued.
     private var restTimeout: TimeAmount?
     /// When a slowly reading client is checked again.
     private var nextCheck: NIODeadline = .distantPast
@@ -71,8 +71,8 @@ final class HTTP2ClientStream: Downstream {
         if let request { request.timerFired(at: now) } else { truncate(.cancel) }
     }
 
-    /// Returns whether the response waits for a client that is still reading. A stream with an open window is only
-    /// queued behind others, so the connection's progress counts as its own.
+    /// Returns whether the response waits for a client that is still reading. A stream with an open flow-control window
+    /// only waits behind other streams, so any progress of the connection counts as progress of the stream.
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall
@@ -113,7 +113,7 @@ final class HTTP2ClientStream: Downstream {
         connection.willSend()
         guard connection.http2.sendData(chunk, on: id) == .full else { return }
         isWritable = false
-        // Sample the position now. Otherwise the first check would mistake it for progress.
+        // Give `unsentWatch` a first sample now. Otherwise its first check would always report progress.
         _ = outputMoves(at: .now())
         connection.worker.noteBuffered(connection.channel, plus: connection.http2.queuedBytes)
     }

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import NIOCore
 
-/// The tasks that the requests of one event loop wait for. A task may outlive the loop, and must then not use it.
+/// The tasks that the requests of one event loop wait for. A task that outlives the loop must not schedule work on it.
 final class FilterTasks: Sendable {
     private let cancellations = Locked<[ObjectIdentifier: @Sendable () -> Void]>([:])
 

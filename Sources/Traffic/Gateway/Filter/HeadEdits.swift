@@ -11,7 +11,7 @@ struct HeadEdits: Sendable {
     var target: String?
     /// The new `Host` of a request.
     var authority: String?
-    /// The source of `set` and `add` if their values have variables, which `resolved` replaces.
+    /// The templates from which `set` and `add` are computed for each request; nil if no value has a variable.
     var templated: HeaderChanges?
 
     /// Whether the edits are free of characters that could inject another header or message.

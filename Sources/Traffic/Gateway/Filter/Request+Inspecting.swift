@@ -23,7 +23,7 @@ extension Request {
         observers.append(observer)
     }
 
-    /// Runs `work` in a task, then `then` on the event loop.
+    /// Runs `work` in a task, and passes its result to the `then` closure on the event loop.
     func decide<Value: Sendable>(
         _ work: @escaping @Sendable () async -> Value, then: @escaping (Value) -> Verdict
     ) -> Verdict {
@@ -48,7 +48,7 @@ extension Request {
         }
     }
 
-    /// Whether `X-Forwarded-*` in `head` are passed on. The first edit drops those of an untrusted client.
+    /// Whether the `X-Forwarded-*` headers in `head` are passed on. An edited head has no untrusted ones left.
     var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {

@@ -45,7 +45,7 @@ final class CertificateMonitor {
         if hasArrived { try await gateway.update(routing: nil, settings: nil) }
     }
 
-    /// Reads changed files, and returns whether something must be set up again.
+    /// Reloads changed TLS files, and returns whether the gateway must apply its configuration again.
     private static func reload(_ current: Gateway.Configuration, logger: Logger) -> Bool {
         for setup in current.setups { setup.tls?.reloadCertificates() }
         return current.closed.contains { $0.canOpen(under: current.routing.policy) }

@@ -18,7 +18,7 @@ final class ConnectionRouter {
     private var targets: [Int: RouteTarget] = [:]
     private let challenges: ACMEChallenges?
 
-    /// Returns nil for a gateway that uses none of these features, so that its requests have no overhead.
+    /// Returns nil for a gateway without TCP routes, server name checks and ACME, so that it has no overhead.
     init?(_ routing: Routing, worker: Worker) {
         challenges = worker.settings.acme == nil ? nil : worker.core.acme.challenges
         for listener in worker.settings.allListeners {
@@ -41,7 +41,7 @@ final class ConnectionRouter {
     /// Returns whether `assign` has anything to decide for the connections of a listener.
     func routes(_ listener: GatewayListener) -> Bool { listeners[listener.name] != nil }
 
-    /// Returns whether routing needs the ClientHello. Otherwise it must not wait, since the server may speak first.
+    /// Returns whether routing must wait for the TLS ClientHello. Needless waiting blocks a server that speaks first.
     func needsServerName(on listener: GatewayListener) -> Bool {
         listener.tls != nil || listeners[listener.name]?.table.rules.contains { $0.host != .any } == true
     }
@@ -63,7 +63,7 @@ final class ConnectionRouter {
         return true
     }
 
-    /// Returns nil for a request that is left to the HTTP routes.
+    /// Responds to an ACME challenge or a misdirected request. Returns nil for a request that the HTTP routes handle.
     func decision(for request: Request) -> Router.Decision? {
         if let response = challenges?.response(to: request.head) { return .reply(response, cors: nil) }
         guard let name = request.peer.serverName, let listener = listeners[request.peer.listener],

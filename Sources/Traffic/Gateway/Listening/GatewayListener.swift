@@ -29,7 +29,7 @@ public struct GatewayListener: Sendable, Hashable {
         self.tls = tls
     }
 
-    /// Whether an update from `old` to this one keeps the socket.
+    /// Returns whether this listener keeps the socket of `old` when it replaces `old` in an update.
     func continues(_ old: GatewayListener) -> Bool {
         host == old.host && port == old.port && (port != 0 || name == old.name)
     }

@@ -8,10 +8,10 @@ struct ListenerSetup: Sendable {
     let listener: GatewayListener
     /// Nil for plaintext, and while there is a `fault`.
     private(set) var tls: TLSFront?
-    /// Why TLS could not be set up at all, such as a missing file with the clients' authorities.
+    /// The reason why TLS could not be set up at all, such as a missing CA file for client certificates.
     private(set) var fault: String?
 
-    /// - Parameter waits: whether to wait for unusable files instead of throwing.
+    /// - Parameter waits: whether unusable TLS files are recorded in `faults` instead of causing an error.
     init(_ listener: GatewayListener, waits: Bool, logger: Logger) throws {
         self.listener = listener
         do {

@@ -9,8 +9,8 @@ import NIOPosix
     import Darwin
 #endif
 
-/// Holds the idle plaintext HTTP/1.1 connections of a crowded event loop as bare sockets. A channel costs kilobytes,
-/// and holds no state between requests.
+/// Holds ("parks") the idle plaintext HTTP/1.1 connections of an event loop above `parkingThreshold` as bare sockets.
+/// A NIO channel costs kilobytes, and holds no state between requests.
 final class ParkedConnections {
     /// How long a connection is idle before it is parked.
     static let delay = TimeAmount.seconds(1)
@@ -62,7 +62,7 @@ final class ParkedConnections {
         parkBatch(at: now)
     }
 
-    /// - Parameter listeners: nil for all.
+    /// Closes the parked connections of the named listeners, or of all listeners if `listeners` is nil.
     func close(of listeners: Set<String>?) {
         close { listeners?.contains($0.listener) ?? true }
     }

@@ -9,7 +9,7 @@
         import Musl
     #endif
 
-    /// Reports when sockets outside any event loop become readable. Their only state is in the kernel.
+    /// Reports when sockets that belong to no event loop become readable. Only the kernel keeps state for each socket.
     final class SocketWatch {
         private let epoll: CInt
         private let source: any DispatchSourceRead

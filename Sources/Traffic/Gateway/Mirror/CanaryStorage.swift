@@ -10,8 +10,8 @@ import NIOPosix
 
 /// Keeps the progress of canaries in the state directory and in the coordination store.
 ///
-/// Each synchronization adopts the state that supersedes the others, and writes it where it is missing. If another
-/// gateway overwrites it with an older state, the next synchronization therefore writes it again.
+/// Each synchronization adopts the most advanced state from memory, disk and store, and writes it where it is missing.
+/// If another gateway overwrites that state with an older one, the next synchronization therefore restores it.
 final class CanaryStorage: Sendable {
     /// The polling interval, which bounds how soon a gateway follows another gateway's decision.
     static let pollInterval: Duration = .seconds(1)
@@ -24,7 +24,7 @@ final class CanaryStorage: Sendable {
 
     func wake() { wakeups.continuation.yield() }
 
-    /// Synchronizes after each decision, and at every `pollInterval`, until it is cancelled.
+    /// Synchronizes whenever a canary's state changes, and at every `pollInterval`, until the task is cancelled.
     func run(for gateway: Gateway) async {
         await withDiscardingTaskGroup { group in
             group.addTask {
@@ -74,7 +74,7 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // A gateway without permission for these keys cannot have stored anything, so that counts as a read.
+                // Treat "permission denied" as a successful read: this gateway cannot have stored any state there.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

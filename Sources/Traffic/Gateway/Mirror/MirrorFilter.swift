@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusTraffic
 import NIOCore
 
-/// Sends marked copies of requests to a mirror, and compares the responses. The client never waits for it.
+/// Sends marked copies of requests to a mirror service, and compares the responses. No client waits for the mirror.
 final class MirrorFilter: RequestFilter {
     static let header = "apus-mirror"
     /// The maximum number of copies in flight per rule and event loop. Further requests are not mirrored.
@@ -47,7 +47,7 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// The heads before the edits for the real destination, which may add its credentials.
+    /// The request's heads before the edits for the real destination, which may add credentials for that service.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()
@@ -102,7 +102,7 @@ private final class MirroredExchange: ExchangeObserver {
         var sample = mirrored.sample
         sample.difference = mirrored.difference(from: real, by: filter.record.rule.body).map { "\(title): \($0)" }
         filter.record.record(real: real.sample, mirrored: sample)
-        // Failures are compared as rates instead, so that those of the stable version do not count against the canary.
+        // The canary compares failure rates separately. A failure of the stable version must not count as a difference.
         if sample.isFailure || real.sample.isFailure { sample.difference = nil }
         filter.canary?.record(sample, at: filter.now(), core: request.worker.core)
     }

@@ -2,9 +2,9 @@ import ApusJSON
 import ApusPrimitives
 import ApusTraffic
 
-/// The parts of a response that are kept for a comparison.
+/// The parts of a response that are kept to compare a mirror's response with the real response.
 struct RecordedResponse {
-    /// UNKNOWN, DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE and DATA_LOSS.
+    /// The gRPC codes for server failures: UNKNOWN, DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE, DATA_LOSS.
     private static let grpcFailures: Set = [2, 4, 12, 13, 14, 15]
 
     var status = 0

@@ -1,9 +1,9 @@
 import ApusPrimitives
 import NIOCore
 
-/// Records a response, and the time from the end of the request to its head.
+/// Records a response, and the time from the end of the request to the arrival of the response head.
 final class ResponseProbe: ExchangeObserver {
-    /// For longer bodies, only a checksum is kept.
+    /// The maximum size of a recorded body. For a longer body, only a checksum is kept.
     static let maxBodyBytes = 64 << 10
 
     private var recorded = RecordedResponse()

@@ -7,7 +7,7 @@ struct RolloutState: Sendable {
     private(set) var canary: Canary?
     private(set) var mirrors: [MirrorRecord]
 
-    /// Nil for a route with neither.
+    /// Returns nil for a route that has neither a canary nor mirrors.
     init?(_ route: TrafficRoute) {
         guard route.canary != nil || !route.mirrors.isEmpty else { return nil }
         name = route.name

@@ -51,7 +51,7 @@ final class PartitionPools {
         pools = pools.filter { !$0.value.set.endpoints.isEmpty || $0.value.requests > 0 }
     }
 
-    /// Prefers healthy partitions, and among them those of this process.
+    /// Returns the pool of any partition, preferring healthy partitions, and among them those that this process owns.
     private func anyPool() -> UpstreamPool? {
         let now: NIODeadline = .now()
         let owned: [UpstreamPool] = pools.values.filter { !$0.set.endpoints.isEmpty }

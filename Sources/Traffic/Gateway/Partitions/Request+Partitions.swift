@@ -28,7 +28,7 @@ extension Request {
         return nil
     }
 
-    /// Returns when to look for the partition's owner again, or nil if the request has no time left for that.
+    /// Returns when to look again for the instance that owns the partition, or nil if the request would time out first.
     func nextOwnerPoll(after now: NIODeadline) -> NIODeadline? {
         var limit: TimeAmount = TimeAmount(min(ServicePartitions.maxWait, worker.settings.stallTimeout))
         if let timeout = forwarding?.timeout { limit = min(limit, timeout) }
@@ -39,7 +39,7 @@ extension Request {
 }
 
 extension Exchange {
-    /// Delays the next attempt if the owner of the request's partition has gone. Returns false if it cannot wait.
+    /// Delays the next attempt until the request's partition may have a new owner. Returns false if it is not delayed.
     func waitsForOwner(at now: NIODeadline) -> Bool {
         guard pool !== forwarding.pool, let next = request.nextOwnerPoll(after: now) else { return false }
         forwarding.pool?.partitions?.refresh(at: now)

@@ -24,14 +24,14 @@ extension Gateway {
             metrics: metrics, health: health, directory: directory, logger: logger)
     }
 
-    /// Updates atomically. Unchanged canaries and mirrors keep their state.
+    /// Replaces the policy and the settings atomically. Unchanged canaries and mirrors keep their state.
     package func update(policy: GatewayPolicy, settings: GatewaySettings) async throws {
         try await update(routing: configuration.withLock { $0.routing }.replacing(policy), settings: settings)
     }
 
     /// Checks the settings and loads all certificates, without opening a socket.
     ///
-    /// - Returns: warnings about certificates, addresses and files, and about ways around the guards.
+    /// - Returns: warnings about certificates, addresses and files, and about ways to bypass access rules.
     package static func check(_ policy: GatewayPolicy, settings: GatewaySettings, logger: Logger) throws -> [String] {
         try settings.validate()
         let access = try AccessState.policies(of: policy, settings)

@@ -94,7 +94,7 @@ struct HeaderVariables {
         }
     }
 
-    /// The port is 0 if it is unknown.
+    /// Returns the address and port of `party`. The port is 0 if it is unknown.
     private func socket(of party: HeaderTemplate.Party) -> HostPort? {
         let peer = request.peer
         switch party {

@@ -19,7 +19,7 @@ package struct RequestExplainer {
 
     /// - Parameters:
     ///   - headers: lines like `name: value`.
-    ///   - name: the listener; nil chooses one by the URL.
+    ///   - name: the name of the listener that receives the request; nil chooses a listener by the URL.
     package func explain(method: String, url: String, headers: [String], listener name: String? = nil)
         throws(GatewayError) -> String
     {
@@ -48,7 +48,7 @@ package struct RequestExplainer {
         return Self.text(lines)
     }
 
-    /// Returns nil if the connection is served as HTTP.
+    /// Explains how the TCP routes handle the connection. Returns nil if the connection is served as HTTP.
     private func tcpExplanation(on listener: GatewayListener, url: URLParts) -> Explanation? {
         let name = url.isTLS ? String(url.authority.prefix { $0 != ":" }) : nil
         let action = policy.serverNames[listener.name]?.action(for: name)

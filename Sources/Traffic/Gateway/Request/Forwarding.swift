@@ -9,14 +9,14 @@ final class Forwarding {
     /// The connections to the service; nil if a filter responds instead.
     let pool: UpstreamPool?
     let metrics: RouteMetrics
-    /// The service, without its subset, in a sidecar's metrics.
+    /// The service's name, without its subset, as a sidecar's metrics report it.
     var peer: String
     var filters: [any RequestFilter] = []
     /// The time until the response must begin; nil uses `streamIdleTimeout`.
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// See `TrafficRoute.Destination.isUndefined`.
+    /// Whether the configuration suggests that the service does not exist. If it has no endpoints, requests get 500.
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

@@ -22,9 +22,9 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID, which is generated when a header variable first needs it.
     var id: String?
-    /// The access filters of other interpretations of an ambiguous request. They run before the route's own filters.
+    /// The access filters of other routes that an ambiguous request could match. They run before the route's filters.
     var otherGuards: [any RequestFilter] = []
-    /// The source of the request's `GatewayRulesHeader`; nil in a sidecar.
+    /// Builds the request's `GatewayRulesHeader`; nil in a sidecar.
     var exposure: RouteExposure?
     /// The scopes of the credentials that the route has checked.
     var scopes: [String] = []
@@ -47,7 +47,7 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of observers at the end of the list that are skipped, because one of them replaced the response.
+    /// The number of observers at the end of `observers` that are skipped, because one of them replaced the response.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -62,7 +62,7 @@ final class Request {
     var nextFilter = 0
     /// The body that arrives while a filter is pending.
     private(set) var heldBody: ByteBuffer?
-    /// The number of body bytes that a filter waits for; 0 for none. It resumes when the body ends or exceeds this.
+    /// The number of body bytes that a filter waits for, or 0. The filter resumes when the body ends or is longer.
     var awaitedBodyBytes: Int = 0
     private var trailerSection: ByteBuffer?
     private(set) var isComplete = false

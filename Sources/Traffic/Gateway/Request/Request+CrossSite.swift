@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusJSON
 
 extension Request {
-    /// Applies the `CrossSiteGuard`. A forwarded request gets `Via`, so the service behind relies on this check.
+    /// Applies the `CrossSiteGuard`. Services skip their own check for requests with `Via`, and so rely on this one.
     ///
     /// - Returns: the response to a request that is rejected.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
@@ -10,7 +10,7 @@ extension Request {
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
         let forwarding: Forwarding? = if case .forward(let forwarding) = decision { forwarding } else { nil }
         let isRead = head.method == .get || head.method == .head
-        // Behind another proxy, `Host` has that proxy's port. From a browser that connects directly, it has ours.
+        // `Host` has the gateway's own port only if the browser connected directly, and not through another proxy.
         var isDirect: Bool {
             peer.loopbackPort != nil && peer.proxied == nil
                 && CrossSiteGuard.split(authority ?? "").port ?? 80 == peer.loopbackPort
@@ -29,7 +29,7 @@ extension Request {
         case .inbound: checksHost = true
         case .upstream(let service): checksHost = authority?.hasPrefix(service) != true || isDirect
         case .proxy:
-            // `Host` is the destination here. A page can send neither an absolute URL nor CONNECT.
+            // Here `Host` names the destination. A web page cannot send an absolute URL or CONNECT, so skip those.
             guard head.authority == nil, peer.destination == nil else { return nil }
             checksHost = isDirect
         case .inboundTCP, .redirected: return nil
@@ -38,7 +38,7 @@ extension Request {
             authority: authority ?? "", isRead: isRead,
             checksHost: checksHost && !peer.isTLS && peer.loopbackPort != nil, header: header)
         guard let rejection else { return nil }
-        // A trusted proxy may have replaced `Host`. Other sites cannot send its headers without a preflight.
+        // A trusted proxy may have replaced `Host`. Other sites cannot send `X-Forwarded-*` without a preflight.
         if rejection == .crossSite, forwarding != nil, isFromTrustedProxy, forwarded != nil { return nil }
         if rejection == .crossSite, let cors = forwarding?.cors,
             head.withValue(of: "origin", { $0.map(cors.allows) }) == true

@@ -4,9 +4,10 @@ import ApusTraffic
 import NIOCore
 
 extension RouteTable {
-    /// Checks the other ways ("readings") in which a service may read a request. None may bypass `hide` or a guard.
+    /// Checks the other ways ("readings") in which a service may interpret a request's path and method. No reading may
+    /// reach a hidden path or bypass a route's access rules.
     ///
-    /// - Parameter further: readings of an irregular path, which must pass the guards but need not have a route.
+    /// - Parameter further: more readings of the path, which must pass the access rules but need not match a route.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []
@@ -28,7 +29,7 @@ extension RouteTable {
         func strictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { note(other) } else if needsRoute { isUnrouted = true }
         }
-        // Only a rule of higher precedence counts, so a public `/docs/` is not guarded by the catch-all for `/docs`.
+        // Only a rule of higher precedence counts, so a catch-all that matches `/docs` leaves a public `/docs/` open.
         func leniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { note(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -68,8 +69,8 @@ extension RouteTable {
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
     }
 
-    /// Returns the rules that match the rewritten path and lead to the same service. A rule does not count if the
-    /// rewrite's own target is at or below its path, since the operator then intends that access.
+    /// Returns the rules that match the path after the rewrite of `own`, and lead to the same service. A rule that also
+    /// matches the rewrite's configured target does not count, since the operator intends that access.
     private func rulesReached(byRewriting head: RequestHead, _ view: RequestView, of own: RuleTable.Rule) -> [Int] {
         guard let guardedRules, case let rewrites = traffic[own.route].pathRewrites, !rewrites.isEmpty else {
             return []
@@ -93,7 +94,7 @@ extension RouteTable {
 }
 
 extension RequestHead {
-    /// The known methods that override headers ask for.
+    /// The known HTTP methods that headers such as `X-HTTP-Method-Override` ask for.
     fileprivate var methodOverrides: [String] {
         bytes.withUnsafeReadableBytes { bytes in
             var found: [String] = []

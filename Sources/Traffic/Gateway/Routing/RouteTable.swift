@@ -9,7 +9,7 @@ final class RouteTable: Sendable {
 
     enum Resolution {
         case rule(Int)
-        /// Another reading of the request leads to `routes`, whose access rules it must pass too.
+        /// A service could read the request as matching `routes`, so it must pass their access rules too.
         case ambiguous(rule: Int, routes: [Int])
         /// - Parameter route: the route whose CORS policy applies.
         indirect case reply(LocalReply, route: Int?)
@@ -19,9 +19,9 @@ final class RouteTable: Sendable {
 
     let rules: RuleTable
     let hidden: HiddenPaths
-    /// The guard of each route, indexed like `traffic`.
+    /// The access checks of each route, indexed like `traffic`.
     let guards: [RouteGuard]
-    /// A copy of `rules` that matches paths case-insensitively; nil if no route has a guard.
+    /// A copy of `rules` that matches paths case-insensitively; nil if no route restricts access.
     let guardedRules: RuleTable?
     let traffic: [TrafficRoute]
     private let servesPages: Bool
@@ -42,7 +42,7 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns the subject that a condition on a header tests when the gateway discards the client's value.
+    /// Returns the property that a condition on `header` tests instead if the peer is not a trusted proxy.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme
@@ -85,7 +85,7 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Returns the normalized path, or the path with its original slashes if a rule of higher precedence matches that.
+    /// Returns the path to route by: the normalized path, unless a higher-ranking rule matches the original slashes.
     func spelling(of path: RoutingPath, in view: RequestView) -> [UInt8] {
         guard path.isIrregular else { return path.bytes }
         func rank(_ spelling: [UInt8]) -> Int {

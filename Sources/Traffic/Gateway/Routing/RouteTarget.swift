@@ -51,7 +51,7 @@ final class RouteTarget {
         return destinations[route.traffic.destination(for: request.worker.random.next()) ?? 0].choose()
     }
 
-    /// Returns the route's filters, which responses pass in reverse.
+    /// Returns the route's filters in the order in which requests pass them. Responses pass them in reverse.
     /// - Parameter cacheScope: differs by destination, so that cache hits do not distort a traffic split.
     private func filters(_ worker: Worker, cacheScope: String) -> [any RequestFilter] {
         let (traffic, fault) = (route.traffic, route.traffic.fault)

@@ -14,10 +14,10 @@ final class Router {
     private final class Listener {
         let name: String
         let table: RouteTable
-        /// The same rules, for the requests of trusted proxies.
+        /// The variant of `table` for requests from trusted proxies, whose `X-Forwarded-*` headers can be matched.
         let proxied: RouteTable
         let targets: [RouteTarget]
-        /// The exposures of the rules in `table`, then in `proxied`. Each is computed at the first request of its rule.
+        /// The `RouteExposure` of each rule in `table`, followed by those for `proxied`. Each is built at first use.
         private var exposures: [RouteExposure?]
 
         init(name: String, table: RouteTable, proxied: RouteTable, targets: [RouteTarget]) {
@@ -35,7 +35,7 @@ final class Router {
         }
     }
 
-    /// Nil unless this is a sidecar.
+    /// The destinations of hosts that no route names; nil unless this is a sidecar.
     let outbound: OutboundRoutes?
     let crossSite: CrossSiteGuard
     /// Nil unless the gateway has TCP routes, decides by server names, or uses ACME.
@@ -67,14 +67,14 @@ final class Router {
     func route(_ request: Request) throws(RequestFault) -> Decision {
         if request.peer.isTCP { return TCPConnectionObserver.route(request) }
         if let decision = connections?.decision(for: request) { return decision }
-        // A connection can outlive its listener for a moment.
+        // A connection can briefly outlive a listener that an update has removed.
         guard let listener = listeners.first(where: { $0.name == request.peer.listener }) ?? sharedListener else {
             return .reply(.notFound, cors: nil)
         }
         let peer = request.peer
         if trust.trusts(peer) { trust.identifyClient(of: request) } else { request.distrustPeer() }
         let table = request.isFromTrustedProxy ? listener.proxied : listener.table
-        // An inbound sidecar leaves ambiguous paths to the mesh's policy, and serves no path itself.
+        // An inbound sidecar forwards every path: the mesh's authorization policy deals with ambiguous paths.
         if peer.role == .inbound, !request.head.isAsterisk, let only = listener.targets.first {
             return .forward(only.choose(for: request))
         }
@@ -93,7 +93,7 @@ final class Router {
             return forward(request, by: rule, of: table, on: listener)
         case .rejected(let fault): throw fault
         case .reply(let response, let route):
-            // A route for some ports of a host does not affect its other ports.
+            // If the host has routes only for other ports, a sidecar treats this port like a host without routes.
             if let outbound, peer.role != nil,
                 !table.hasPort(of: request.head, isTLS: request.isSecure, to: peer.destination)
             {

@@ -35,7 +35,7 @@ struct Routing: Sendable {
 
     var canaries: [Canary] { rollouts.compactMap { $0?.canary } }
 
-    /// The text of `/traffic`.
+    /// The lines about canaries and mirrors on the admin listener's `/traffic` page.
     var report: String {
         let lines = rollouts.flatMap { $0?.report ?? [] }
         return (lines.isEmpty ? "no canaries or mirrors" : lines.joined(separator: "\n")) + "\n"

@@ -7,16 +7,16 @@ extension RoutingPath {
         let decodings: Int
     }
 
-    /// A proxy and the server behind it may each decode the path.
+    /// How often a path may be percent-decoded: once by a proxy, and once by the server behind it.
     private static let maxDecodings: Int = 2
-    /// The limit on the total size of all readings of one path. Each reading also counts `readingOverhead` bytes.
+    /// The limit on the total size of the paths that `allReadings` derives. Each counts `readingOverhead` extra bytes.
     static let maxReadingBytes: Int = 128 << 10
     private static let readingOverhead: Int = 256
 
     /// Returns every path that servers can derive from an irregular one by applying any of their normalization steps in
     /// any order. For example, `/admin/../docs` is below `/admin` for a server that resolves no dot segments.
     ///
-    /// - Throws: `ambiguousPath` if there are too many.
+    /// - Throws: `ambiguousPath` if the derived paths exceed `maxReadingBytes`.
     static func allReadings(of sent: UnsafeRawBufferPointer) throws(RequestFault) -> [[UInt8]] {
         var forms: [Form] = [Form(bytes: Array(sent), decodings: 0)]
         var seen = Set(forms)

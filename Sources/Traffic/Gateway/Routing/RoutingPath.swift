@@ -4,9 +4,9 @@ import ApusTraffic
 
 /// A path in the form in which routes are matched against it. The service still receives it as it was sent.
 struct RoutingPath {
-    /// Stands for an escaped slash that does not divide segments. No path can contain it.
+    /// The byte that stands for an escaped slash (`%2F`) that does not divide segments. No valid path contains NUL.
     static let escapedSlash: UInt8 = 0
-    /// Replaces a line feed, which `.` would not match, so that it cannot evade the regex of a guarded route.
+    /// The byte that replaces a line feed. A regex's `.` does not match a line feed, so a path could evade a route.
     private static let lineFeed: UInt8 = 1
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
@@ -44,12 +44,12 @@ struct RoutingPath {
             || decoded.contains { $0 < ASCII.space || $0 == Self.backslash }
     }
 
-    /// Returns whether another reading has the same segments, apart from empty ones.
+    /// Returns whether `reading`, another interpretation of the path, has the same non-empty segments as `bytes`.
     func isEquivalent(to reading: [UInt8]) -> Bool {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }
 
-    /// Returns the path that a rewrite starts from: as it was sent if the rule matches that, and otherwise normalized.
+    /// Returns the path to rewrite: the path as it was sent if `match` accepts it, and otherwise the normalized path.
     static func source(forRewriting path: String, matchedBy match: TextMatch) -> String {
         guard let routed = Array(path.utf8).withUnsafeBytes({ try? RoutingPath($0) }),
             !routed.literal.contains(where: { $0.withUnsafeBytes(match.matches) })

@@ -7,7 +7,7 @@ final class ZoneFailover {
     private let cluster: UpstreamCluster?
     /// The failover tiers, each with its own pool. There is at least one.
     private let tiers: [Forwarding]
-    /// The instances that `occupied` was derived from.
+    /// The registered instances when `occupied`, the list of tiers that have instances, was last computed.
     private var registered: [ServiceInstance]?
     private var occupied: [Forwarding] = []
 

@@ -33,7 +33,7 @@ package struct InboundCall: Sendable {
 }
 
 package enum InboundVerdict: Sendable {
-    /// Headers are removed before they are added. `target` replaces the request's, unless it is nil.
+    /// Allows the call. `removing` is applied before `adding`, and a non-nil `target` replaces the path and query.
     case allow(target: String?, removing: [String], adding: [(name: String, value: String)])
     case deny(Problem)
     case later(@Sendable () async -> InboundVerdict)
@@ -42,7 +42,7 @@ package enum InboundVerdict: Sendable {
 /// Applies the sidecar's inbound policy to each request.
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// The storage for `InboundCall.verdict`. It is reused until an asynchronous decision keeps it.
+    /// The storage for `InboundCall.verdict`. Requests reuse it until a `.later` verdict takes it over.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }
@@ -70,7 +70,7 @@ final class InboundFilter: RequestFilter {
             return .pass
         case .deny(let problem):
             var response = LocalReply(problem)
-            // A gRPC client sees no body.
+            // Repeat the detail in the reason phrase, because a gRPC client sees no body.
             if request.isGRPC, let detail = problem.detail {
                 response.reason += ": " + detail.filter { $0.isASCII && $0 >= " " && $0 <= "~" && $0 != "%" }
             }

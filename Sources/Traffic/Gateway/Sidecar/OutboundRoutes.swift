@@ -15,7 +15,7 @@ package struct OutboundDestination: Hashable, Sendable {
 
     let kind: Kind
     let cluster: UpstreamCluster
-    /// Its name in metrics and spans.
+    /// The destination's name in metrics and spans.
     let peer: String
 
     package init(_ kind: Kind, _ cluster: UpstreamCluster, peer: String) {

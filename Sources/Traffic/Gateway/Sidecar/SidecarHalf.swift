@@ -3,7 +3,7 @@ package import ApusObservability
 package import ApusTraffic
 package import Logging
 
-/// Makes a gateway the inbound or outbound half of a sidecar. They are separate because they stop at different times.
+/// Makes a gateway the inbound or outbound half of a sidecar. Each half is a gateway, as they stop at different times.
 package struct SidecarHalf: Sendable {
     package enum Direction: Sendable {
         case inbound(admit: @Sendable (InboundCall) -> InboundVerdict)
@@ -12,7 +12,7 @@ package struct SidecarHalf: Sendable {
         case outbound(resolve: @Sendable (_ host: String, _ port: Int) -> OutboundDestination?)
     }
 
-    /// The metadata key of an instance that accepts HTTP/2 for all requests, so that they can share a connection.
+    /// The metadata key that marks an instance as accepting HTTP/2 for all requests, so that they share a connection.
     package static let multiplexingKey = "mesh.http2"
 
     let direction: Direction
@@ -43,7 +43,7 @@ package enum SidecarRole: Hashable, Sendable {
     case proxy
     /// All traffic goes to this service.
     case upstream(String)
-    /// The kernel has diverted the connections. Those to `httpPorts` are HTTP, whatever their address.
+    /// The kernel has redirected the connections to the sidecar. Connections to `httpPorts` are treated as HTTP.
     case redirected(httpPorts: Set<Int>)
 
     /// The target of the CONNECT that stands in for a plain TCP connection.

@@ -38,7 +38,7 @@ final class Endpoint {
         HostPort(host: instance.host, port: instance.port).description
     }
 
-    /// Applies the directory's latest entry. Returns false if that describes another process.
+    /// Applies the instance's latest registration. Returns false if its ID, address or mesh identity has changed.
     func update(_ next: UpstreamTarget) -> Bool {
         let new: ServiceInstance = next.instance
         guard new.id == instance.id, new.host == instance.host, new.port == instance.port,

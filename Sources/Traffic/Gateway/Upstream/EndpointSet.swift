@@ -39,7 +39,7 @@ final class EndpointSet {
     /// Chooses the instance for the next attempt, excluding those in `tried`.
     func select(for key: Bytes? = nil, besides tried: [EndpointTable.ID] = [], at now: NIODeadline) -> Selection? {
         refresh(at: now)
-        // The table throws only for circuit breakers, and this one has none.
+        // `choose` throws only if a circuit breaker is open, and `table` has no circuit breakers.
         guard let lease = try? table.choose(for: key, besides: tried, at: MonotonicTime(now)) else { return nil }
         return Selection(endpoint: endpoints[lease.position], lease: lease)
     }

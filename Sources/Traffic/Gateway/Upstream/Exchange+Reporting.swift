@@ -5,7 +5,7 @@ import ApusTraffic
 import Logging
 
 extension Exchange {
-    /// Returns the reply to a failure, with the status that the route's format prescribes.
+    /// Returns the error response for a failure. `isUndefined` and `statusAfterReset` can override the usual status.
     func problem(for failure: ExchangeState.Failure, budgetError: ResilienceError?) -> Problem {
         let problem = Problem(failure, budgetError: budgetError)
         if failure == .unavailable, forwarding.isUndefined, pool.set.endpoints.allSatisfy({ $0.address == nil }) {
@@ -30,7 +30,7 @@ extension Exchange {
         var problem = problem
         problem.instance = "urn:trace:\(id)"
         var response = LocalReply(problem)
-        // A gRPC client sees no body.
+        // Repeat the trace ID in the reason phrase, because a gRPC client sees no body.
         if request.isGRPC { response.reason += " (urn:trace:\(id))" }
         return response
     }

@@ -22,7 +22,8 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Restarts the timeouts of the side that is waiting for the other. Returns true if no timeout remains expired.
+    /// Restarts the client's timeout if the instance delays the upload, and otherwise the instance's timeouts.
+    /// Returns true if no timeout remains expired.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {
         guard isUploading else { return false }
         if holdsRequest { bodyDue = now + forwarding.limits.body } else { restartInstanceTimeouts(at: now) }

@@ -6,7 +6,7 @@ import NIOCore
 
 /// Forwards one request on its event loop, over all attempts. `ExchangeState` makes the decisions.
 final class Exchange {
-    /// A strong reference; the request breaks the cycle when it ends.
+    /// The request, which also references this exchange. It breaks that reference cycle when it ends.
     let request: Request
     let forwarding: Forwarding
     let pool: UpstreamPool
@@ -99,13 +99,13 @@ final class Exchange {
     }
 
     private func facts(at now: NIODeadline) -> ForwardedFacts {
-        // gRPC has a deadline of its own, which is for the whole call.
+        // A gRPC call gets no deadline header from the gateway, because its `grpc-timeout` covers the whole call.
         let hasDeadline = !request.isGRPC && (!deadlineIsOurs || forwarding.timeout != nil && !isLongUpload)
         return ForwardedFacts(
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,
             instanceAuthority: request.head.host == nil ? endpoint?.authority ?? "" : "",
             timeLeft: hasDeadline ? max(1, (min(deadline, attemptDue) - now).nanoseconds / 1_000_000) : nil,
-            // A gateway that records no spans could only say "not sampled", and services would obey that.
+            // Unless spans are recorded, the gateway's `traceparent` would say "not sampled", and services would obey.
             traceparent: TelemetryRecorder.isOn ? newTrace : nil, isTLS: request.isSecure, isHTTP2: request.isHTTP2,
             certificate: request.peer.certificate,
             identity: request.peer.mutual == nil
@@ -127,7 +127,7 @@ final class Exchange {
         state.requestCompleted()
         uploadProgressed()
         bodyDue = .distantFuture
-        // A client that has half-closed a tunnel may be gone, so the shorter timeout applies.
+        // A client that has half-closed a tunnel may be gone, so `stallTimeout` replaces `streamIdleTimeout`.
         if request.isTunnel, !request.peer.isTCP { expectProgress(within: forwarding.limits.stall, at: .now()) }
         upstream?.sendEnd(request.trailers)
     }
@@ -149,7 +149,7 @@ final class Exchange {
         request.downstream?.requestTakesMore()
     }
 
-    /// Resumes the request after a link was attached asynchronously.
+    /// Resumes sending the request after it has waited for a connection or an HTTP/2 stream.
     func proceed() {
         flushToUpstream()
         upstreamTakesMore()
@@ -194,7 +194,7 @@ final class Exchange {
         request.downstream?.flush()
     }
 
-    /// - Parameter connection: the link, when it can carry another exchange.
+    /// - Parameter connection: the HTTP/1.1 connection to return to the pool; nil if there is none to reuse.
     func responseEnded(_ trailers: Trailers?, keep connection: UpstreamHandler?) {
         guard state.phase == .responding else { return }
         state.finish()

@@ -13,11 +13,11 @@ struct ExchangeState: Hashable {
 
     /// How a connection to an instance failed.
     enum Loss: Hashable, CaseIterable {
-        /// It was never established: the instance has seen nothing.
+        /// The connection was never established, so the instance has received nothing.
         case notConnected
-        /// It ended before the head of a response was complete. The instance may have acted.
+        /// The connection ended before the response head was complete. The instance may have executed the request.
         case closedBeforeResponse
-        /// It ended in the middle of a body, or carried something other than HTTP.
+        /// The connection ended in the middle of a body, or carried something other than HTTP.
         case broken
     }
 
@@ -69,7 +69,7 @@ struct ExchangeState: Hashable {
     var retriesResets = true
     /// Whether the instance can reject the request without processing it, as HTTP/2 does with REFUSED_STREAM.
     var mayBeRefused = false
-    /// See `RetryPlan.resendsAfterIdleClose`.
+    /// Whether resending after REFUSED_STREAM, or after the instance closed a reused connection, uses up no attempt.
     var resendsForFree: Bool = false
     private var wasRefused = false
     /// Whether a new connection is being made in place of one that the instance has closed.
@@ -86,7 +86,7 @@ struct ExchangeState: Hashable {
     /// Whether the request can be sent again if the instance closes a reused connection just as it is sent.
     var survivesIdleClose: Bool { isIdempotent && (resendsForFree || attempts < maxAttempts) }
 
-    /// Whether the body that arrives must be kept.
+    /// Whether the arriving request body must be buffered, so that it can be sent later or sent again.
     var keepsReplay: Bool { phase == .connecting || (phase == .sending && canReplay && (isRepeatable || mayBeRefused)) }
 
     mutating func attemptStarted() {
@@ -149,8 +149,8 @@ struct ExchangeState: Hashable {
         }
     }
 
-    /// Handles a stream that the instance did not process. The first one is resent to the same instance, because this
-    /// happens whenever an HTTP/2 connection shuts down gracefully.
+    /// Handles an HTTP/2 stream that the instance did not process. The first time, the request is resent to the same
+    /// instance, because this happens whenever an HTTP/2 connection shuts down gracefully.
     mutating func refused() -> Verdict {
         guard phase == .sending else { return lost(.broken) }
         phase = .connecting

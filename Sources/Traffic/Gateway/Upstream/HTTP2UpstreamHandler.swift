@@ -21,7 +21,7 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
         self.pool = pool
         let settings = pool.worker.settings
         var configuration = HTTP2Configuration(settings, headBytes: settings.maxResponseHeaderBytes)
-        // Clients that do not read must not hold up the streams of others.
+        // Allow a full window for every stream, so that a client that does not read cannot block other clients.
         configuration.maxUnreadBytes = Self.maxStreams * configuration.streamWindow + configuration.connectionWindow
         super.init(role: .client, configuration: configuration, channel: channel, batch: pool.worker.batch)
         DirectSocket.install(in: channel, batch: pool.worker.batch)

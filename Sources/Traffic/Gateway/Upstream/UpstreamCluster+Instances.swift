@@ -67,7 +67,7 @@ extension UpstreamCluster.Keepalive {
             (TCP_KEEPCNT, probes.map { Int64($0) }),
         ]
         for case (let name, let value?) in options {
-            // Linux takes 1 to 32,767.
+            // Linux accepts only values from 1 to 32,767 for these TCP keep-alive options.
             _ = bootstrap.channelOption(
                 .tcpOption(.init(rawValue: name)), value: .init(clamping: min(max(1, Int(value)), 32_767)))
         }

@@ -18,7 +18,7 @@ extension UpstreamPool {
         max(.milliseconds(1), TimeAmount(plan.limits.connectTimeout ?? worker.settings.connectTimeout))
     }
 
-    /// - Parameter done: called before the channel delivers any bytes; with nil when there is no connection.
+    /// - Parameter done: receives the channel before it delivers any bytes, or nil if connecting failed.
     func dial(_ endpoint: Endpoint, offersHTTP2: Bool, done: @escaping ((any Channel)?) -> Void) {
         guard !endpoint.target.isPending else {
             return dial(endpoint, afterLookupUntil: .now() + connectTimeout, offersHTTP2: offersHTTP2, done: done)
@@ -124,7 +124,7 @@ private final class UpstreamHandshake: ChannelInboundHandler, AlarmTarget {
         guard let context else { return finish("the certificates are not loaded") }
         alarm.set(.now() + timeout, on: channel.eventLoop, for: self)
         let name = settings.serverName ?? host
-        // SNI cannot carry an address; the certificate is then checked against that of the socket.
+        // SNI cannot carry an IP address. In that case the certificate is checked against the socket's address.
         let isAddress = (try? SocketAddress(ipAddress: name, port: 0)) != nil
         do {
             try channel.pipeline.syncOperations.addHandler(self)

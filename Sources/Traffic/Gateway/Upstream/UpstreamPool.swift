@@ -13,7 +13,7 @@ final class UpstreamPool {
     let plan: UpstreamCluster
     let set: EndpointSet
     let worker: Worker
-    /// Nil for fixed addresses, and for the pool of a partition.
+    /// The pools of the service's partitions; nil for fixed addresses, and if this is itself the pool of a partition.
     let partitions: PartitionPools?
     var tls: UpstreamTLS.Contexts?
     /// The number of `Forwarding`s that use this pool. The worker removes a pool without any.
@@ -33,7 +33,7 @@ final class UpstreamPool {
     convenience init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
         self.init(plan, worker: worker, seed: seed, partitions: PartitionPools(plan, worker: worker)) {
             [registered = worker.core.instances] _ in
-            // The first partition may register between the choice of the pool and that of the instance.
+            // Skip instances with a partition: one may register after this pool was chosen for a request.
             plan.instances { registered($0).filter { $0.partition == nil } }
         }
     }
@@ -63,14 +63,14 @@ final class UpstreamPool {
         }
     }
 
-    /// Attaches a link to the exchange, now or later, or reports the failure to it.
+    /// Gives the exchange a connection or an HTTP/2 stream to `endpoint`, now or later, or reports a failure to it.
     func link(_ exchange: Exchange, to endpoint: Endpoint, at now: NIODeadline) {
         if exchange.usesHTTP2 { return linkStream(exchange, to: endpoint) }
         let age = exchange.state.survivesIdleClose ? idleTimeout : min(worker.timeouts.unsafeReuse, idleTimeout)
         if !exchange.needsNewConnection, let kept = endpoint.takeIdle(notIdleSince: now - age) {
             return exchange.attach(kept, kept: true, at: now)
         }
-        // No exchange is pending while a connection is idle, so this one gets the freed slot.
+        // At the connection limit, close an idle connection to make room. No other exchange waits while one is idle.
         if !hasRoom { set.endpoints.first { $0.hasIdle }?.closeOldest() }
         if hasRoom { return connect(exchange, to: endpoint) }
         guard pending.count < plan.limits.maxPendingRequests ?? Self.maxPending else { return exchange.overflowed() }

@@ -16,7 +16,7 @@ class BatchingHTTP2Driver: HTTP2Driver, BatchWriter {
     final func willSend() {
         guard !hasBatch else { return }
         hasBatch = true
-        // The codec measures output stalls from its latest tick, so that must be current.
+        // `http2` measures how long output has stalled from its latest `tick`, so update its time first.
         http2.tick(now: TimeSource.continuous.now())
         batch.add(self)
     }
@@ -48,7 +48,8 @@ struct StreamSlots<Value: AnyObject> {
 }
 
 extension HTTP2Configuration {
-    /// - Parameter headBytes: the gateway's limit. The codec's is higher, since it can only reset, not respond.
+    /// - Parameter headBytes: the gateway's limit on the size of a head. The HTTP/2 layer gets a higher limit, because
+    ///   it can only reset an oversized stream, whereas the gateway can send an error response.
     init(_ settings: GatewaySettings, headBytes: Int) {
         self.init()
         maxConcurrentStreams = settings.maxConcurrentStreams

@@ -8,7 +8,7 @@ extension Channel {
         if let tls { tls.close(promise: nil) } else { close(promise: nil) }
     }
 
-    /// Sends TLS's `close_notify`, and closes without waiting for the peer's.
+    /// Sends TLS's `close_notify`, and closes without waiting for the peer's `close_notify`.
     func closeWithoutWaiting() {
         close(promise: nil)
         if isActive { closeBelowTLS() }

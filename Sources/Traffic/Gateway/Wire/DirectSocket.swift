@@ -39,7 +39,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     private var awaitsDelivery: Bool = false
     /// The position of the waiting bytes in the batch's storage.
     private var waiting: Range<Int> = 0..<0
-    /// Whether the channel may hold bytes, which later ones must not overtake.
+    /// Whether the channel may still have unwritten bytes, which a direct write to the socket must not overtake.
     private var mayBeQueued: Bool = true
 
     /// Adds the handler to the front of the pipeline. No handler that changes outbound bytes, such as that of TLS, may be
@@ -64,7 +64,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
 
     /// Copies the bytes into the batch.
     ///
-    /// - Returns: false if they must go through the channel instead.
+    /// - Returns: false if the bytes were not copied, and must be written through the channel instead.
     func append(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard waiting.count + bytes.count <= Self.maxBytes else { return false }
         if mayBeQueued {

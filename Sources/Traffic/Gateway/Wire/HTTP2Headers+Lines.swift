@@ -3,7 +3,7 @@ import NIOCore
 import NIOHTTP1
 
 // The gateway converts every head to HTTP/1.1. HTTP/2 requests thus pass the same strict parser, and cannot mean
-// something else to a service than to the gateway. The codec has already rejected CR, LF and NUL.
+// something else to a service than to the gateway. The HTTP/2 decoder has already rejected CR, LF and NUL.
 extension HTTP2Headers {
     /// - Parameter hasData: whether the stream goes on after the head.
     func requestLines(hasData: Bool) throws(RequestFault) -> ByteBuffer {
@@ -78,7 +78,7 @@ extension HTTP2Headers {
         out.writeStaticString("\r\n")
     }
 
-    /// A `host` that differs from `:authority` is kept, so that the parser rejects the duplicate.
+    /// Returns whether a field is a `host` equal to `:authority`. Any other `host` is kept, and the parser rejects it.
     private func repeatsAuthority(_ index: Int) -> Bool {
         known(at: index) == .host
             && withValue(at: index) { host in withValue(of: .authority) { $0.isSameText(as: host) } == true }

@@ -2,7 +2,7 @@ import ApusObservability
 import ApusPrimitives
 
 /// The gateway's own span: for a request that came without a trace, and for every request while spans are recorded.
-/// Services get it only while spans are recorded; otherwise it just links an error response with the gateway's logs.
+/// It is sent to services only while spans are recorded; otherwise its ID just links an error response to the log.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.
@@ -39,7 +39,7 @@ struct NewTrace {
         }
     }
 
-    /// Returns the eight hexadecimal digits of a 32-bit value, in the order of text.
+    /// Returns the eight ASCII hex digits of a 32-bit value, packed so that the first digit comes first in memory.
     private static func digits(of value: UInt64) -> UInt64 {
         var nibbles = (value | value << 16) & 0x0000_FFFF_0000_FFFF
         nibbles = (nibbles | nibbles << 8) & 0x00FF_00FF_00FF_00FF

@@ -88,7 +88,7 @@ extension RequestHead {
         }
     }
 
-    /// Whether a trusted proxy has set this header. Its value wins, since the gateway sees only the last hop.
+    /// Returns whether a trusted proxy has set a header of `kind`. If so, the gateway keeps the proxy's value.
     private func keeps(_ kind: FieldKind, _ facts: ForwardedFacts) -> Bool {
         facts.trustsForwarded && fields.contains { $0.kind == kind }
     }

@@ -2,10 +2,10 @@ import ApusHTTP
 import NIOCore
 
 extension RequestHead {
-    /// These protocols carry further HTTP requests, which would reach the service without passing any route or guard.
+    /// Upgrades that are never passed on. They carry further HTTP requests, which would bypass routes and access rules.
     private static let declinedProtocols: Set<Substring> = ["h2", "h2c", "http", "tls"]
 
-    /// Whether the client offers to switch protocols. The parser sets this for WebSocket, `noteUpgrade` for the others.
+    /// Whether the client offers to switch protocols. The parser sets it for WebSocket, and `noteUpgrade` for the rest.
     var wantsUpgrade: Bool {
         get { wantsWebSocket }
         set { wantsWebSocket = newValue }

@@ -8,7 +8,7 @@ struct Trailers {
 
     private(set) var lines = ByteBuffer()
 
-    /// `section` has the lines and a blank one. Returns nil if no field remains.
+    /// Parses `section`, which has the trailer lines and a final blank line. Returns nil if no field may be forwarded.
     init?(_ section: ByteBuffer, without names: [String] = []) {
         section.withUnsafeReadableBytes { bytes in
             var fields: [Field] = []

@@ -7,12 +7,12 @@ protocol BatchWriter: AnyObject {
 /// Defers writes until the event loop has read all ready sockets. One task performs them all, and a peer is woken once
 /// for many messages. While the loop is busy, that task keeps alternating between reads and writes.
 final class WriteBatch {
-    /// The most bytes that all `DirectSocket`s together keep here. Further ones go through their channels.
+    /// The most bytes that all `DirectSocket`s together keep here. Further bytes are written through the channels.
     static let capacity: Int = 256 << 10
 
     /// With at least this many writers in one iteration, more input is probably waiting already.
     static let busyWriters: Int = 4
-    /// The number of reads after which the task returns to the event loop, for its timers and its other sockets.
+    /// The number of reads after which the batch's task yields, so that the event loop can serve timers and sockets.
     static let maxReads: Int = 256
 
     let reads: ReadBatch? = ReadBatch()
@@ -31,7 +31,7 @@ final class WriteBatch {
 
     /// Stores `bytes` directly after those in `earlier`. They stay valid until all writers have been called.
     ///
-    /// - Returns: the position of both together; nil if there is no room.
+    /// - Returns: the range in the storage of the earlier and the new bytes together; nil if there is no room.
     func store(_ bytes: UnsafeRawBufferPointer, after earlier: Range<Int>) -> Range<Int>? {
         let start = earlier.upperBound == storedCount ? earlier.lowerBound : storedCount
         let end = start + earlier.count + bytes.count

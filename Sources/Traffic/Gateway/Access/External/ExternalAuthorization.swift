@@ -12,12 +12,12 @@ public import ApusTraffic
 public struct ExternalAuthorization: Hashable, Sendable {
     /// How the service is asked. The gateway throws `GatewayError` for invalid values when it starts or is updated.
     public var check: ExternalCheck
-    /// The authorization service. It is nil if the reference to it is invalid, and every check then fails.
+    /// The authorization service; nil if the configuration's reference to it is invalid, which fails every check.
     let cluster: UpstreamCluster?
 
     /// - Parameters:
     ///   - service: the name under which the instances of the authorization service are registered.
-    ///   - tls: nil reaches them in plaintext.
+    ///   - tls: the TLS settings for connections to those instances; nil uses plaintext.
     public init(service: String, tls: UpstreamTLS? = nil, check: ExternalCheck) {
         var cluster = UpstreamCluster(name: service, source: .registry(service: service, labels: [:]))
         cluster.tls = tls

@@ -15,9 +15,9 @@ struct ExternalAuthorizationFilter: RequestFilter {
         check = authorization.check
         forwarding = Forwarding(label: "(external authorization)", to: cluster, worker: worker)
         forwarding.timeout = TimeAmount(check.timeout)
-        // The body of a check has its own limit.
+        // `check.maxBodyBytes` already limits the body that is sent to the authorization service.
         forwarding.limits.maxBodyBytes = .max
-        // A check has no side effects, whatever its method.
+        // An authorization request has no side effects, so it can be retried whatever its method.
         forwarding.retries.repeatsAnyMethod = true
     }
 
@@ -36,7 +36,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
         guard let message = check.message(about: subject), let (head, body) = encode(message, for: request) else {
             return .reply(LocalReply(.badRequest("This request cannot be passed to the authorization service.")))
         }
-        // Overload never fails open, since clients can cause it.
+        // Reject on overload even with `failsOpen`, because a client could cause overload to skip the check.
         guard let sent = request.worker.detachedRequest(from: request.peer, isHTTP2: check.style == .envoyGRPC) else {
             return .reply(
                 LocalReply(.unavailable("Too many requests wait for authorization.", retryAfter: .seconds(1))))
@@ -59,13 +59,14 @@ struct ExternalAuthorizationFilter: RequestFilter {
             }.map { ExternalCheck.Header(name: head.text($0.name).lowercased(), value: head.text($0.value)) }
         }
         var headers = fields(of: request.head, trustsForwarded: request.trustsForwarded)
-        // An earlier filter removed the headers that the authorization service sets, but it may read them too.
+        // `ForgedIdentityFilter` removed the headers that the authorization service sets, but that service may read
+        // them too, so restore them for the check.
         if let received = request.received {
             headers += fields(of: received, trustsForwarded: false).filter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // The host is the one that the request was routed by: many balancers pass a client's `X-Forwarded-Host` on.
+        // Report the host that routing used, because many load balancers pass on a forged `X-Forwarded-Host`.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)
@@ -90,12 +91,13 @@ struct ExternalAuthorizationFilter: RequestFilter {
 }
 
 extension Request {
-    /// The client's address. If every peer is trusted, any client could forge that, so the peer's address is used.
+    /// The client's address if a proxy in `trustedProxies` reported it. Otherwise it could be forged, and the peer's
+    /// address is used.
     var provenClientAddress: String { forwarded?.isListed == true ? clientAddress : peer.address }
 }
 
 extension MeshRequest {
-    /// Describes a request to a gateway. The port is that of the `Gateway`, which is the name of its listener.
+    /// Describes a gateway's request. The port comes from the listener's name, as a Kubernetes `Gateway` sets it.
     init(_ request: Request) {
         let head = request.head
         let http = HTTP(host: request.authority ?? "", method: request.method, path: request.target) { name in

@@ -11,7 +11,7 @@ package struct ListenerPolicies: Sendable {
 
     package init() {}
 
-    /// Returns a filter for each provider, and one for `DENY` and `ALLOW`.
+    /// Returns a filter for each `CUSTOM` provider, followed by one filter for the `DENY` and `ALLOW` policies.
     func filters(on worker: Worker) -> [any RequestFilter] {
         guard !authorizers.isEmpty else { return [] }
         let custom: [PolicyFilter] = providers.sorted { $0.key < $1.key }.map {
@@ -49,7 +49,7 @@ private struct PolicyFilter: RequestFilter {
             ? .pass : .reply(LocalReply(.forbidden("RBAC: access denied")))
     }
 
-    /// Also normalizes the request's path to the one that is authorized. Returns nil for a malformed request.
+    /// Returns the attributes that policies test, or nil for a malformed request. Also normalizes the request's path.
     private func facts(of request: Request) -> RequestFacts? {
         var described = MeshRequest(request)
         var path: RequestPath?
@@ -62,7 +62,7 @@ private struct PolicyFilter: RequestFilter {
             if read.isChanged { request.edit(HeadEdits(target: read.normalized + (read.query.map { "?\($0)" } ?? ""))) }
             path = read
         }
-        // `remoteIpBlocks` reads the last entry of this header.
+        // A policy's `remoteIpBlocks` is matched against the last entry of `X-Forwarded-For`.
         var client = MeshVerdict.Admission()
         client.removedHeaders = ["x-forwarded-for"]
         client.addedHeaders = [.init(name: "x-forwarded-for", value: request.provenClientAddress)]

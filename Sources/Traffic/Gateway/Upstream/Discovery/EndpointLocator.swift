@@ -8,7 +8,7 @@ import ApusTraffic
 final class EndpointLocator {
     private let plan: UpstreamCluster
     private let worker: Worker
-    /// Nil without a health check.
+    /// The key of the cluster's results in the `HealthTable`; nil without a health check.
     let healthScope: HealthTable.Scope?
     /// Whether any of the latest instances had a DNS name as its host.
     private(set) var hasNames: Bool = false
@@ -70,7 +70,7 @@ final class EndpointLocator {
             }
         }
         guard let named = identity ?? plan.meshPeers?.assumed else { return plan.meshPeers == nil ? target : nil }
-        // Without a certificate every handshake would fail, and the endpoint be ejected for it.
+        // Until the gateway has its own certificate, every handshake would fail and get the endpoint ejected.
         guard let own = tls.identity else { return nil }
         let trustDomain = own.trimmingPrefix("spiffe://").prefix { $0 != "/" }
         func complete(_ id: String) -> String { id.hasPrefix("/") ? "spiffe://\(trustDomain)\(id)" : id }

@@ -10,7 +10,7 @@ import NIOCore
 final class NameCache: Sendable {
     /// The maximum number of addresses for one name. Further addresses are ignored.
     static let maxAddresses: Int = 1024
-    /// The interval after a failed lookup, unless the regular one is shorter.
+    /// The wait after a failed lookup, unless `dnsRefreshInterval` is shorter.
     private static let retryInterval: TimeAmount = .seconds(1)
     /// A name that no pool has read for this long is forgotten.
     private static let maxIdle: TimeAmount = .seconds(60)
@@ -19,7 +19,7 @@ final class NameCache: Sendable {
         /// The addresses from the last successful lookup, sorted; nil until the first lookup has ended.
         var addresses: [IPAddress]?
         var error: String?
-        /// The end of the last lookup. It is nil while a lookup runs, so that each name has at most one.
+        /// When the last lookup ended. It is nil while a lookup runs, which prevents a second lookup of the name.
         var resolvedAt: NIODeadline?
         var readAt: NIODeadline
     }

@@ -3,9 +3,9 @@ import ApusPrimitives
 import ApusTraffic
 import NIOCore
 
-/// One probe of one endpoint. It has a connection of its own, so that it also shows whether new ones are accepted.
+/// One health probe of one endpoint. It opens a new connection, so it also tests that the endpoint accepts them.
 final class EndpointProbe: AlarmTarget {
-    /// The maximum number of bytes to read. Up to it, the whole response is read so that the service sees no reset.
+    /// The maximum number of bytes to read. A shorter response is read to its end, so that the service sees no reset.
     static let maxResponseBytes: Int = 32 << 10
 
     let scope: HealthTable.Scope
@@ -13,7 +13,7 @@ final class EndpointProbe: AlarmTarget {
     private var channel: (any Channel)?
     private var alarm: Alarm = Alarm()
 
-    /// - Parameter done: called once, unless the probe is cancelled; with nil if it passed.
+    /// - Parameter done: called once with the failure, or with nil if the probe passed. Not called after cancellation.
     init(_ scope: HealthTable.Scope, done: @escaping (_ failure: String?) -> Void) {
         self.scope = scope
         self.done = done

@@ -7,7 +7,7 @@ final class HTTP1ProbeHandler: ChannelInboundHandler {
     private let probe: EndpointProbe
     private var input: ByteBuffer = ByteBuffer()
     private var receivedBytes: Int = 0
-    /// Probes must accept every response that the gateway can forward.
+    /// Repairs malformed responses as `UpstreamHandler` does, so that a probe accepts what the gateway can forward.
     private var repair: ResponseRepair = ResponseRepair()
     private var head: ResponseHead = ResponseHead()
     /// Nil until the head of the final response is complete.
@@ -32,7 +32,7 @@ final class HTTP1ProbeHandler: ChannelInboundHandler {
 
     func channelInactive(context: ChannelHandlerContext) { end("the connection was closed before a response") }
 
-    /// Reports the status, or `failure` if there is none yet.
+    /// Finishes the probe with the response's status, or with `failure` if no response head has arrived.
     private func end(_ failure: String) {
         if body == nil { probe.finish(failure: failure) } else { probe.finish(status: head.status) }
     }

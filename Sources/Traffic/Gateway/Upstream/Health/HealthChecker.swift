@@ -2,7 +2,7 @@ import ApusTraffic
 import CoreMetrics
 import NIOCore
 
-/// Keeps one `EndpointMonitor` for each endpoint with a health check. A gateway has one, on its first event loop.
+/// Keeps an `EndpointMonitor` for each endpoint with a health check. It runs only on the gateway's first event loop.
 final class HealthChecker: AlarmTarget {
     /// The interval at which the checker picks up added and removed endpoints, and updates the gauges.
     private static let syncInterval: TimeAmount = .milliseconds(200)
@@ -32,7 +32,7 @@ final class HealthChecker: AlarmTarget {
         self.pools = pools
         // Other event loops may still use the old pools, so their endpoints are removed only at the next sync.
         _ = startMonitors()
-        // Reload again, since the new monitors have just inherited their results.
+        // Reload the endpoints, so that they reflect the health that new monitors have inherited from older checks.
         for set in pools.flatMap(\.allSets) { set.reload(at: .now()) }
         schedule()
     }

@@ -2,7 +2,7 @@ import ApusTraffic
 
 /// The health of one endpoint, as its probes have shown it.
 struct HealthState: Hashable, Sendable {
-    /// Nil until there is a result, or one has been inherited.
+    /// Whether the endpoint is healthy; nil until a probe has ended, unless the state was inherited from another check.
     private(set) var isHealthy: Bool?
     /// The reason why the latest probe failed.
     private(set) var failure: String?
