@@ -10,7 +10,7 @@ import SwiftProtobuf
 
 /// etcd's Auth service: users, roles and their permissions, and log-ins.
 struct AccessControlService: Sendable {
-    /// How often a login restarts if users, roles or permissions change while its password is being checked.
+    /// The maximum attempts of a login, which restarts if users, roles or permissions change during its password check.
     private static let maximumLoginAttempts = 10
 
     let member: LocalMember
@@ -137,7 +137,8 @@ struct AccessControlService: Sendable {
         service.unary("RoleGrantPermission", by: member) {
             (request: EtcdAuthRoleGrantPermissionRequest, caller) async throws(EtcdError) in
             let permission = request.hasPerm ? AuthPermission(request.perm) : nil
-            // Checked before it is proposed, because logs and members of earlier releases apply such a grant.
+            // Reject an empty key or range before proposing: applying the grant must still accept one, to agree with
+            // the logs and members of earlier releases.
             if let permission, permission.key.isEmpty || permission.range.isEmpty {
                 try await member.read(linearizable: true) { machine throws(EtcdError) in
                     try machine.auth.checkRoot(caller)
@@ -214,13 +215,13 @@ struct AccessControlService: Sendable {
         throw .oldAuthRevision
     }
 
-    /// Failures are counted for each client address, so that a stranger cannot lock a user out of the cluster.
+    /// Checks a password. Failures are counted by client address and user, so that a stranger cannot lock a user out.
     private func verify(
         _ password: String, of name: String, against hash: Bytes?, from address: String?
     ) async throws(EtcdError) {
         let isRight: Bool?
         do {
-            // Hash the name to bound the size of the key.
+            // Hash the name to bound the size of the key under which failures are counted.
             isRight = try await logins.attempt("\(address ?? "") \(name.hashValue)") {
                 try await passwords.verify(password, against: hash) ? true : nil
             }
@@ -230,7 +231,8 @@ struct AccessControlService: Sendable {
         guard isRight == true else { throw .authenticationFailed }
     }
 
-    /// Without a password, uses the client's own hash. That is usually empty, in which case no password matches.
+    /// Hashes the request's password or, if it is empty, returns the client's `hashedPassword`. That is usually empty
+    /// too, and an empty hash matches no password.
     private func passwordHash(_ request: EtcdAuthUserChangePasswordRequest) async throws(EtcdError) -> Bytes {
         if !request.password.isEmpty { return try await passwords.hash(request.password) }
         guard let hash = Data(base64Encoded: request.hashedPassword) else { throw .passwordForUserWithoutPassword }

@@ -4,7 +4,7 @@ import ApusPrimitives
 enum AuthCommand: Hashable, Sendable {
     case enable
     case disable
-    /// A login whose password was checked at the caller's revision. `digest` is the hash of the token's secret.
+    /// A login whose password was already checked, at `Caller.authRevision`. `digest` hashes the token's secret.
     case authenticate(user: String, digest: Bytes)
     case addUser(name: String, passwordHash: Bytes, hasNoPassword: Bool)
     case deleteUser(name: String)
@@ -24,7 +24,7 @@ enum AuthCommand: Hashable, Sendable {
 
 enum AuthResponse: Hashable, Sendable {
     case done
-    /// The number that completes the token "secret.number".
+    /// The login's sequence number, which is the second half of the token "secret.number".
     case authenticated(number: UInt64)
 }
 

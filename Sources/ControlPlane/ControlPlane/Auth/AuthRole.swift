@@ -6,7 +6,7 @@ struct AuthRole: Hashable, Sendable {
     static let root = "root"
 
     let name: String
-    /// In the order of their keys.
+    /// The role's permissions, sorted by key.
     private(set) var permissions: [AuthPermission] = []
     private(set) var readable = KeyIntervals(EmptyCollection())
     private(set) var writable = KeyIntervals(EmptyCollection())
@@ -42,7 +42,7 @@ struct AuthRole: Hashable, Sendable {
 }
 
 struct AuthPermission: Hashable, Sendable {
-    /// Uses etcd's numbers. As in etcd, an unknown kind is stored but allows nothing.
+    /// The type of access, with etcd's raw values. As in etcd, an unknown kind is stored but allows nothing.
     struct Kind: RawRepresentable, Hashable, Sendable, CaseIterable {
         static let read = Kind(rawValue: 0)
         static let write = Kind(rawValue: 1)

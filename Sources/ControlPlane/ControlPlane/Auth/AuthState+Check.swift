@@ -27,7 +27,7 @@ extension AuthState {
         try check(caller, range: request.range)
     }
 
-    /// Also called for a read-only transaction, before it runs.
+    /// Checks the permissions for a transaction. A read-only transaction is checked here too, before it runs.
     func check(_ caller: Caller?, txn request: TxnRequest, on store: KVStore) throws(EtcdError) {
         guard isEnabled else { return }
         for compare in request.compares { try check(caller, range: compare.range) }
@@ -43,7 +43,7 @@ extension AuthState {
         }
     }
 
-    /// Revoking a lease writes its keys.
+    /// Requires write permission for the keys attached to a lease, because revoking the lease deletes them.
     func check(_ caller: Caller?, lease id: LeaseID, on store: KVStore) throws(EtcdError) {
         guard isEnabled, !isRoot(caller) else { return }
         for key in store.keys(attachedTo: id) { try check(caller, .key(key), \.writable) }

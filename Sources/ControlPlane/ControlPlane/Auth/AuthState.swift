@@ -25,7 +25,7 @@ struct AuthState: Sendable {
         self.tokens = tokens
     }
 
-    /// In the order of their names, like `sortedRoles`.
+    /// The users, sorted by name.
     var sortedUsers: [AuthUser] { users.values.sorted { AuthUser.precedes($0.name, $1.name) } }
     var sortedRoles: [AuthRole] { roles.values.sorted { AuthUser.precedes($0.name, $1.name) } }
 }

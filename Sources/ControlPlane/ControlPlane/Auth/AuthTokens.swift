@@ -73,7 +73,7 @@ final class AuthTokens: Sendable {
         Caller(user: user, authRevision: revision)
     }
 
-    /// Whether the login that issued the token may not be applied here yet; a linearizable read makes sure.
+    /// Whether this member may not have applied the token's login yet. If so, a linearizable read catches up.
     func isAhead(_ token: String) -> Bool {
         if let signer {
             // The token was issued after auth was enabled, which this member has not applied yet.

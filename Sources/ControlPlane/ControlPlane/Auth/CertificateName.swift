@@ -1,7 +1,7 @@
 import NIOSSL
 
-/// The common name in a certificate's subject, which etcd takes as the user. Parses only as much of X.509 (RFC 5280) and DER
-/// (X.690) as certificates need that TLS has already verified.
+/// Extracts the common name of a certificate's subject, which etcd takes as the user name. TLS has already verified the
+/// certificate, so only the necessary parts of X.509 (RFC 5280) and DER (X.690) are parsed.
 enum CertificateName {
     private static let commonName: [UInt8] = [0x55, 0x04, 0x03]
 
@@ -39,7 +39,7 @@ enum CertificateName {
             return take()
         }
 
-        /// UTF8String, PrintableString, T61String or IA5String.
+        /// Returns the next element if it is a UTF8String, PrintableString, T61String or IA5String.
         mutating func nextText() -> String? {
             guard let tag = content.first, [0x0C, 0x13, 0x14, 0x16].contains(tag), let text = take() else { return nil }
             return String(validating: text.content, as: UTF8.self)

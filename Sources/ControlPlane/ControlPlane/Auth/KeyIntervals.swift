@@ -9,10 +9,10 @@ struct KeyIntervals: Hashable, Sendable {
         var end: Bytes?
     }
 
-    /// How far the set reaches, without a gap, from a key in it.
+    /// The end of the interval that contains a given key; `nowhere` if the key is not in the set.
     enum Reach {
         case nowhere
-        /// Exclusive.
+        /// The interval ends just before this key.
         case before(Bytes)
         case unbounded
     }

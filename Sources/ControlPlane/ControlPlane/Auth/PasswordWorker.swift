@@ -6,7 +6,7 @@ import NIOCore
 
 /// Hashes and checks passwords, off the event loops: each takes tens of milliseconds on purpose.
 final class PasswordWorker: Sendable {
-    /// Further requests are rejected, so that password guessing cannot exhaust memory.
+    /// The maximum number of queued requests. More are rejected, so that password guessing cannot exhaust memory.
     static let maximumWaiting = 256
 
     private let cost: Int

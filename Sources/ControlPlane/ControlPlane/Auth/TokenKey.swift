@@ -52,7 +52,7 @@ extension TokenKey {
     /// The two keys in PEM format.
     private typealias Keys = (private: String?, public: String?)
 
-    /// Loads the key pair, deriving a missing public key. If both are given, `bytes` checks that they match.
+    /// Loads the key pair, deriving a missing public key. If both keys are given, they must belong together.
     private static func halves<Private, Public>(
         _ keys: Keys, _ readPrivate: (String) throws -> Private, _ readPublic: ([UInt8]) throws -> Public,
         _ publicHalf: (Private) -> Public, _ bytes: (Public) -> Data

@@ -19,9 +19,9 @@ struct ClusterMembership: Hashable, Sendable {
     /// The number of most recently removed IDs to remember, to prevent their reuse.
     static let maximumRemoved = 10_000
 
-    /// In ascending order of id.
+    /// The current members, in ascending order of ID.
     private(set) var members: [Member]
-    /// In the order of their removal.
+    /// The IDs of removed members, oldest removal first.
     var removed: [UInt64] = []
     /// The target version of the downgrade in progress, if any.
     var downgradeTarget: String?

@@ -90,7 +90,8 @@ struct ClusterService: Sendable {
         return try await change(.update(id, peerURLs: urls))
     }
 
-    /// Changes Raft's configuration first, because only the leader knows whether the learner has caught up.
+    /// Promotes a learner to a voter. Raft's configuration changes before the member list does, because only the leader
+    /// knows whether the learner has caught up.
     private func promote(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterMembership.Member] {
         let membership = try await readMembership(for: caller)
         guard let candidate = membership[id] else { throw .memberNotFound }
@@ -103,7 +104,7 @@ struct ClusterService: Sendable {
         } catch let error as NodeError where error.code == .learnerBehind {
             throw .learnerNotReady
         } catch let error as NodeError where error.code == .invalidRequest {
-            // An earlier, interrupted request may have promoted it already; then only the member list is behind.
+            // An interrupted request may have promoted the learner in Raft already, but not in the member list.
             let status: NodeStatus = try await member.status()
             guard status.raft.configuration.voters.contains(NodeID(id)) else { throw EtcdError(node: error) }
         } catch {
@@ -134,7 +135,7 @@ struct ClusterService: Sendable {
         return members
     }
 
-    /// A change while members are unavailable could lose the quorum. Only the leader knows which members are available.
+    /// Rejects a membership change that unavailable voters would make unsafe. Only the leader can detect them.
     ///
     /// - Throws: `.unhealthy`.
     private func checkHealth(of voters: [ClusterMembership.Member], without leaving: UInt64? = nil)
@@ -163,7 +164,7 @@ struct ClusterService: Sendable {
 }
 
 extension ClusterMembership.Member {
-    /// Nil for invalid URLs.
+    /// Creates the member that `request` adds. Returns nil if its peer URLs are invalid.
     init?(added request: EtcdMemberAddRequest, atUnixSeconds time: Int64) {
         guard let urls = Self.checked(request.peerUrls) else { return nil }
         self.init(

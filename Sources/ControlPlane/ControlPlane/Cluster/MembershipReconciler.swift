@@ -41,7 +41,7 @@ struct MembershipReconciler: Service {
         throw .timeout
     }
 
-    /// Returns false if another change is in progress.
+    /// Makes one attempt to update Raft's configuration. Returns false if another change is in progress.
     private func change() async throws(EtcdError) -> Bool {
         let membership = try await member.read(linearizable: true) { machine in machine.cluster }
         let status: NodeStatus = try await member.status()
@@ -99,7 +99,7 @@ enum ClusterChanges {
 }
 
 extension ClusterMembership.Member {
-    /// Nil for a member without an address.
+    /// This member's Raft ID and address; nil if it has no valid peer URL.
     var node: Member? {
         guard let first = peerURLs.min(), let url = try? ServiceURL(first) else { return nil }
         return Member(NodeID(id), at: url.authority)

@@ -33,7 +33,7 @@ struct ConcurrencyRecipes: Sendable {
         RangeRequest(keys(name), limit: 1, sortOrder: .ascend, sortTarget: .create)
     }
 
-    /// Returns `lease`, or grants one of 60 seconds if it is 0, as etcd does.
+    /// Returns `lease`. If it is 0, grants and returns a new lease of 60 seconds, as etcd does.
     func sessionLease(_ lease: Int64, _ caller: Caller?) async throws(EtcdError) -> LeaseID {
         if lease != 0 { return LeaseID(lease) }
         let id = LeaseID(Int64.random(in: 1...(.max)))
@@ -59,7 +59,7 @@ struct ConcurrencyRecipes: Sendable {
         }
     }
 
-    /// Waits until no key of `name` is left that was created at `revision` or before.
+    /// Waits until all keys under `name/` that were created at or before `revision` have been deleted.
     ///
     /// - Throws: `EtcdError`, `CancellationError`.
     func waitForDeletions(under name: Bytes, createdThrough revision: Revision, _ caller: Caller?) async throws {
@@ -78,7 +78,7 @@ struct ConcurrencyRecipes: Sendable {
         }
     }
 
-    /// Runs `body` with the changes of a range, until it returns.
+    /// Watches `range` from `revision` while `body` runs, and passes `body` the queue of events.
     ///
     /// - Throws: what `body` throws, `EtcdError`.
     func withEvents<Value: Sendable>(

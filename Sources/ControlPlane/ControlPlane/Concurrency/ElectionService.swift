@@ -122,7 +122,7 @@ struct ElectionService: Sendable {
         }
     }
 
-    /// Streams each new leader and each of its proclamations, until the caller disconnects.
+    /// Streams each new leader of the election and each value that it proclaims, until the caller disconnects.
     private func observe(
         _ request: EtcdLeaderRequest, _ replies: GRPCMessageWriter<EtcdLeaderResponse>, _ caller: Caller?
     ) async throws {

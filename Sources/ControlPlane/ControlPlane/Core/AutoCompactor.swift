@@ -31,7 +31,8 @@ struct AutoCompactor: Service {
         }
     }
 
-    /// Samples the revision ten times in each period (or hour, if shorter), and compacts at the sample of a period ago.
+    /// Keeps the history of the last `period`: samples the revision ten times per period (or per hour, if that is
+    /// shorter), and compacts at the revision that was sampled one period ago.
     private func keep(_ period: Duration) async {
         let interval = min(period, .seconds(3_600))
         let step = interval / 10

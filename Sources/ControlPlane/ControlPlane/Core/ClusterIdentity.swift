@@ -6,7 +6,7 @@ struct ClusterIdentity: Hashable, Sendable {
     let clusterID: UInt64
     let memberID: UInt64
 
-    /// The SHA-1 of the sorted peer URLs, the token and, for a member that was added later, the time.
+    /// Derives a member ID from the SHA-1 of the sorted peer URLs, the cluster token and any time of `member add`.
     static func memberID(peerURLs: [String], token: String, addedAtUnixSeconds time: Int64? = nil) -> UInt64 {
         firstEight(of: Array((peerURLs.sorted().joined() + token + (time.map(String.init) ?? "")).utf8))
     }
@@ -23,6 +23,6 @@ struct ClusterIdentity: Hashable, Sendable {
 }
 
 extension UInt64 {
-    /// The ID in etcd's notation.
+    /// The ID in hexadecimal, as etcd prints it.
     var hex: String { String(self, radix: 16) }
 }

@@ -58,13 +58,13 @@ final class ClusterHost: Sendable {
         member.withLock { $0 = Member(node: node, observer: observer, recovered: recovered) }
     }
 
-    /// Does not respond if the node is unavailable, so that the inquiry times out.
+    /// Replies with an encoded `ClusterIntroduction`. If the node is unavailable, the inquiry is left to time out.
     func introduce(_ reply: @escaping @Sendable ([UInt8]) -> Void) {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // Until its log is replayed, this member knows only the founders, and its response would let a member that
-            // lost its data bootstrap again.
+            // Until its log is replayed, this member knows only the initial member list. Replying with that list would
+            // let a member that lost its data bootstrap again.
             guard member.observer.view.appliedIndex >= member.recovered else {
                 member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return

@@ -5,8 +5,8 @@ import Logging
 
 /// A member's identity, and the members and addresses that it starts with.
 ///
-/// If the data directory has a member, it determines them, and the cluster settings are ignored, as in etcd. Otherwise
-/// the member either creates a cluster with the members in the settings, or asks them for their cluster and joins it.
+/// As in etcd, these come from the data directory if a member has run there, and the cluster settings are ignored.
+/// Otherwise the member either creates a cluster with the members in the settings, or contacts them to join theirs.
 struct ClusterPlan: Hashable, Sendable {
     let identity: ClusterIdentity
     /// The members before the first change; every member's state starts with them.
@@ -33,8 +33,8 @@ struct ClusterPlan: Hashable, Sendable {
         advertisedPeer = own.address
     }
 
-    /// - Parameter timeout: How long to retry name resolution, and joining: the other members may not have applied the
-    ///   membership change yet.
+    /// - Parameter timeout: How long to retry name resolution and joining. Joining is retried because the other members
+    ///   may not have applied `member add` yet.
     /// - Throws: `ControlPlaneError`.
     static func make(
         _ settings: ControlPlaneSettings, timeout: Duration = .seconds(30), logger: Logger
@@ -95,8 +95,8 @@ extension ClusterPlan {
         return try ClusterPlan(identity, founders: membership, known: membership)
     }
 
-    /// Checks with the other founding members, as etcd does: a member whose disk is not mounted must not start with an
-    /// empty store in a running cluster. Members that do not respond have not started yet.
+    /// Asks the other initial members whether this member has run before, as etcd does: if its disk is not mounted, it
+    /// must not start empty in a running cluster. Members that do not respond are assumed not to have started.
     ///
     /// - Throws: `ControlPlaneError` `.cannotJoin`.
     private func checkIsNew(_ settings: ControlPlaneSettings) async throws {
@@ -133,7 +133,7 @@ extension ClusterPlan {
                 "member \(id) was removed from its cluster: to join it again, use `member add` and "
                     + "--initial-cluster-state existing")
         }
-        // A founder's name is known from the start, so only its client URLs show that it has run.
+        // An initial member has a name from the start, so only its published client URLs show that it has run.
         guard !own.clientURLs.isEmpty else { return }
         throw ControlPlaneError(
             .cannotJoin,

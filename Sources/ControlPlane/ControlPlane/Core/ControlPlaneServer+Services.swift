@@ -96,7 +96,7 @@ private struct Listening: Service {
         if (try? await cancelWhenGracefulShutdown({ try await joined.value })) != nil {
             for server in servers { server.releaseConnections() }
         } else if !Task.isCancelled {
-            // The servers would otherwise wait for the requests that the JSON gateway holds.
+            // Fail the JSON gateway requests that wait for `joined`, or they would delay the servers' shutdown.
             joined.fail(NodeError(.stopped, "the server has stopped"))
         }
         try await gracefulShutdown()

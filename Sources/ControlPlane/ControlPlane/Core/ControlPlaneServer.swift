@@ -46,13 +46,13 @@ public final class ControlPlaneServer: Service {
     /// Returns when the cluster has a leader, and knows this member and its client URLs. Clients wait until then; health probes
     /// over HTTP do not.
     ///
-    /// - Throws: the error that prevented it, `CancellationError`.
+    /// - Throws: the error that prevented joining, `CancellationError`.
     public func waitUntilJoined() async throws { try await joined.value }
 
     /// Returns once the node's event loop responds, with or without a quorum.
     package func pulse() async throws { _ = try await member.node.status }
 
-    /// Waits until the node is created.
+    /// The local member. Reading this property waits until `run` has created the Raft node.
     var member: LocalMember {
         get async throws { try await founded.value }
     }
@@ -111,7 +111,7 @@ public final class ControlPlaneServer: Service {
     }
 
     private func transport(_ plan: ClusterPlan, _ host: ClusterHost) throws -> any NodeTransport {
-        // Even a single member listens, for members that may be added later.
+        // Even a single-member cluster listens for peers, because members may be added later.
         try TCPTransport(
             listeningOn: peerURLs[0].listeningAuthority(beside: peerURLs),
             and: peerURLs.dropFirst().map { $0.listeningAuthority(beside: peerURLs) },

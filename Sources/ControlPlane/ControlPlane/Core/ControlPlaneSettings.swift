@@ -34,7 +34,7 @@ public struct ControlPlaneSettings: Sendable {
     /// The members of a new cluster, including this node; ignored if the data directory already has a member. If it is
     /// empty, this node is the only member, at `initialAdvertisePeerURLs`.
     public var initialCluster: [InitialMember] = []
-    /// False: the node joins an existing cluster, whose members, including this node, are in `initialCluster`.
+    /// Whether to create a cluster. If false, the node joins one; `initialCluster` must list all members, and this one.
     public var isNew = true
 
     public var listenClientURLs = ["http://localhost:2379"]
@@ -73,7 +73,7 @@ public struct ControlPlaneSettings: Sendable {
     public var maxTxnOperations = 128
     /// Maximum size of a request, in bytes: 1.5 MiB by default.
     public var maxRequestBytes = 1_536 * 1_024
-    /// A snapshot is taken once this many bytes of changes, and a quarter of the last snapshot's size, were applied since that one.
+    /// The bytes of changes that trigger a snapshot. The changes must also reach a quarter of the last snapshot's size.
     public var snapshotBytes = 64 << 20
     public var autoCompaction = AutoCompaction.off
     /// Maximum number of concurrent streams (watches, keep-alives) and calls on a connection.
@@ -89,13 +89,13 @@ public struct ControlPlaneSettings: Sendable {
     public var clientTLS: TLSConfiguration?
     /// Required for https peer URLs.
     public var peerTLS: TLSConfiguration?
-    /// Which client certificates are accepted, of those that `clientTLS` trusts; nil: all of them.
+    /// Decides whether to accept a client certificate that `clientTLS` trusts. Nil accepts all of them.
     public var acceptsClient: (@Sendable (NIOSSLCertificate) -> Bool)?
     /// Like `acceptsClient`, for the certificates of peers on incoming and outgoing connections.
     public var acceptsPeer: (@Sendable (NIOSSLCertificate) -> Bool)?
-    /// Time after its last use at which a token expires. `signedTokens` has its own.
+    /// The idle time after which a stored token expires. Signed tokens use `SignedTokens.ttl` instead.
     public var authTokenTTL = Duration.seconds(300)
-    /// Nil for random tokens, stored in the cluster.
+    /// The settings for signed tokens (JWT). If nil, tokens are random and the members store them.
     public var signedTokens: SignedTokens?
     /// Cost of hashing a password, as a power of two: 4 to 31.
     public var bcryptCost = 10
@@ -120,10 +120,10 @@ extension ControlPlaneSettings {
         max(1, (electionTimeout.milliseconds * 3 / 2 + 999) / 1_000)
     }
 
-    /// Nil if there is no quota.
+    /// The storage quota in bytes, with the default applied; nil if there is no quota.
     var effectiveQuotaBytes: Int64? { quotaBytes == 0 ? 2 << 30 : quotaBytes < 0 ? nil : quotaBytes }
 
-    /// Connections between members use TLS if this one listens with TLS.
+    /// The settings for connections between members, which use TLS if the first of `listenPeerURLs` does.
     var peerConnections: TCPTransportSettings {
         var tcp = TCPTransportSettings()
         if let url = listenPeerURLs.first.flatMap({ try? ServiceURL($0) }), url.scheme.isSecure {

@@ -1,7 +1,7 @@
 import Foundation
 
 extension DataFolder {
-    /// Checked at every start: restoring a snapshot as root creates files that the service cannot read.
+    /// Checks file permissions at every start, because a restore as root creates files that the service cannot read.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsAccessible() throws(ControlPlaneError) {

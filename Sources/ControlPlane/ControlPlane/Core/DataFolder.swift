@@ -21,7 +21,7 @@ package struct DataFolder {
         self.path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
     }
 
-    /// Returns the record of the directory's parts. A member without one of them must not take part in its cluster.
+    /// Returns the manifest of this directory's required files. A member that lacks one must not rejoin its cluster.
     package func installation(wayOut: Installation.WayOut = .newDirectory) -> Installation {
         let advice =
             wayOut == .withoutPart
@@ -30,7 +30,7 @@ package struct DataFolder {
         return Installation(directory: path, advice: advice, wayOut: wayOut)
     }
 
-    /// Checks that all recorded parts are there, and changes nothing.
+    /// Checks, without writing anything, that every file and subdirectory in the directory's manifest exists.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     package func checkParts() throws(ControlPlaneError) {
@@ -38,7 +38,7 @@ package struct DataFolder {
         do { try installation().checkAll() } catch { throw ControlPlaneError(.badData, "\(error)") }
     }
 
-    /// Records the member file and the log, once both exist.
+    /// Adds the member file and the log directory to the directory's manifest. Call it once both exist.
     func recordParts() throws(ControlPlaneError) {
         do { try installation().recordAll([.constant(MemberFile.name), .directory(Self.logName)]) } catch {
             throw ControlPlaneError(.badData, "cannot record the parts of \(path)", cause: error)
@@ -49,7 +49,7 @@ package struct DataFolder {
 
     private var guardPath: String { "\(logPath)/\(Self.guardName)" }
 
-    /// Creates the log directory with the guard file that keeps etcd out. Must precede the member file.
+    /// Creates the log directory and the file that stops etcd from starting here. Call it before `MemberFile.write`.
     func found() throws {
         do {
             try FileManager.default.createDirectory(
@@ -70,7 +70,7 @@ package struct DataFolder {
     /// - Throws: `ControlPlaneError` `.badData`.
     func checkIsWhole() throws(ControlPlaneError) {
         guard try (Self.names(in: logPath) ?? []).isEmpty else {
-            // Add the guard file to directories of releases that had none.
+            // Earlier releases did not write the file that stops etcd from starting here, so add it now.
             try? found()
             return
         }
@@ -132,7 +132,7 @@ package struct DataFolder {
     /// The directories to which etcd's data were moved for a migration, the latest last.
     fileprivate var setAsides: [String] { (1...).lazy.map(setAside).prefix { !Self.isMissing($0) } }
 
-    /// The next such directory. It must not exist, or `mv` would move the data into it.
+    /// The directory to move etcd's data to for the next migration. It must not exist, or `mv` would nest the data.
     fileprivate var nextSetAside: String { setAside(setAsides.count + 1) }
 
     private func setAside(_ number: Int) -> String { "\(path).etcd\(number == 1 ? "" : "\(number)")" }

@@ -3,7 +3,7 @@ import ApusEtcdAPI
 import ApusGRPC
 
 extension [GRPCService] {
-    /// Returns the same methods for the JSON gateway. Like gRPC calls, they wait until the member has joined, and pass the gate.
+    /// Wraps the services for the JSON gateway, so that each call waits for `joined` and is then checked by `gate`.
     func behind(_ gate: MemberGate, once joined: Signal<Void>) -> [GRPCService] {
         let methods: GRPCLocalServices = gate.methods
         let passed: @Sendable (GRPCServerCall) async throws -> GRPCRequestHead = { call in

@@ -21,14 +21,14 @@ extension LocalMember {
         }
     }
 
-    /// - Throws: `.invalidAuthToken`, or the error of the read.
+    /// - Throws: `.invalidAuthToken`, or the error of the linearizable read that waits for a new token's login.
     func knownCaller(_ head: GRPCRequestHead) async throws(EtcdError) -> Caller? {
         let token = Self.token(head)
         if let token, tokens.isAhead(token) { try await read(linearizable: true) { _ in } }
         return try caller(token: token, head)
     }
 
-    /// The user of a call, from its token or else its certificate, as far as this member knows already; nil for none.
+    /// Returns the user of a call, from its token or else its certificate, or nil. It does not wait for a new login.
     ///
     /// - Throws: `.invalidAuthToken`.
     func caller(_ head: GRPCRequestHead) throws(EtcdError) -> Caller? {

@@ -13,7 +13,7 @@ final class LocalMember: Sendable {
     let tokens: AuthTokens
     let storage: MeasuredStorage
     let logger: Logger
-    /// Whether this run has published the member to the cluster.
+    /// Whether this member has published its name and client URLs to the cluster since the process started.
     let hasJoined = Locked(false)
     /// The number of proposals that failed in the node, for example by a timeout.
     let failedProposals = Locked<Int64>(0)
@@ -48,7 +48,7 @@ final class LocalMember: Sendable {
         return header
     }
 
-    /// For responses that are encoded by hand.
+    /// Returns the response header in the form that `ProtoWriter` encodes.
     func wireHeader(_ revision: Revision) -> WireHeader {
         WireHeader(
             clusterID: identity.clusterID, memberID: identity.memberID, revision: revision.rawValue,
@@ -71,7 +71,7 @@ final class LocalMember: Sendable {
         }
     }
 
-    /// Also throws if the command was applied and its result is an error.
+    /// Replicates a command and waits for its result. Throws if the proposal or the command itself fails.
     func propose(_ command: ControlCommand) async throws(EtcdError) -> (ControlResponse, Revision) {
         let result: Result<ControlOutcome, EtcdError> = await withCheckedContinuation { continuation in
             propose(command) { continuation.resume(returning: $0) }
@@ -81,7 +81,7 @@ final class LocalMember: Sendable {
 
     // MARK: Reads
 
-    /// Passes the machine to `body` on the node's event loop, where it must not block.
+    /// Passes the replicated state to `body` on the node's event loop, where `body` must not block.
     ///
     /// Until the member has joined, every read is linearizable, because it may not have replayed its own log yet.
     func read(

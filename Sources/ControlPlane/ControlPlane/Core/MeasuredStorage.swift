@@ -18,7 +18,7 @@ final class MeasuredStorage: NodeStorage {
         Timer(label: "etcd_disk_wal_write_duration_seconds", factory: ApusObservability.lateBoundMetrics),
         Timer(label: "etcd_disk_backend_commit_duration_seconds", factory: ApusObservability.lateBoundMetrics),
     ]
-    /// In order of sequence. The node bounds their number.
+    /// The writes that are not durable yet, in order of `sequence`. The node bounds their number.
     private let pending = Locked<[Pending]>([])
     private let isWritable = Locked(true)
 

@@ -76,7 +76,7 @@ final class MeasuredTransport: NodeTransport {
             guard case .heartbeatAnswer(let round) = message.body, let heartbeat = peer.heartbeat,
                 round >= heartbeat.round
             else { continue }
-            // A response to a later round means that the timed one was lost, so record nothing.
+            // A response to a later round means that the heartbeat being timed was lost, so record nothing.
             if round == heartbeat.round {
                 peer.roundTrip.recordNanoseconds((NIODeadline.now() - heartbeat.sent).nanoseconds)
             }

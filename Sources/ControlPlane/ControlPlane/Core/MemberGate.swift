@@ -17,8 +17,8 @@ struct MemberGate: GRPCServerMiddleware {
             throw EtcdError.notSupportedForLearner.status
         }
         guard !monitor.hasLeader, head.wantsLeader else { return }
-        // etcd's client abandons a watch permanently on this error. The clients of a stopping member reconnect just as
-        // it transfers leadership, so a new stream gets the same grace period as an open one.
+        // etcd's client abandons a watch for good on `noLeader`, and clients of a stopping member reconnect just as it
+        // transfers leadership. So a new stream is rejected only after three election timeouts without a leader.
         if monitor.isLeaderLost || methods.isStream(head.path) != true { throw EtcdError.noLeader.status }
     }
 }

@@ -14,7 +14,7 @@ struct PeerAddresses: Sendable {
     }
 
     private let resolve: @Sendable (String) async throws -> Set<String>
-    /// The deadline for retries, because a machine may start before its name server.
+    /// The deadline for retrying name resolution, which is needed because a machine may start before its name server.
     private let end: ContinuousClock.Instant
     private let logger: Logger
 
@@ -27,7 +27,7 @@ struct PeerAddresses: Sendable {
         self.logger = logger
     }
 
-    /// Returns the position of the list with the same URLs. Names are resolved only if no list matches literally.
+    /// Returns the index of the element of `lists` that equals `urls`. Names are resolved only if none matches as text.
     ///
     /// - Throws: `ControlPlaneError` `.badSettings` if a name is still unresolved at the deadline; `CancellationError`.
     func position(of urls: [String], in lists: [[String]]) async throws -> Int? {

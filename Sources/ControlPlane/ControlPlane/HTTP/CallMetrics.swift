@@ -17,7 +17,7 @@ final class CallMetrics: GRPCServerMiddleware {
     }
 
     private let series: [String: Series]
-    /// At most one for each method and status.
+    /// The counters of failed calls, at most one for each method and status.
     private let failures = Locked<[Failure: Counter]>([:])
 
     init(_ services: [GRPCService]) {

@@ -46,7 +46,7 @@ final class HTTPConnection: ChannelDuplexHandler {
     /// Whether the server is shutting down, so that this is the last request.
     private var isQuiescing = false
 
-    /// `respond` must finish by ending the response. If it throws, the connection is closed.
+    /// `handler` must end the response before it returns. If it throws, the connection is closed.
     init(limits: HTTPFrontend.Limits, handler: @escaping @Sendable (HTTPRequest, HTTPReplier) async throws -> Void) {
         self.limits = limits
         self.handler = handler

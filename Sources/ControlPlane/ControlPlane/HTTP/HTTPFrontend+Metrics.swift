@@ -8,8 +8,8 @@ import NIOCore
 import NIOHTTP1
 
 extension HTTPFrontend {
-    /// Serves `/metrics`: the process's own (`apus_…`, `grpc_server_…`, `process_…`), and the member's under etcd's
-    /// names, so that etcd's dashboards and alerts keep working.
+    /// Serves `/metrics`: the process's metrics (`apus_…`, `grpc_server_…`, `process_…`), and the member's metrics
+    /// under etcd's names, so that etcd's dashboards and alerts keep working.
     func metrics() async -> HTTPResponse {
         var text = MetricsText()
         if let status = try? await member.node.status { write(status, to: &text) }
@@ -45,7 +45,7 @@ extension HTTPFrontend {
         text.gauge(
             "etcd_cluster_version", "Compatible etcd version of the cluster.", 1,
             [("cluster_version", String(EtcdVersion.cluster.dropLast(2)))])
-        // Omit it if there is no quota, because alerts divide by it and compare with it.
+        // Omit the gauge if there is no quota, because alert rules divide by its value and compare with it.
         if let quota = member.settings.effectiveQuotaBytes {
             text.gauge("etcd_server_quota_backend_bytes", "Storage quota in bytes.", quota)
         }

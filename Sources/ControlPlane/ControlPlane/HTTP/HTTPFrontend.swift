@@ -9,9 +9,9 @@ import NIOHTTP1
 final class HTTPFrontend: Sendable {
     struct Limits: Sendable {
         var bodyBytes: Int
-        /// From the first byte of a request to its last.
+        /// The time limit from the first byte of a request to its last.
         var request = TimeAmount.seconds(30)
-        /// Between requests.
+        /// How long a connection may be idle between requests.
         var idle = TimeAmount.seconds(120)
     }
 

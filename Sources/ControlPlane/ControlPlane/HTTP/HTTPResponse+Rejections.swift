@@ -15,7 +15,7 @@ extension HTTPResponse {
         }
     }
 
-    /// Returns the response of Go's server for the fault, or nil if Go treats the request as unparsable.
+    /// Returns the response that Go's HTTP server gives to this malformed request, or nil if Go cannot parse it at all.
     init?(refusing fault: RequestFault) {
         switch fault {
         case .repeatedHost: self.init(badRequest: "too many Host headers")

@@ -8,9 +8,9 @@ struct JSONGatewayRoute: Sendable {
         let description: String
     }
 
-    /// "package.Service/Method".
+    /// The gRPC method to call, as "package.Service/Method".
     let method: String
-    /// The client sends any number of messages.
+    /// Whether the method is client-streaming, so that a request may contain any number of messages.
     let takesStream: Bool
     private let toWire: @Sendable ([UInt8]) throws -> [UInt8]
     private let toJSON: @Sendable ([UInt8]) throws -> [UInt8]

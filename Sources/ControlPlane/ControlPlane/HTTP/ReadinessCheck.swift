@@ -13,7 +13,7 @@ enum ReadinessCheck: String, CaseIterable, Sendable {
     /// Neither the disk nor the quota is full.
     case writable
 
-    /// The checks of a path; nil for another path.
+    /// Returns the checks that a URL path under `/livez` or `/readyz` selects, or nil for any other path.
     static func named(by path: String) -> [ReadinessCheck]? {
         let parts = path.split(separator: "/", omittingEmptySubsequences: false).dropFirst()
         let checks: [ReadinessCheck]

@@ -25,7 +25,7 @@ struct Compactor: Sendable {
 }
 
 extension Result<ControlOutcome, EtcdError> {
-    /// Whether to continue: the step succeeded, or a concurrent compaction has already passed it.
+    /// Whether compaction can continue: this step succeeded, or a concurrent compaction already passed its revision.
     fileprivate var isStep: Bool {
         guard case .success(let outcome) = self else { return false }
         if case .failure(let error) = outcome.result { return error == .compacted }

@@ -138,7 +138,7 @@ final class KVService: Sendable {
         }
     }
 
-    /// etcd applies the limit to its log entry, which adds a header with the request ID and the caller.
+    /// Checks `maxRequestBytes` as etcd does: against its log entry, which adds the request ID and the caller.
     private func checkSize(_ bytes: Int, _ caller: Caller?) throws(EtcdError) {
         let maximum = member.settings.maxRequestBytes
         guard bytes + 64 > maximum else { return }

@@ -23,7 +23,7 @@ extension EtcdDeleteRangeRequest {
 }
 
 extension EtcdTxnRequest {
-    /// A nested transaction may use only the operations that the enclosing ones leave.
+    /// Validates a transaction. Its operations count against `maxOperations` for the transactions nested in it too.
     func check(maxOperations: Int) throws(EtcdError) {
         let operations = max(compare.count, success.count, failure.count)
         guard operations <= maxOperations else { throw .tooManyOperations }

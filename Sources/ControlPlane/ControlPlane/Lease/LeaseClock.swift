@@ -17,7 +17,7 @@ struct LeaseClock: Sendable {
 
     private struct Entry: Sendable {
         var ends: MonotonicTime
-        /// The time of its heap entry; never after `ends`.
+        /// The time under which this lease is stored in `queue`; never after `ends`.
         var queued: MonotonicTime
     }
 

@@ -48,7 +48,7 @@ final class LeaseManager: @unchecked Sendable {
         ending = []
     }
 
-    /// `term` is that of the last applied entry.
+    /// Starts and stops lease timers after a batch of commands. `term` is the Raft term of the last applied entry.
     func applied(_ store: KVStore, _ term: Term) {
         let pending = notices.take()
         guard leads else { return }

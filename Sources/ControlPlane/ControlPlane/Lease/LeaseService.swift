@@ -63,7 +63,7 @@ struct LeaseService: Sendable {
         }
     }
 
-    /// Gets the remaining time from the leader, and the rest from a linearizable read.
+    /// Serves `LeaseTimeToLive`. The leader supplies the remaining time, and a linearizable read the other fields.
     private func timeToLive(
         _ request: EtcdLeaseTimeToLiveRequest, _ head: GRPCRequestHead, _ answer: GRPCAnswer
     ) {
@@ -158,7 +158,7 @@ struct LeaseService: Sendable {
                 let response = ProtoWriter.buffer(capacity: size) { writer in
                     writer.header(header)
                     writer.field(2, id)
-                    // 0 if there is no such lease.
+                    // The TTL is 0 if there is no such lease.
                     writer.field(3, seconds ?? 0)
                 }
                 outbox.add(response, bytes: response.readableBytes)
@@ -175,7 +175,7 @@ struct LeaseService: Sendable {
             case .success(let response): bytes = response
             case .failure(let error):
                 let error = EtcdError(node: error)
-                // Without a proposal, etcd reports the missing leader instead of a timeout.
+                // For lease requests, which bypass the log, etcd reports a missing leader instead of a timeout.
                 return then(.failure(error == .timeout && node.standing.leader == nil ? .noLeader : error))
             }
             switch try? LeaderReply(decoding: bytes) {

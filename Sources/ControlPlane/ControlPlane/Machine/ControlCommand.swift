@@ -8,7 +8,7 @@ enum ControlCommand: Sendable {
     case auth(AuthCommand, Caller?)
     case member(ClusterCommand)
     case alarm(AlarmCommand)
-    /// A lease has expired, according to the leader of that term. Ignored in later terms, whose leader has restarted the lease.
+    /// Revokes a lease that expired in the given term. It is ignored in later terms: a new leader restarts all leases.
     case expire(LeaseID, Term)
 }
 

@@ -78,7 +78,7 @@ struct ControlMachine: StateMachine {
         }
     }
 
-    /// The proposing member has already checked the number of operations against its own limit.
+    /// Applies a key-value command. Transactions have no operation limit here, because the proposer has checked it.
     private mutating func apply(_ command: Command) throws(KVError) -> CommandResponse {
         if case .txn(let request) = command { return .txn(try store.txn(request, maximumOperations: .max)) }
         return try store.apply(command, at: .zero)

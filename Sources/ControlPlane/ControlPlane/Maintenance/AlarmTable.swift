@@ -24,7 +24,7 @@ struct AlarmTable: Hashable, Sendable {
         alarms.contains { $0.kind == kind }
     }
 
-    /// Throws `.corrupt` for every command under CORRUPT, and `.noSpace` for those that add data under NOSPACE.
+    /// Rejects every command while the CORRUPT alarm is raised, and commands that add data while NOSPACE is raised.
     func check(_ command: Command) throws(EtcdError) {
         guard !alarms.isEmpty else { return }
         if isRaised(.corrupt) { throw .corrupt }

@@ -5,7 +5,7 @@ import ApusPrimitives
 struct HashCheck: Hashable, Sendable {
     struct Report: Hashable, Sendable {
         var member: UInt64
-        /// Hashes are comparable only if this is equal.
+        /// The member's compacted revision. Two hashes are comparable only if their compacted revisions are equal.
         var compacted: Revision
         var hash: UInt32
     }
@@ -21,7 +21,7 @@ struct HashCheck: Hashable, Sendable {
         !reports.contains { $0.member == member }
     }
 
-    /// Returns the members that disagree with the majority or, without a majority, with the first to report.
+    /// Adds a report. Returns the members whose hash differs from the most common hash (on a tie, the earliest).
     mutating func add(_ report: Report) -> [UInt64] {
         guard isOpen(for: report.member) else { return [] }
         reports.append(report)

@@ -11,11 +11,11 @@ struct MachineDatabase {
     typealias Entry = (key: [UInt8], value: [UInt8])
 
     let machine: ControlMachine
-    /// The last entry of the log that the machine has, which etcd calls the consistent index.
+    /// The index of the last log entry applied to `machine`, which etcd calls the consistent index.
     let index: UInt64
     let term: UInt64
 
-    /// In the order of their names.
+    /// Calls `body` with the name and entries of each bucket, in order of name.
     func forEachBucket(_ body: (String, any Sequence<Entry>) throws -> Void) rethrows {
         try body("alarm", alarms)
         try body("auth", auth)
@@ -125,7 +125,7 @@ struct MachineDatabase {
     }
 
     private static func bytes(_ message: some SwiftProtobuf.Message) -> [UInt8] {
-        // Only messages with required fields can fail, and these have none.
+        // Serialization fails only for messages with required fields, and etcd's messages have none.
         (try? message.serializedBytes()) ?? []
     }
 

@@ -46,7 +46,7 @@ extension MaintenanceService {
         let machine: ControlMachine = try await EtcdError.asStatus {
             try await member.read(linearizable: false) { machine in machine }
         }
-        // The index is read after the machine, so it may be ahead of it but never behind.
+        // The applied index is read after `machine` was copied, so it may be newer than the copy but never older.
         let status = try await member.node.status
         let database = MachineDatabase(
             machine: machine, index: status.appliedIndex.rawValue, term: status.raft.standing.term.rawValue)

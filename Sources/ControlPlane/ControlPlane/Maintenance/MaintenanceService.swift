@@ -173,7 +173,7 @@ extension KVStore {
 }
 
 extension EtcdError {
-    /// etcd 3.5 rejects unauthorized maintenance calls with errors without a code.
+    /// This error as etcd 3.5's Maintenance service reports it: authorization errors get the code `unknown`.
     fileprivate var asOfMaintenance: EtcdError {
         switch self {
         case .userEmpty, .permissionDenied, .userNotFound, .invalidAuthToken:

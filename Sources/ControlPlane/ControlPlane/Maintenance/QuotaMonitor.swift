@@ -18,7 +18,7 @@ final class QuotaMonitor: Sendable {
         self.quotaBytes = quotaBytes
     }
 
-    /// Called after each command. Deletions raise no alarm, so that it can be cleared while still over the quota.
+    /// Notes a write beyond the quota. Deletions do not count, so the alarm can be cleared while still over the quota.
     func applied(_ command: Command, _ store: KVStore) {
         guard let quotaBytes, store.storedBytes > quotaBytes, Quota.cost(of: command) > 0 else { return }
         state.withLock { $0.isPassed = true }
@@ -34,12 +34,12 @@ final class QuotaMonitor: Sendable {
             return true
         }
         guard begins else { return }
-        // The applied state may be old, as during a replay, so check the latest.
+        // `machine` may be outdated, as during a log replay, so check the quota again with a linearizable read.
         node.read { [self] machine in
             guard case .success(let machine) = machine, machine.store.storedBytes > quotaBytes,
                 !machine.alarms.isRaised(.noSpace)
             else { return state.withLock { $0.isRaising = false } }
-            // If this fails, the next write raises the alarm.
+            // If this proposal fails, the next write raises the alarm.
             node.propose(ControlCommand.alarm(.activate(.init(kind: .noSpace, member: memberID))).encoded()) {
                 [self] _ in
                 state.withLock { $0.isRaising = false }

@@ -117,6 +117,6 @@ public enum SnapshotArchive {
 }
 
 extension KVStore {
-    /// Whether services of Apus use the store. The history counts too, because a released lock leaves no key.
+    /// Whether the store has had keys under `apus/`. Deleted keys count too, because a released lock leaves no key.
     fileprivate var hasPlatformKeys: Bool { history.contains { $0.kv.key.hasPrefix("apus/") } }
 }

@@ -27,7 +27,7 @@ struct WriteQuota: Sendable {
         member.logger.error(
             "storage quota exceeded: delete keys, compact the history, then disarm the alarm",
             metadata: ["bytes": "\(view.storedBytes)", "quota": "\(quotaBytes)"])
-        // If this fails, the next write raises the alarm.
+        // If this proposal fails, the next write raises the alarm.
         member.propose(.alarm(.activate(AlarmTable.Alarm(kind: .noSpace, member: member.id)))) { _ in
             answer.fail(EtcdError.noSpace.status)
         }

@@ -9,7 +9,7 @@ extension EtcdError {
 }
 
 extension GRPCCode {
-    /// `NotFound` for NOT_FOUND: the names of grpc-go.
+    /// The code's name in grpc-go, such as `NotFound` for NOT_FOUND.
     var goName: String {
         if self == .ok { return "OK" }
         if self == .cancelled { return "Canceled" }

@@ -14,7 +14,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         var end: Result<Void, any Error>?
         /// Whether new elements must queue behind earlier ones for the task, instead of using `offer`.
         var isHeldBack = false
-        /// Whether a call of `whenRoom` is due once there is room.
+        /// Whether `room` reported a full queue, so that `whenRoom` must be called once there is room again.
         var owesRoom = false
         var taker: CheckedContinuation<[Element], any Error>?
         var waiter: CheckedContinuation<Void, Never>?
@@ -41,7 +41,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
     }
 
     private struct Taken {
-        /// Nil if the taker must wait.
+        /// The value that `take` returns or throws; nil if it must wait for elements.
         var result: Result<[Element], any Error>?
         var owesRoom = false
         var waiter: CheckedContinuation<Void, Never>?
@@ -58,7 +58,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
     private let offer: (@Sendable ([Element]) -> Bool)?
 
     /// - Parameters:
-    ///   - offer: Sends all elements immediately, or none. With it, only one thread may call `add`.
+    ///   - offer: Sends all elements immediately, or none. If it is given, only one thread may call `add`.
     ///   - whenRoom: Called on any thread when there is room again after `room` reported none.
     init(
         limitBytes: Int, offer: (@Sendable ([Element]) -> Bool)? = nil, whenRoom: @escaping @Sendable () -> Void

@@ -7,7 +7,7 @@ struct WatchEncoder {
     private struct Key: Hashable {
         let revision: Int64
         let key: Bytes
-        /// A revision may hold a put and a deletion of one key.
+        /// The key's version, which tells apart a put and a deletion of the same key in one revision.
         let version: Int64
         let hasPrevious: Bool
     }
@@ -16,9 +16,9 @@ struct WatchEncoder {
     private static let cacheBytes = 1 << 20
 
     private var cache: [Key: [UInt8]] = [:]
-    /// A fast path, because most watchers need the same event as the previous one.
+    /// The last event encoded. It saves a cache lookup, because consecutive watchers mostly need the same event.
     private var last: (key: Key, bytes: [UInt8])?
-    /// The same fast path for a response of several events: comparing them is cheaper than looking each one up.
+    /// The last batch of events encoded. Comparing a batch with it is cheaper than looking up each event in `cache`.
     private var lastBatch: (events: ArraySlice<Event>, parts: [[UInt8]])?
     private var cachedBytes = 0
 
@@ -85,7 +85,7 @@ struct WatchEncoder {
         }
     }
 
-    /// Includes the field's tag and length.
+    /// Returns the event encoded as a protobuf field, including its tag and length.
     private mutating func encoded(_ event: Event) -> [UInt8] {
         let key = Key(
             revision: event.revision.rawValue, key: event.kv.key, version: event.kv.version,

@@ -33,11 +33,11 @@ final class WatchHub: @unchecked Sendable {
     weak var node: ReplicatedNode<ControlMachine>?
 
     private var set = WatcherSet(at: Revision(1))
-    /// Indexed by the watcher's slot.
+    /// The active watches, indexed by the slot number in their `WatcherID`.
     private var watches: [(watcher: WatcherID, stream: WatchStream, watch: WatchStream.Watch)?] = []
     private var streams: [ObjectIdentifier: WatchStream] = [:]
     private var awaitingProgress: [WatchStream] = []
-    /// The streams that have responses for `deliver`.
+    /// The streams with queued responses that the next `deliver` moves to their outboxes.
     private var unsentStreams: [WatchStream] = []
     private var encoder = WatchEncoder()
     private var responseBytes = WatchResponseBytes()
@@ -269,7 +269,7 @@ final class WatchHub: @unchecked Sendable {
         }
     }
 
-    /// Sends all fragments consecutively, because clients join them until the last. Returns their total size.
+    /// Sends a response, with its fragments back to back because clients concatenate them. Returns the bytes sent.
     private func sendResponse(_ unsent: WatchStream.Unsent, on stream: WatchStream) -> Int {
         var rest = unsent.events
         var bytes = 0

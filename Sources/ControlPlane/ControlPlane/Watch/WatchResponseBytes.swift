@@ -1,14 +1,14 @@
 /// Limits the size of watch responses. etcd sends up to 1,000 past revisions in one response regardless of size, which
 /// clients can observe. This server does the same while unread large responses stay within a global budget.
 struct WatchResponseBytes {
-    /// The limit once the budget is used up. A larger revision is still sent whole.
+    /// The size limit of a response once `maximumHeld` is used up. A single larger revision is still sent whole.
     private static let usual = 256 << 10
     /// The approximate budget for the unread large responses of all clients.
     private static let maximumHeld = 128 << 20
 
     private(set) var held = 0
 
-    /// `share` is the buffer limit of one stream.
+    /// Whether a response of this size counts against `maximumHeld`. `share` is the buffer limit of one stream.
     static func isLarge(_ bytes: Int, share: Int) -> Bool { bytes > min(usual, share) }
 
     /// Returns the size limit for a stream's next response.

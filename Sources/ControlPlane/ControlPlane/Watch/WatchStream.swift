@@ -82,7 +82,7 @@ final class WatchStream: @unchecked Sendable {
         return nextID
     }
 
-    /// Whether the stream buffers less than `share` bytes. If not, the hub is notified when it does.
+    /// Whether the stream buffers less than `share` bytes. If not, `WatchHub.hasRoom` is called once it does.
     func hasRoom(_ share: Int) -> Bool {
         if knownRoom > 0 { return true }
         deliver()
@@ -90,7 +90,7 @@ final class WatchStream: @unchecked Sendable {
         return knownRoom > 0
     }
 
-    /// Like `hasRoom`, but ignores the cached value.
+    /// Like `hasRoom`, but asks the outbox instead of trusting the cached `knownRoom`.
     func hasNewRoom(_ share: Int) -> Bool {
         knownRoom = 0
         return hasRoom(share)

@@ -17,7 +17,7 @@ struct Balancer {
     }
 
     enum Pick: Hashable {
-        /// Use the endpoint at this index, and return its lease with `ended`. Pick-first has no lease.
+        /// Use the endpoint at this index. The lease counts the call as in flight until `ended`; pick-first has none.
         case endpoint(Int, EndpointTable.Lease?)
         /// No endpoint is ready yet; pick again after a state change.
         case wait
@@ -32,7 +32,7 @@ struct Balancer {
     /// The endpoint that pick-first keeps while it is ready.
     private var chosen = 0
 
-    /// - Parameter table: nil for pick-first.
+    /// - Parameter table: The load-balancing configuration; nil for pick-first.
     init(_ table: EndpointTable.Configuration?, seed: UInt64) {
         self.table = table.map { EndpointTable($0, seed: seed) }
     }

@@ -92,7 +92,7 @@ extension ClientConnection {
     func send(_ call: ClientStream, _ pipe: MessagePipe) {
         guard call.phase == .open, let stream = call.stream else { return }
         let outgoing: [MessagePipe.Outgoing] = pipe.takeOutgoing()
-        // A full pipe returns nothing, and must stay marked as full until the codec reports room.
+        // `takeOutgoing` returns nothing while the HTTP/2 send queue is full, and the pipe must then stay marked full.
         guard !outgoing.isEmpty else { return }
         var isFull = false
         for item in outgoing {

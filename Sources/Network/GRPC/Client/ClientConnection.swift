@@ -21,7 +21,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
     let settings: GRPCClientSettings
     private(set) var sharedHandle: ClientHandle!
     private let onChange: (Change) -> Void
-    /// Indexed by the stream's slot in the codec.
+    /// The running calls, indexed by the slot number of their `HTTP2Stream`.
     private var calls: [ClientStream?] = []
     var waiting = Deque<ClientStream>()
     private var spare: [ClientPost] = []
@@ -140,7 +140,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
         switch post {
         case .start(let call): start(call)
         case .cancel(let call):
-            // Ignore a cancellation that arrives before the start; the caller posts it again afterwards.
+            // Ignore a cancellation that arrives before the call's `.start`; the caller posts it again afterwards.
             guard call.isStarted else { return }
             cancel(call, GRPCError(.cancelled, "the call was cancelled", cause: CancellationError()))
         case .outgoing(let call):

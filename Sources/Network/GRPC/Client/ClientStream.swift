@@ -30,7 +30,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
     let connection: PickedConnection
     var form: Form?
     var phase = Phase.waiting
-    /// Whether the event loop has received the `start` post.
+    /// Whether the connection's event loop has received `ClientPost.start` for this attempt.
     var isStarted = false
     var stream: HTTP2Stream?
     var decoder: MessageDecoder
@@ -102,7 +102,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
 /// The connection chosen for an attempt.
 struct PickedConnection: Sendable {
     let handle: ClientHandle
-    /// The lease to return to the endpoint table, if there is one.
+    /// The balancer's record that this attempt is in flight, which `release` ends; nil if the balancer keeps none.
     private let lease: (core: ClientCore, lease: EndpointTable.Lease)?
 
     init(_ handle: ClientHandle) {
@@ -119,7 +119,7 @@ struct PickedConnection: Sendable {
         if let lease { lease.core.responded(lease.lease) }
     }
 
-    /// Returns the lease to the endpoint table. `isRecorded` means that `responded` has already counted a success.
+    /// Reports the attempt's end to the balancer. `isRecorded` means that `responded` has already counted a success.
     func release(_ outcome: Result<HTTP2Headers, GRPCError>, isRecorded: Bool) {
         if let lease { lease.core.ended(lease.lease, outcome, isRecorded: isRecorded) }
     }

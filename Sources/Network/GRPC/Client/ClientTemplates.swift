@@ -10,7 +10,7 @@ struct ClientTemplates {
         self.authority = authority
     }
 
-    /// Returns a method's template, or nil if the connection has too many and `fields` must be sent in full.
+    /// Returns a method's pre-encoded headers, or nil if the connection can store no more. Then send `fields(for:)`.
     mutating func template(for path: String, in http2: inout HTTP2Connection) -> HTTP2Template? {
         if let last, last.path == path { return last.template }
         var template = known[path]

@@ -22,7 +22,7 @@ extension EndpointTable.Endpoint {
 }
 
 extension EndpointTable.Outcome {
-    /// A deadline that passes sooner than this is not blamed on the server.
+    /// A call that exceeds its deadline after less than this time does not count as a failure of the server.
     static let blameAfter = Duration.milliseconds(500)
 
     init(_ error: GRPCError, after duration: Duration) {

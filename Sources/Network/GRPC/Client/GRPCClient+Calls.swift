@@ -99,7 +99,7 @@ extension GRPCClient {
             try await withCheckedThrowingContinuation { continuation in
                 stream.form = .unary(message, continuation)
                 stream.handle.start(stream)
-                // Post the cancellation again, because the connection ignores one that arrives before the start.
+                // Post the cancellation again, because the connection ignores one that precedes the call's `.start`.
                 if Task.isCancelled { stream.handle.mailbox.post(.cancel(stream)) }
             }
         } onCancel: {

@@ -75,8 +75,8 @@ public final class GRPCClient: Service {
     /// robin, only some of the connections are on this loop.
     public var taskExecutor: any TaskExecutor { core.executor }
 
-    /// Follows the resolver until graceful shutdown or cancellation. A graceful shutdown lets calls end, for at most
-    /// `drainTimeout`; a cancellation ends them.
+    /// Applies the resolver's server lists until graceful shutdown or cancellation. A graceful shutdown gives running
+    /// calls up to `drainTimeout`; a cancellation ends them immediately.
     public func run() async throws {
         let isFirst = hasRun.withLock { hasRun in
             defer { hasRun = true }

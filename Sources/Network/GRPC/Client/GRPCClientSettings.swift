@@ -28,7 +28,7 @@ public struct GRPCClientSettings: Sendable {
     public var maxWaitingCalls = 10_000
     /// The retry policy for calls whose options have none.
     public var retry = GRPCRetryPolicy.none
-    /// The bytes of a stream's messages that are kept for a retry. A call that has sent more is not retried (A6).
+    /// The bytes of a stream's sent messages that are kept for a retry. A call that has sent more is not retried.
     public var retryBufferBytes = 256 * 1024
     public var backoff = ConnectionBackoff()
     /// A connection without calls is closed after this long, and opened again by the next call; nil: never.
@@ -42,9 +42,9 @@ public struct GRPCClientSettings: Sendable {
     /// How long running calls may continue during a graceful shutdown.
     public var drainTimeout: Duration = .seconds(30)
     public var http2 = HTTP2Configuration()
-    /// Replaces `tls` for a server in the mesh.
+    /// The mutual TLS settings for a server in the service mesh. If set, they replace `tls`.
     package var mesh: MutualTLS.Dialing?
-    /// Nil uses the system's DNS resolver.
+    /// The resolver for host names; nil uses the system's DNS resolver.
     var nameResolver: (any Resolver & Sendable)?
 
     public init() {}
@@ -64,7 +64,7 @@ public struct GRPCCallOptions: Sendable {
     /// Whether to wait for an unreachable server until the deadline, instead of failing immediately.
     public var waitForReady: Bool
     public var compression: MessageEncoding
-    /// Nil uses the client's policy.
+    /// The retry policy of this call; nil uses `GRPCClientSettings.retry`.
     public var retry: GRPCRetryPolicy?
     /// With `Balancing.consistentHash`, calls with the same key go to the same server. It is not sent.
     public var routingKey: String?

@@ -41,7 +41,7 @@ struct RetryState {
     let policy: GRPCRetryPolicy
     /// The attempts that the server may have seen, including the current one.
     private(set) var attempts = 1
-    /// The number of backoffs since the last server pushback, which resets them.
+    /// The number of backoffs so far. It is reset when the server dictates a delay (`GRPCError.retryPushback`).
     private var waits = 0
     private var wasRefused = false
     /// The attempts that failed before anything was sent.

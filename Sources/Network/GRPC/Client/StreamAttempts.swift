@@ -57,7 +57,7 @@ final class StreamAttempts: Sendable {
         return (stream, pipe)
     }
 
-    // MARK: The body's side
+    // MARK: Calls from the user's code
 
     func send(_ message: ByteBuffer, isCompressed: Bool) async throws {
         let (number, pipe, isKept) = state.withLock { state in
@@ -124,7 +124,7 @@ final class StreamAttempts: Sendable {
 
     // MARK: The next attempt
 
-    /// Commits to the current attempt, because its response has begun.
+    /// Makes the current attempt the last one, because its response has begun.
     private func commit() {
         let isNew = state.withLock { state in
             defer { state.commit() }
@@ -133,7 +133,7 @@ final class StreamAttempts: Sendable {
         if isNew, policy.maxAttempts > 1 { client.core.attemptEnded(isFailure: false) }
     }
 
-    /// Returns once attempt `number` has a successor, or throws `error` if there will be none.
+    /// Returns once the attempt after attempt `number` has started, or throws `error` if the call is not retried.
     private func restart(_ number: Int, _ error: GRPCError) async throws {
         switch state.withLock({ step($0.number != number, &$0, error) }) {
         case .again: return
@@ -178,7 +178,7 @@ final class StreamAttempts: Sendable {
 }
 
 extension StreamAttempts.State {
-    /// Buffers a message for replay. Returns false if the call is committed, which exceeding `limit` also causes.
+    /// Buffers a message for a retry. Returns false if no retry is possible, as when the buffer exceeds `limit`.
     fileprivate mutating func keep(_ message: ByteBuffer, _ isCompressed: Bool, limit: Int) -> Bool {
         guard !isCommitted, !hasFinishedSending else { return false }
         keptBytes += message.readableBytes + MessageDecoder.prefixBytes

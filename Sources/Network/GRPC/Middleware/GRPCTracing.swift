@@ -3,7 +3,7 @@ import ApusObservability
 /// Propagates W3C Trace Context, and records a span for each call. A server continues the caller's trace in
 /// `TraceContext.current` and `GRPCRequestHead.trace`. A client sends a child of `TraceContext.active`.
 public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
-    /// Only propagates the trace, for calls whose spans a host or a `ServiceClient` records.
+    /// Propagates the trace without recording spans, for calls that `ServiceHost` or `ServiceClient` already records.
     package static let carrying = GRPCTracing(records: false) { _ in true }
 
     private let records: Bool
@@ -17,7 +17,7 @@ public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
         (self.records, self.isWanted) = (records, isWanted)
     }
 
-    /// Traces only while spans are being recorded, and skips the `waiting` methods, whose duration is meaningless.
+    /// Traces only while spans are being recorded. Skips the long-lived methods whose paths end in one of `waiting`.
     package static func whileRecording(except waiting: [String]) -> GRPCTracing {
         GRPCTracing(records: true) { TelemetryRecorder.isOn && !waiting.contains(where: $0.hasSuffix) }
     }

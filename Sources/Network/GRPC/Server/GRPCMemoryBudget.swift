@@ -20,7 +20,7 @@ public final class GRPCMemoryBudget: Sendable {
         if bytes != 0 { used.withLock { $0 += bytes } }
     }
 
-    /// Connections report their bytes in steps of this size.
+    /// The granularity, in bytes, at which connections report their buffered bytes to the budget.
     public static let step = 1 << 20
 
     /// The error of a call that is rejected.

@@ -16,7 +16,7 @@ public struct GRPCServerSettings: Sendable {
     /// Decides, on the event loop, whether to accept a client certificate that `tls` trusts. A client with a rejected
     /// certificate, or none, is disconnected. Nil accepts every client.
     public var acceptsClient: (@Sendable (NIOSSLCertificate) -> Bool)?
-    /// Replaces `tls`: clients connect in plaintext, or with a mesh identity.
+    /// The service mesh's mutual TLS, which replaces `tls`. Clients connect in plaintext or with a mesh certificate.
     package var mutualTLS: MutualTLS?
     /// On a shared port, HTTP/2 connections wait until `GRPCServer.releaseConnections()`. Other protocols are served meanwhile.
     package var holdsConnections: Bool = false
@@ -57,7 +57,7 @@ public struct GRPCServerSettings: Sendable {
     /// The minimum interval between a client's pings while nothing is sent to it. A client that pings more often is
     /// disconnected with "too_many_pings".
     public var minimumPingInterval: Duration = .seconds(300)
-    /// Whether `minimumPingInterval` also applies without a running call. If not, pings must then be two hours apart.
+    /// Whether `minimumPingInterval` also applies while no call runs. If false, such pings must be two hours apart.
     public var permitsPingsWithoutCalls = false
     /// The HTTP/2 settings: flow-control windows, limits on streams and headers, and flood protection.
     public var http2 = HTTP2Configuration()

@@ -11,7 +11,7 @@ final class HeldConnection: ChannelDuplexHandler, RemovableChannelHandler {
     /// The event that ends the wait.
     struct Release: Sendable {}
 
-    /// Reading stops at this size. Until then it continues, in order to notice a client that disconnects.
+    /// Reading stops once this many bytes are buffered. Until then it continues, to notice a client that disconnects.
     private static let maxBufferedBytes: Int = 4_096
 
     private let serve: (any Channel) throws -> Void

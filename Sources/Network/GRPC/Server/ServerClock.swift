@@ -41,8 +41,8 @@ struct ServerClock {
 
     /// Records a ping, and returns true if the client has pinged too often.
     ///
-    /// - Parameter hasSent: whether we sent headers or data since the previous ping. That excuses this one, because
-    ///   clients ping on receiving data to estimate the bandwidth.
+    /// - Parameter hasSent: whether the server sent headers or data since the previous ping. If so, this ping is
+    ///   allowed, because clients ping on receiving data to estimate the bandwidth.
     mutating func pinged(at now: MonotonicTime, hasCalls: Bool, hasSent: Bool) -> Bool {
         let interval =
             hasCalls || settings.permitsPingsWithoutCalls ? settings.minimumPingInterval : Self.pingIntervalWithoutCalls

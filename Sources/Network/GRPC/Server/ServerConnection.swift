@@ -11,7 +11,7 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     let core: ServerCore
     private(set) var sharedHandle: ServerHandle!
     let templates: ServerTemplates
-    /// Indexed by the stream's slot in the codec.
+    /// The running calls, indexed by the slot number of their `HTTP2Stream`.
     var calls: [ServerStream?] = []
     var peer: GRPCPeer
     var spare: [ServerPost] = []
@@ -21,7 +21,7 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     var heldBytes = 0
     /// The bytes held by this connection as last reported to the server's budget.
     private var reportedBytes = 0
-    /// Handlers that have not returned.
+    /// The number of handlers that have not returned yet.
     var running = 0 { didSet { unregisterWhenDone() } }
     private var isOver = false
     /// Keeps the connection alive until its last handler returns, because a closed channel releases it.

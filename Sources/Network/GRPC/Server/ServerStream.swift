@@ -7,7 +7,7 @@ final class ServerStream: @unchecked Sendable, MessagePort {
     enum Phase {
         /// The request is arriving, or the handler is running.
         case open
-        /// The status has been passed to the codec. → `closed`.
+        /// The status has been queued on the HTTP/2 connection. The next phase is `closed`.
         case responded
         /// Nothing is sent or received any more.
         case closed
@@ -27,7 +27,7 @@ final class ServerStream: @unchecked Sendable, MessagePort {
     var compresses = false
     var task: Task<Void, Never>?
     var context: GRPCServerCall?
-    /// Set for a streaming call.
+    /// Carries messages between the handler's task and the event loop; nil for a unary call.
     var pipe: MessagePipe?
     var hasSentHeaders = false
     /// The number of middlewares whose `began` succeeded, and which therefore get `ended`.

@@ -77,7 +77,7 @@ extension MessagePipe {
         for writer in writers { writer.resume(throwing: error) }
     }
 
-    /// Returns the pending output, or nothing while the codec's queue is full.
+    /// Returns the pending output, or nothing while the stream's HTTP/2 send queue is full.
     func takeOutgoing() -> [Outgoing] {
         state.withLock { state in
             state.isPosted = false
@@ -90,7 +90,7 @@ extension MessagePipe {
         }
     }
 
-    /// Records whether the codec's queue is full after a send, and wakes the writers if there is room.
+    /// Records whether the stream's HTTP/2 send queue is full, and wakes the writers if there is room.
     func sent(isFull: Bool) {
         let writers = state.withLock { state -> [CheckedContinuation<Void, any Error>] in
             state.isFull = isFull

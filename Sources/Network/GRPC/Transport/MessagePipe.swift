@@ -13,7 +13,7 @@ protocol MessagePort: AnyObject, Sendable {
 /// Carries the messages of one stream between a task and its connection's event loop, in both directions.
 ///
 /// The stream's window bounds the incoming side, because credit is returned only when a message is read.
-/// `highWaterBytes` and the codec's queue bound the outgoing side, where `send` waits until there is room.
+/// `highWaterBytes` and the HTTP/2 send queue bound the outgoing side, where `send` waits until there is room.
 final class MessagePipe: Sendable {
     /// Writers wait while this many bytes are queued for the event loop.
     static let highWaterBytes = 64 * 1024
@@ -44,7 +44,7 @@ final class MessagePipe: Sendable {
         var outgoing: [Outgoing] = []
         var outgoingBytes = 0
         var isPosted = false
-        /// The codec's queue of this stream is full.
+        /// Whether this stream's HTTP/2 send queue is full.
         var isFull = false
         var isEnded = false
         var failure: GRPCError?
@@ -162,7 +162,7 @@ final class MessagePipe: Sendable {
         return true
     }
 
-    /// Returns whether there is room for more.
+    /// Enqueues messages with `add` and notifies the event loop. Returns whether there is room for more.
     private func handOver(_ add: (inout State) -> Void) throws -> Bool {
         let (posts, waits) = try state.withLock { state throws in
             if let failure = state.failure { throw failure }
