@@ -6,7 +6,7 @@ import Logging
 
 /// A client's resilience policy and metrics for one service.
 final class Callee: Sendable {
-    /// An edge of the service graph: the timer for one calling service and one outcome.
+    /// An edge of the service call graph. It times the successful or the failed calls from one calling service.
     private struct Edge {
         let caller: String?
         let hasFailed: Bool
@@ -17,7 +17,7 @@ final class Callee: Sendable {
     /// Whether the service has its own settings instead of the client's defaults.
     let isDedicated: Bool
     private let service: String
-    /// The client applies the deadline instead of the policy, because a request may override it.
+    /// The call timeout. It is kept out of `policy` and applied by the client, because a request may override it.
     private let deadline: Locked<Duration?>
     private let successTimer: Timer
     /// Up to two edges (success and failure) for each calling service in this process.
@@ -43,7 +43,7 @@ final class Callee: Sendable {
         for callee in partitions.withLock({ $0 }).values { callee.update(configuration) }
     }
 
-    /// Returns the callee for one partition of the service, whose policy has the same settings and its own state.
+    /// Returns the `Callee` for one partition (shard) of the service. It has the same settings but separate state.
     func partition(_ number: Int, on time: TimeSource, _ logger: Logger) -> Callee {
         partitions.withLock { partitions in
             if let known = partitions[number] { return known }

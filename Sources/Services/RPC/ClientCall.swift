@@ -4,7 +4,7 @@ import ApusPlacement
 // Safe: `tries` is used only under the lock of the client's `endpoints`, and `partition` is set before any attempt.
 final class ClientCall: @unchecked Sendable {
     enum Reply {
-        /// The output of a declared method, by a protocol other than HTTP.
+        /// The output of an `RPCMethod` that was called over a protocol other than HTTP.
         case output(any RPCPayload)
         indirect case response(ServiceResponse)
 
@@ -18,7 +18,7 @@ final class ClientCall: @unchecked Sendable {
     struct Routing {
         /// See `ServiceRequest.routingKey`.
         var key: String?
-        /// Only the owner of `key` may get the call, also while the owner fails.
+        /// Whether only the instance that `key` hashes to may get the call, even while that instance is failing.
         var isForOwner = false
         /// Prefers an instance in this process, which is reached by a function call.
         var prefersLocal = false
@@ -30,7 +30,7 @@ final class ClientCall: @unchecked Sendable {
         private var others: [EndpointTable.ID] = []
         var failure: Attempt.Failure?
         var failures = 0
-        /// The breaker of the service has counted this call as failed.
+        /// Whether the service's circuit breaker has already counted this call as failed.
         var isCounted = false
 
         /// The instances tried so far, including those yet to respond, so that a hedged attempt goes elsewhere.
@@ -51,7 +51,7 @@ final class ClientCall: @unchecked Sendable {
     let name: String
     /// The path and query of a call by HTTP.
     let path: String?
-    /// The protocol, or nil for HTTP. With a protocol, the `Exchange` throws an instance's error as a `Problem`.
+    /// The RPC protocol, or nil for HTTP. If it is set, the `Exchange` throws error responses as a `Problem`.
     let wire: RPCWire?
     let isRepeatable: Bool
     let routing: Routing

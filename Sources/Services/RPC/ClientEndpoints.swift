@@ -27,7 +27,7 @@ struct ClientEndpoints {
         var local: LocalEndpoint? { target.local }
     }
 
-    /// The table of a service. A lease refers to it, so that finishing a call needs no lookup.
+    /// Holds a service's `EndpointTable`. A `Lease` refers to this object, so that finishing a call needs no lookup.
     // Safe: only `ClientEndpoints` uses the table, under the client's lock.
     fileprivate final class Balancer: @unchecked Sendable {
         var table: EndpointTable
@@ -37,10 +37,10 @@ struct ClientEndpoints {
 
     private final class Service {
         let balancer: Balancer
-        /// The latest list of instances. The table is updated only when this list changes.
+        /// The latest list of instances. `balancer.table` is updated only when this list changes.
         var instances: [ServiceInstance] = []
         var targets: [Target] = []
-        /// The positions of the instances in this process, if they are to be preferred to the others.
+        /// The indices in `targets` of the instances in this process; empty if they are not to be preferred.
         var preferred: [Int] = []
         /// The state of each partition, by partition number.
         var partitions: [Int: Service] = [:]
@@ -61,7 +61,7 @@ struct ClientEndpoints {
     /// Chooses an instance that this request has not tried yet.
     ///
     /// - Parameter instances: all instances of the service, or of its `partition`.
-    /// - Returns: nil if there is none.
+    /// - Returns: nil if no untried instance is left.
     /// - Throws: `ResilienceError` if the breakers of all remaining instances reject the call.
     mutating func pick(
         from instances: [ServiceInstance], of partition: Int? = nil, _ routing: ClientCall.Routing,
@@ -83,7 +83,7 @@ struct ClientEndpoints {
         update(instances, of: nil).flatMap { $0.balancer.table.owner(of: Bytes(key)) }.map { instances[$0.position] }
     }
 
-    /// - Throws: `ResilienceError` if the owner's breaker rejects the call.
+    /// - Throws: `ResilienceError` if the circuit breaker of the instance that `key` hashes to rejects the call.
     private mutating func pickOwner(
         of key: String, from instances: [ServiceInstance], of partition: Int?, at now: MonotonicTime
     ) throws(ResilienceError) -> Lease? {
@@ -111,7 +111,7 @@ struct ClientEndpoints {
         lease.target.balancer.table.finish(lease.endpoint, outcome, at: now)
     }
 
-    /// Updates the table from a list of instances, and returns their service; nil if the list is empty.
+    /// Updates a service's endpoint table from `instances`, and returns the service's state; nil if the list is empty.
     private mutating func update(_ instances: [ServiceInstance], of partition: Int?) -> Service? {
         guard !instances.isEmpty else { return nil }
         guard var service = services[instances[0].service] else {

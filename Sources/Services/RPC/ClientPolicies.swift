@@ -1,7 +1,7 @@
 import ApusResilience
 import Logging
 
-/// The policies of a client, one for each service.
+/// The resilience policies of a `ServiceClient`, one for each service that it calls.
 struct ClientPolicies {
     /// The maximum number of policies. Further services share one, so that arbitrary names cannot exhaust memory.
     static let maxServices = 1_024
@@ -25,13 +25,13 @@ struct ClientPolicies {
         return callee
     }
 
-    /// Replaces the defaults, and returns the callees that use them, to be updated outside the lock.
+    /// Replaces the default settings. Returns the `Callee`s that use them, which must be updated outside the lock.
     mutating func update(_ configuration: ResiliencePolicy.Configuration) -> [Callee] {
         self.configuration = configuration
         return callees.values.filter { !$0.isDedicated } + (others.map { [$0] } ?? [])
     }
 
-    /// Gives a service its own settings. If it had some already, returns its callee, to be updated outside the lock.
+    /// Gives a service its own settings. If it already has its own, returns its `Callee` to update outside the lock.
     mutating func dedicate(
         _ configuration: ResiliencePolicy.Configuration, to service: String, on time: TimeSource, _ logger: Logger
     ) -> Callee? {

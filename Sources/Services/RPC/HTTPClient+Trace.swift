@@ -3,7 +3,7 @@ package import AsyncHTTPClient
 import NIOHTTP1
 
 extension HTTPClient {
-    /// Propagates the task's trace, unless the client has our tracer and does so itself. A duplicate header is invalid.
+    /// Adds the task's trace headers, unless the client's `ApusTracer` adds them, since duplicate headers are invalid.
     package func passTraceOn(in request: inout HTTPClientRequest) {
         guard !(tracer is ApusTracer) else { return request.headers.remove(name: TraceContext.parentHeader) }
         let span = TraceContext.outgoing ?? .root()

@@ -13,7 +13,7 @@ import NIOPosix
 /// The outcome of sending a call to one instance.
 enum Attempt {
     final class Failure: Error {
-        /// If this is the last attempt, the caller gets this response, or else `problem`.
+        /// The instance's response. After the last attempt, the caller gets it, or gets `problem` if it is nil.
         let response: ServiceResponse?
         let problem: Problem
         let reason: String
@@ -161,7 +161,7 @@ extension ServiceClient {
             body: Array(body.readableBytesView), instance: instance.id)
     }
 
-    /// Trims trailing white space, which is not part of a value (RFC 9112, section 5.1) but the HTTP client keeps.
+    /// Trims a header value's trailing white space, which the HTTP client keeps despite RFC 9112, section 5.1.
     private static func withoutBlanks(_ value: String) -> String {
         guard let last = value.utf8.last, last == 0x20 || last == 0x09 else { return value }
         return value.trimmingCharacters(in: .whitespaces)
@@ -204,7 +204,7 @@ extension ServiceClient {
 
 extension ServiceResponse {
     fileprivate init(_ problem: Problem, from instance: String, by wire: RPCWire) {
-        // A 501 for a method that only a newer caller knows must not open the breaker for the other methods.
+        // A 501 is inconclusive, so that calling a method that an older server lacks does not open its circuit breaker.
         self.init(
             status: problem.status,
             headers: [("content-type", Problem.contentType)] + problem.headers.map { ($0.key, $0.value) },

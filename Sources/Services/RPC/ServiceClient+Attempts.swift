@@ -46,7 +46,7 @@ extension ServiceClient {
         }
     }
 
-    /// Returns the response to the last attempt of a call that the policy has ended with `error`, if there was one.
+    /// Returns the last attempt's response after the policy has ended a call with `error`. Throws if there was none.
     @inline(never)
     private func lastReply(to call: ClientCall, _ callee: Callee, after error: any Error) throws -> ClientCall.Reply {
         switch error {
@@ -110,7 +110,8 @@ extension ServiceClient {
 
     /// Returns an instance that the call has not tried, and marks it as tried.
     ///
-    /// - Throws: `Problem` 503 if breakers reject the first attempt. After that, an instance's error is more useful.
+    /// - Throws: `Problem` 503 if circuit breakers reject the first attempt. A rejected retry returns nil instead, so
+    ///   that the caller gets the earlier attempt's error.
     func pick(for call: ClientCall) throws -> ClientEndpoints.Lease? {
         let instances = instances(for: call)
         let now = time.now()

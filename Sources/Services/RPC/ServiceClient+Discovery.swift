@@ -3,12 +3,12 @@ import ApusResilience
 import Synchronization
 
 extension ServiceClient {
-    /// The longest wait of a call that has no deadline, because the directory may never be run.
+    /// How long a call without a deadline waits for the `ServiceDirectory`, which may never have been started.
     private static let maxDirectoryWait: Duration = .seconds(10)
 
     /// Waits for the directory's first read of the registry, unless an instance of the service is known.
     ///
-    /// Calls wait before their policy runs, so that waiting uses no attempt and no permit.
+    /// Calls wait before their `ResiliencePolicy` runs, so that waiting uses no attempt and no bulkhead permit.
     ///
     /// - Throws: `noInstance` after `timeout` or at the current deadline; `CancellationError`.
     @inline(never)

@@ -5,7 +5,7 @@ import ApusPlacement
 /// A `Problem` with a status of 500 or more names the failed service in `failedService`. If that service sent it and a
 /// handler rethrows it, the handler's response carries `ServiceResponse.failedServiceHeader`.
 extension ServiceClient {
-    /// - Throws: the service's `Problem`, or that of `send`.
+    /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func get<Result: Decodable>(
         _ service: String, _ path: String, headers: [String: String] = [:], as type: Result.Type = Result.self
     ) async throws -> Result {
@@ -13,7 +13,7 @@ extension ServiceClient {
     }
 
     /// - Parameter idempotencyKey: identifies the operation, and allows the client to retry the call.
-    /// - Throws: the service's `Problem`, or that of `send`.
+    /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func post<Body: Encodable, Result: Decodable>(
         _ service: String, _ path: String, body: Body, idempotencyKey: String? = nil, headers: [String: String] = [:],
         as type: Result.Type = Result.self
@@ -23,7 +23,7 @@ extension ServiceClient {
         return try await call(service, request)
     }
 
-    /// - Throws: the service's `Problem`, or that of `send`.
+    /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func put<Body: Encodable, Result: Decodable>(
         _ service: String, _ path: String, body: Body, headers: [String: String] = [:],
         as type: Result.Type = Result.self
@@ -33,14 +33,14 @@ extension ServiceClient {
         return try await call(service, request)
     }
 
-    /// - Throws: the service's `Problem`, or that of `send`.
+    /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func delete<Result: Decodable>(
         _ service: String, _ path: String, headers: [String: String] = [:], as type: Result.Type = Result.self
     ) async throws -> Result {
         try await call(service, ServiceRequest("DELETE", path, headers: Self.list(headers)))
     }
 
-    /// - Parameter unwrap: converts the response of another protocol to its REST form.
+    /// - Parameter unwrap: converts a JSON-RPC response to the equivalent REST response.
     func call<Result: Decodable>(
         _ service: String, _ request: ServiceRequest, unwrap: (ServiceResponse) throws -> ServiceResponse = { $0 }
     ) async throws -> Result {
@@ -54,7 +54,7 @@ extension ServiceClient {
         }
     }
 
-    /// Sets `failedService` in a `Problem` of 500 or more that has none.
+    /// Names `service` as the `failedService` of a 5xx `Problem`, unless the problem already names a service.
     @inline(never)
     func blaming(_ service: String, for error: any Error) -> any Error {
         guard var problem = error as? Problem, problem.status >= 500 else { return error }

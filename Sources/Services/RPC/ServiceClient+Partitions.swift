@@ -5,7 +5,7 @@ import ApusPrimitives
 import ApusResilience
 import CoreMetrics
 
-/// Counts the calls of a client that belongs to a partition.
+/// Counts a client's calls to its own partition (`local`) and all its other calls (`remote`).
 struct PartitionCallCounters: Sendable {
     let local: Counter = counter("local")
     let remote: Counter = counter("remote")
@@ -18,16 +18,16 @@ struct PartitionCallCounters: Sendable {
 }
 
 extension ServiceClient {
-    /// Whether calls need `choosePartition`.
+    /// Whether the client or any known service is partitioned, so that calls must go through `choosePartition`.
     var mayCallPartitions: Bool { settings.partition != nil || directory.hasPartitions }
 
     /// Returns the `ServiceResponse.failedServiceHeader` value for a failure in another partition. It differs from the
     /// service's name, so that callers do not blame the instance of the same service that only relays the failure.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
-    /// Sets the partition of a call, and returns the callee that has the policy for it. Waits during a handover.
+    /// Sets `call.partition` and returns the `Callee` for that partition. Waits while no instance serves the partition.
     ///
-    /// - Throws: `Problem` 503 if the partition has no owner in time, or 400 for an invalid number; `CancellationError`.
+    /// - Throws: `Problem` 503 if the wait times out, or 400 for an invalid partition number; `CancellationError`.
     @inline(never)
     func choosePartition(of call: ClientCall, _ callee: Callee, timeout: Duration?) async throws -> Callee {
         var isOwn: Bool = false
@@ -38,13 +38,13 @@ extension ServiceClient {
         return isOwn ? callee : callee.partition(number, on: time, logger)
     }
 
-    /// Waits before a retry if the partition has lost its owner since the call began.
+    /// Waits before a retry until an instance serves the call's partition, which may have lost its instances.
     @inline(never)
     func waitForOwner(of call: ClientCall) async throws {
         do {
             try await wait(for: call, timeout: nil) { try hasOwner(call) }
         } catch is Problem {
-            // Continue: the attempt finds no instance, and its error says whether an earlier one may have run.
+            // Ignore the error. The next attempt finds no instance, and reports whether an earlier one may have run.
         }
     }
 
@@ -80,7 +80,7 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// Returns the partition that owns a slot. For the client's own slots, local state is newer than the registry.
+    /// Returns the partition that owns a hash slot. For the client's own slots, `settings.partition` is authoritative.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)

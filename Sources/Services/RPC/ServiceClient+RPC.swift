@@ -1,7 +1,7 @@
 import NIOCore
 
 extension ServiceClient {
-    /// Calls a declared method.
+    /// Calls an `RPCMethod` on an instance of a service.
     ///
     ///     let product = try await client.call(Arith.multiply, Factors(a: 6, b: 7), of: "arith", by: .grpc)
     ///
@@ -9,9 +9,10 @@ extension ServiceClient {
     ///
     /// - Parameters:
     ///   - service: the name under which the host registers.
-    ///   - wire: gRPC, net/rpc and frames need a host with `HostSettings.rpcPort`, or an instance that speaks nothing else.
+    ///   - wire: the protocol. gRPC, net/rpc and frames need a host with `HostSettings.rpcPort`, or an instance that
+    ///     serves the protocol on its main port.
     ///   - key: the routing key; see `ServiceRequest.routingKey`.
-    /// - Throws: the service's `Problem`, or that of `send`.
+    /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func call<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, of service: String, by wire: RPCWire = .rest,
         key: String? = nil
@@ -44,7 +45,7 @@ extension ServiceClient {
         return try await call(service, request) { wire == .jsonRPC ? try JSONRPCCall.unwrapped($0) : $0 }
     }
 
-    /// Calls a declared method that has no input.
+    /// Calls an `RPCMethod` that has no input.
     public func call<Output>(
         _ method: RPCMethod<NoContent, Output>, of service: String, by wire: RPCWire = .rest
     ) async throws -> Output {

@@ -4,21 +4,21 @@ import ApusResilience
 import Synchronization
 
 extension ServiceClient {
-    /// Calls a declared streaming method. `sending` and `receiving` run concurrently, and the call ends when
-    /// `receiving` returns. A side that does not stream carries one value.
+    /// Calls a streaming method. `sending` and `receiving` run concurrently, and the call ends when `receiving`
+    /// returns. A non-streaming input or output consists of one value.
     ///
     /// The instance is chosen as for any call. A stream may last for days, so the service's policy does not apply and
     /// the call is not retried, except that the frames protocol skips an unreachable instance.
     ///
     /// - Parameter wire: `.frames` or `.grpc`; the other protocols cannot stream.
-    /// - Throws: the service's `Problem`, 502 or 503 without a response, or an error of the two closures.
+    /// - Throws: the service's `Problem`, 502 or 503 without a response, or an error of `sending` or `receiving`.
     public func call<Input, Output, Result: Sendable>(
         _ method: RPCStreamingMethod<Input, Output>, of service: String, by wire: RPCWire = .frames,
         key: String? = nil, sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
         receiving: (RPCValues<Output>) async throws -> Result
     ) async throws -> Result {
         if let token = tokenToForward {
-            // The two closures may use other clients, which must not get the token.
+            // `sending` and `receiving` may use other clients, which must not get the forwarded token.
             let outer = CallCredentials.current
             return try await CallCredentials.$current.withValue(.outgoing(token)) {
                 try await self.call(method, of: service, by: wire, key: key) { sender in
@@ -37,7 +37,7 @@ extension ServiceClient {
         var last: Problem?
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
-            // A stream's duration says nothing about its instance, and it must not hold a breaker's probe permit.
+            // Record now, because a long stream says nothing about health and must not hold a breaker's probe permit.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
             defer { finish(lease, outcome) }
             do {

@@ -10,14 +10,15 @@ import Synchronization
 
 /// Calls other services by name.
 ///
-/// Finds the instances in the directory and balances over them, as `settings.balancing` says. A failed call is retried on
-/// another instance if that is safe (the method is idempotent, the request has an idempotency key, or the instance has
-/// certainly not started it), within the `ResiliencePolicy` for the service. Failing instances are skipped by means of
-/// a breaker and outlier detection. The caller's deadline and trace are passed on.
+/// Finds the instances in the directory and balances over them, as `settings.balancing` says. A failed call is retried
+/// on another instance if that is safe (the method is idempotent, the request has an idempotency key, or the instance
+/// has certainly not started it), within the `ResiliencePolicy` for the service. Failing instances are skipped by means
+/// of a circuit breaker and outlier detection. The caller's deadline and trace are passed on.
 ///
-/// A call that is made before the directory has read the registry waits for that, within its deadline.
+/// A call waits, within its deadline, until the directory has read the service registry for the first time.
 ///
-/// A call to a partitioned service goes to the owner of `PartitionRoute.current`. Each partition has its own policy state.
+/// A call to a partitioned service goes to the partition that `PartitionRoute.current` selects. Each partition has its
+/// own policy state.
 public final class ServiceClient: Sendable {
     package let directory: ServiceDirectory
     let http: HTTPClient
@@ -32,8 +33,8 @@ public final class ServiceClient: Sendable {
     /// Set once the directory is known to have read the registry, so that later calls need not take its lock.
     let isDirectoryRead: Atomic<Bool> = Atomic(false)
 
-    /// - Parameter http: nil uses one shared by all clients of the process, with a connect timeout of one second. Your
-    ///   own should not follow redirects; it is not used for instances in the mesh.
+    /// - Parameter http: the HTTP client, which should not follow redirects and is not used for instances in the mesh.
+    ///   With nil, a process-wide client with a connect timeout of one second is used.
     public init(
         directory: ServiceDirectory, http: HTTPClient? = nil,
         settings: ServiceClientSettings = ServiceClientSettings(), time: TimeSource = .continuous,
@@ -75,7 +76,7 @@ public final class ServiceClient: Sendable {
     /// Runs a call within the deadline and the policy of its service, and records its metrics.
     ///
     /// - Parameter timeout: replaces the deadline of the policy.
-    /// - Throws: as `send`.
+    /// - Throws: the same errors as `send`.
     func run(
         _ call: ClientCall, timeout: Duration? = nil, _ exchange: ClientCall.Exchange
     ) async throws -> ClientCall.Reply {
@@ -125,8 +126,8 @@ public final class ServiceClient: Sendable {
 
     /// Records a call that got no response, and returns the error for its caller.
     ///
-    /// Errors and problems are large values. Here and in the other steps of a call they are handled in functions that are
-    /// not inlined, or they would enlarge the async frames that every call allocates.
+    /// This function is not inlined, like the others that handle errors, because errors and `Problem`s are large values
+    /// that would enlarge the async frames that every call allocates.
     @inline(never)
     private func failure(of call: ClientCall, _ callee: Callee, _ error: any Error, after took: Duration) -> any Error {
         guard (error as? ResilienceError)?.code == .deadlineExceeded else {

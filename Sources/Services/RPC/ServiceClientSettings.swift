@@ -5,8 +5,8 @@ public import ApusResilience
 
 /// The policies and limits of a `ServiceClient`.
 public struct ServiceClientSettings: Sendable {
-    /// The default policy, of which each service gets its own instance. Its breaker would cover the whole service, and
-    /// is off because each instance has one. `ServiceClient.update` replaces the policy at run time.
+    /// The default policy, with separate state for each service. Its service-wide circuit breaker is off, because each
+    /// instance has its own breaker. `ServiceClient.update` replaces the policy at run time.
     public var policy = ResiliencePolicy.Configuration(
         deadline: .seconds(10), bulkhead: Bulkhead.Configuration(),
         retry: RetryPolicy(baseDelay: .milliseconds(50), maxDelay: .seconds(1), jitter: .full),
@@ -14,9 +14,9 @@ public struct ServiceClientSettings: Sendable {
 
     /// The maximum size of a response, in bytes. A longer one fails the call.
     public var maxResponseBytes = 4 * 1024 * 1024
-    /// Whether a call by frames to a host in this process is a function call; false sends it through a socket.
+    /// Whether a call with `RPCWire.frames` to a host in this process is a function call instead of using a socket.
     public var callsInProcess = true
-    /// Whether calls by frames go to an instance in this process while it is healthy. It applies only with
+    /// Whether `RPCWire.frames` calls go to an instance in this process while it is healthy. It applies only with
     /// `callsInProcess`, with `Balancing.leastRequest`, and while all instances of the service have the same weight.
     public var prefersInProcess = true
     /// Whether calls made in a handler carry the bearer token of `Caller.current`, which the callee verifies again.

@@ -11,14 +11,14 @@ public struct ServiceRequest: Sendable {
     public var body: [UInt8]?
     /// Makes a POST safe to retry; sent as `Idempotency-Key`.
     public var idempotencyKey: String?
-    /// Overrides the client's default; an earlier deadline of the caller still applies.
+    /// Overrides the client's default timeout. An earlier deadline of the caller still applies.
     public var timeout: Duration?
     /// A key such as a customer's ID. With `Balancing.consistentHash`, requests with the same key go to the same
     /// instance. The key is not sent.
     public var routingKey: String?
-    /// The effect of a declared method, which takes precedence over the semantics of the HTTP method.
+    /// The idempotency of the called `RPCMethod`, which takes precedence over the semantics of the HTTP method.
     package var effect: RPCSignature.Effect?
-    /// The name of a declared method, for spans.
+    /// The name of the called `RPCMethod`, used to name trace spans.
     var name: String?
 
     public init(
@@ -83,7 +83,7 @@ public struct ServiceRequest: Sendable {
     public static func pathSegment(_ text: String) -> String {
         var segment = ""
         for byte in text.utf8 { append(byte, to: &segment, asItIs: false) }
-        // These two would be resolved as dot segments.
+        // Escape "." and "..", which would otherwise be resolved as relative path segments.
         if segment == "." { return "%2E" }
         if segment == ".." { return "%2E%2E" }
         return segment

@@ -10,13 +10,13 @@ public struct ServiceResponse: Sendable {
     /// The status does not show whether the instance is at fault, so it does not count against the instance.
     var isInconclusive = false
 
-    /// Marks a 503 for a request that the instance has not started, so it can be retried whatever its method. It is a
-    /// header instead of a member of the problem, so that it is dropped when a service relays another's problem.
+    /// The header that marks a 503 for a request that the instance has not started, so that a retry is always safe.
+    /// The mark is not part of the `Problem` body, so that it is dropped when a service relays the problem.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
-    /// Names the downstream service that caused a 5xx. The caller then neither counts the failure against the
-    /// responding instance nor retries on another, since retries at every level multiply the load on the failing
-    /// service. A service omits it if it could not reach the downstream service at all, as that may be its own fault.
+    /// The header that names the downstream service that caused a 5xx. The caller neither counts such a failure against
+    /// the responding instance nor retries it, since retries at every level multiply the load on the failing service.
+    /// A service omits the header if it could not reach the downstream service at all, as that may be its own fault.
     public static let failedServiceHeader = "apus-failed-service"
 
     /// The first header of that name, case-insensitively.

@@ -2,7 +2,7 @@ import ApusText
 
 /// Identifies a distributed actor, wherever it runs and whether or not it is active.
 public struct ActorAddress: Hashable, Codable, Sendable, CustomStringConvertible {
-    /// The name under which its hosts register.
+    /// The service name under which the actor's hosts register.
     public let service: String
     /// The actor's type with its module, such as "Shop.Cart".
     public let type: String

@@ -7,7 +7,8 @@ import Foundation
 import Logging
 public import ServiceLifecycle
 
-/// Hosts distributed actors. Each is created at its first call, and dropped when idle or when its key changes owner.
+/// Hosts distributed actors. Each is created at its first call, and dropped when it is idle or when its key hashes to
+/// another instance.
 ///
 ///     let actors = ActorHost(system, instance: id, kinds: [ActorKind(Cart.self) { _ in Cart(actorSystem: system) }])
 ///     let host = ServiceHost("carts", id: id, store: store, services: [actors], rpc: [actors.rpc])
@@ -26,7 +27,7 @@ public final class ActorHost: Service {
         var calls = 0
         /// No call has begun or ended since the last sweep.
         var isIdle = false
-        /// The key has a new owner. The actor is dropped after its last call, and cannot be recreated here until then.
+        /// Another instance now owns the key. The actor is dropped after its last call, and is not recreated earlier.
         var isRetired = false
     }
 
@@ -70,7 +71,7 @@ public final class ActorHost: Service {
 
     private func owns(_ address: ActorAddress) -> Bool { system.owner(of: address)?.id == instance }
 
-    /// The actor's `deinit` runs outside the lock.
+    /// Removes an actor if `isDue` returns true for it. The actor's `deinit` runs outside the lock.
     private func drop(_ address: ActorAddress, if isDue: (Activation) -> Bool) {
         _ = activations.withLock { $0[address].map(isDue) == true ? $0.removeValue(forKey: address) : nil }
     }
@@ -93,7 +94,7 @@ public final class ActorHost: Service {
         let (address, kind) = (call.address, try kind(for: call))
         let (signal, isFirst) = try enter(address)
         defer { leave(address, signal) }
-        // Checking after `enter` ensures that either this check or `run` notices a key that moves.
+        // Checking after `enter` ensures that this guard or `run` notices if the actor moves to another instance.
         guard owns(address) else {
             let problem = Self.rejection("\(address) does not live on \(instance).", policy: "actor-placement")
             retire(address)
@@ -173,7 +174,7 @@ public final class ActorHost: Service {
         }
     }
 
-    /// Returns an actor's error as a successful response, so that it does not open the breaker for the other actors.
+    /// Wraps an actor's error in a successful response, so that the instance's circuit breaker does not count it.
     private func reply(throwing error: any Error, of address: ActorAddress) throws -> ActorCall.Reply {
         let name = String(reflecting: type(of: error))
         if let problem = error as? Problem {

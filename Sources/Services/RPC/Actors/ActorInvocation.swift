@@ -5,7 +5,7 @@ import Foundation
 /// The wire format of a call to a distributed method.
 struct ActorCall: Codable {
     struct Reply: Codable {
-        /// The result as JSON, or the error that `errorType` names.
+        /// The JSON of the result, or the JSON of the thrown error if `errorType` is set.
         var value = Data()
         var errorType: String?
     }
@@ -38,7 +38,7 @@ public struct ActorInvocation: DistributedTargetInvocationEncoder, DistributedTa
     public mutating func recordErrorType<Failure: Error>(_ type: Failure.Type) throws {}
     public mutating func doneRecording() throws {}
 
-    /// Needed to decode arguments that are actors themselves.
+    /// The actor system, which is needed to decode arguments that are actors themselves.
     var system: ServiceActorSystem?
 
     public mutating func decodeNextArgument<Value: Codable>() throws -> Value {

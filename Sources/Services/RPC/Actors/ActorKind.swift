@@ -3,7 +3,7 @@ public import Distributed
 /// A type of distributed actor that an `ActorHost` serves, with its factory.
 public struct ActorKind: Sendable {
     let name: String
-    /// The prefix of the mangled names of its methods.
+    /// The prefix that the mangled names of all methods of the actor type share.
     private let prefix: String
     let make: @Sendable (String) async throws -> any DistributedActor
 
@@ -20,7 +20,7 @@ public struct ActorKind: Sendable {
         self.make = { try await make($0) }
     }
 
-    /// Checks that `target` is a method of this type. Otherwise the runtime would run another type's method on it.
+    /// Returns whether `target` names a method of this actor type. The runtime would also run another type's method.
     func hasMethod(_ target: String) -> Bool {
         guard target.utf8.starts(with: prefix.utf8) else { return false }
         // A nested actor type has the same prefix, so also compare the type in the demangled name ("….Type.method").

@@ -7,13 +7,13 @@ public import Distributed
 import Foundation
 public import Logging
 
-/// A distributed actor system on the registry. An actor lives on the instance that its key hashes to.
+/// A distributed actor system that uses the service registry. An actor lives on the instance that its key hashes to.
 ///
 ///     let cart = try system.actor(Cart.self, key: "ada", of: "carts")
 ///     let count = try await cart.add("nest-box")
 ///
-/// Calls use the frames protocol. They throw the method's error if it is a `Problem` or one of `errors`, and 502 or 503
-/// while the actor's instance is lost (see `ServiceClient.send`). A call that may have begun is never retried.
+/// Calls use `RPCWire.frames`. They throw the method's error if it is a `Problem` or one of `errors`, and 502 or 503
+/// while the actor's instance is down (see `ServiceClient.send`). A call that may have begun is never retried.
 public final class ServiceActorSystem: DistributedActorSystem {
     public typealias ActorID = ActorAddress
     public typealias InvocationEncoder = ActorInvocation
@@ -29,7 +29,7 @@ public final class ServiceActorSystem: DistributedActorSystem {
     let errors: [String: any (Error & Codable).Type]
 
     /// - Parameters:
-    ///   - errors: types that reach the caller as they were thrown, if both sides list them; others are a 500.
+    ///   - errors: error types that reach the caller unchanged if both sides list them. Other errors become a 500.
     ///   - settings: the client settings for calls; `balancing` is always `consistentHash`.
     public init(
         directory: ServiceDirectory, errors: [any (Error & Codable).Type] = [],
@@ -51,7 +51,7 @@ public final class ServiceActorSystem: DistributedActorSystem {
         try type.resolve(id: ActorAddress(service: service, type: String(reflecting: type), key: key), using: self)
     }
 
-    /// The instance that an actor lives on now; nil when its service has none.
+    /// Returns the instance that an actor lives on now, or nil if the actor's service has no instances.
     public func owner(of address: ActorAddress) -> ServiceInstance? {
         let (key, instances) = (address.routingKey, client.directory.instances(of: address.service))
         return client.endpoints.withLock { $0.owner(of: key, in: instances) }

@@ -15,9 +15,9 @@ struct BearerToken: Equatable, Sendable, CustomStringConvertible, CustomReflecta
         self.text = text
     }
 
-    /// Reads the token from the `Authorization` fields of a call; nil if there is none, or if it has another scheme.
+    /// Reads the token from a call's `Authorization` fields. Returns nil if there is no field with the Bearer scheme.
     ///
-    /// - Throws: 400 for a malformed token, and for several fields, of which a proxy may have checked a different one.
+    /// - Throws: 400 for a malformed token, or for several fields, since a proxy may have checked a different field.
     init?(fields: [String]) throws(Problem) {
         guard let field = fields.first else { return nil }
         guard fields.count == 1 else {

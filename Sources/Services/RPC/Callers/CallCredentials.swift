@@ -1,4 +1,5 @@
-/// The unverified credentials of the current task. The two cases keep a handler from forwarding a received token.
+/// The unverified credentials of the current task. Incoming and outgoing tokens are separate cases, so that a handler
+/// does not forward a received token by accident.
 enum CallCredentials: Sendable {
     /// The token for the calls that the task makes.
     case outgoing(BearerToken)

@@ -20,8 +20,8 @@ struct BatchCountError: Error, CustomStringConvertible {
     }
 }
 
-/// Collects the calls of a batch handler. The first call schedules a task, which takes all that have arrived when it
-/// starts: no timer is involved, and batches grow only when the executor is busy.
+/// Collects the calls of a batch handler. The first call schedules a task, which takes all calls that have arrived by
+/// the time it starts. No timer is involved, and batches grow only when the executor is busy.
 package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding {
     package typealias Handler = @Sendable ([RPCCall<Input>]) async throws -> [Result<Output, any Error>]
 
@@ -120,7 +120,7 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     private func results(for calls: [RPCCall<Input>]) async throws -> [Result<Output, any Error>] {
         let deadlines = calls.compactMap(\.deadline)
         let latest = deadlines.count == calls.count ? deadlines.max() : nil
-        // Work for several calls belongs to none of their traces, but still to their service.
+        // A batch of several calls joins none of their traces, but its telemetry still names the service that runs it.
         let trace = calls.count == 1 ? calls[0].trace : nil
         return try await Deadline.$current.withValue(latest) {
             try await RequestPriority.$current.withValue(calls.map(\.priority).max() ?? .normal) {

@@ -1,6 +1,7 @@
-/// One of the HTTP paths that stand for a call. Rules on any of them apply to the call on every protocol.
+/// An HTTP path that identifies an RPC call: its REST path or "/Service/Method". Access rules for either path apply to
+/// the call on every protocol.
 package struct CallPath: Sendable {
-    /// Throws if the rules deny a call with these paths.
+    /// A function that throws if the access rules deny a call with these paths.
     package typealias Check = @Sendable ([CallPath]) async throws -> Void
 
     /// Wraps the check, because optimized Swift 6.3 code crashes when it binds this function type as a task-local.
@@ -10,21 +11,21 @@ package struct CallPath: Sendable {
 
     @TaskLocal private static var binding: Binding?
 
-    /// The check of the current call, if it came through a gateway or the mesh.
+    /// The access check for the current call, if the call came through a gateway or the service mesh.
     package static var check: Check? { binding?.check }
 
     package let method: String
     /// The percent-encoded path.
     package let path: String
-    /// False for a path derived from the method's name.
+    /// True for the method's REST path, and false for a path derived from the method's name.
     package let isREST: Bool
 
-    /// Runs a handler without the caller's rules, which must not apply to the handler's own in-process calls.
+    /// Runs a handler with the incoming call's access rules cleared, so that they do not restrict its in-process calls.
     static func unchecked<Value>(_ body: () async throws -> Value) async rethrows -> Value {
         try await $binding.withValue(nil) { try await GatewayRules.$current.withValue(nil) { try await body() } }
     }
 
-    /// Runs `body` with `check` added to the current one.
+    /// Runs `body` with `check` enforced in addition to the current `CallPath.check`.
     package static func checking<Value>(by check: Check?, _ body: () async throws -> Value) async rethrows -> Value {
         guard let check else { return try await body() }
         let outer = Self.check
@@ -37,11 +38,11 @@ package struct CallPath: Sendable {
 }
 
 extension RPCSignature {
-    /// Returns the paths of a call.
+    /// Returns the HTTP paths that access rules are matched against for a call of this method.
     ///
     /// - Parameter input: supplies the parameters of the REST path; nil if the path has none.
     func paths(for input: (any Encodable)?) -> [CallPath] {
-        // If REST cannot express the input, the rules apply to the path template.
+        // If no REST request can be built from the input, access rules are matched against the path template.
         let target = input.flatMap { try? RESTCall.request(self, $0).path.prefix { $0 != "?" } }.map(String.init)
         let (rest, name) = (target ?? route.path, "/\(service)/\(method)")
         var paths = [CallPath(method: route.method, path: rest, isREST: true)]

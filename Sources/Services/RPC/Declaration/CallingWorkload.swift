@@ -4,6 +4,6 @@ package import ApusGRPC
 public enum CallingWorkload {
     /// In a handler, the caller's verified SPIFFE ID; nil for a plaintext call and outside the mesh.
     @TaskLocal public static var id: String?
-    /// The request head of a gRPC call. It is set in the mesh, and for a service that asks for it.
+    /// The request head of a gRPC call. It is set in the service mesh, and for a `GRPCService` with `bindsHead`.
     @TaskLocal package static var grpcHead: GRPCRequestHead?
 }

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// Wraps the streams of a call to enforce that a side that does not stream carries exactly one value.
+/// Wraps the streams of a call, and checks that a non-streaming input or output consists of exactly one value.
 struct CountedStreams: Sendable {
     let payload: any RPCStreamPayload
     let streaming: RPCSignature.Streaming

@@ -3,12 +3,12 @@ import ApusPatterns
 
 /// The rules by which a gateway allows or denies paths for one request. The gateway sends them in a header.
 ///
-/// The host applies them to calls by other protocols, because only it knows the REST path of each method. A call must
+/// The service host applies them to non-REST calls, because only the host knows each method's REST path. A call must
 /// satisfy every value of the header, so a value that the client adds can only restrict the call further.
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 
-    /// The rules of the current call.
+    /// The gateway rules that apply to the call that the current task handles.
     @TaskLocal static var current: GatewayRules?
 
     /// Whether the request came through a gateway route that matches every path.
@@ -68,7 +68,7 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // A rule for "/" does not apply to the path derived from a method's name, whose REST path may be public.
+            // A rule for "/" must not match "/Service/Method", because another rule may allow the method's REST path.
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

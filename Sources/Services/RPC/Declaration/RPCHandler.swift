@@ -4,7 +4,7 @@ import NIOCore
 protocol RPCPayload: Sendable {
     /// The size of the encoded input. The default is 0, for a payload that no client sends.
     var byteCount: Int { get }
-    /// - Throws: `Problem` that names the field.
+    /// - Throws: a `Problem` that names the field that could not be decoded.
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value
     func encode(_ value: some Encodable) throws -> ByteBuffer
 }
@@ -22,7 +22,7 @@ extension RPCPayload {
     }
 }
 
-/// The two encoded streams of a call.
+/// The encoded incoming and outgoing streams of a call.
 protocol RPCStreamPayload: Sendable {
     /// Returns nil at the end of the stream.
     func next<Value: Decodable>(_ type: Value.Type) async throws -> Value?

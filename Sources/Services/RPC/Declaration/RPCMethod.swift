@@ -15,14 +15,14 @@ public struct RPCMethod<Input: Codable & Sendable, Output: Codable & Sendable>: 
 
     /// Returns the percent-encoded path and query, and the JSON body, of a REST call with this input.
     ///
-    /// - Throws: `Problem` 400 if a member of the path is empty; `EncodingError`.
+    /// - Throws: `Problem` 400 if the value of a path parameter is empty; `EncodingError`.
     package func exampleRequest(_ input: Input) throws -> (target: String, body: String?) {
         let request = try RESTCall.request(signature, input)
         return (request.target, request.body.map { String(decoding: $0, as: UTF8.self) })
     }
 }
 
-/// A method with a stream on one side or on both.
+/// Declares a method whose input, output or both are streams of values.
 public struct RPCStreamingMethod<Input: Codable & Sendable, Output: Codable & Sendable>: Sendable {
     public let signature: RPCSignature
 

@@ -12,7 +12,7 @@ struct RPCMethodTable: Sendable {
     subscript(name: String) -> RPCHandler? { handlers[name] }
 
     /// - Throws: 501 for an unknown method, because a caller would mistake 404 for the method's response; 400 if
-    ///   `withStreams` does not match the method.
+    ///   `withStreams` differs from whether the method streams.
     func find(_ name: String, withStreams: Bool) throws(Problem) -> RPCHandler {
         guard let handler = handlers[name] else {
             throw Problem(

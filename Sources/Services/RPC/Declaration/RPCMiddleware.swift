@@ -59,7 +59,8 @@ extension RPCService {
         }
     }
 
-    /// Returns a service in which one method has `limit` around its calls, and its own rules for the input.
+    /// Returns a copy in which the unary method `name` runs inside `limit` and rejects inputs above `maxBytes`.
+    /// If `isStrict` is false, that method also decodes JSON input leniently.
     package func limiting(_ name: String, by limit: any MethodMiddleware, maxBytes: Int?, isStrict: Bool) -> Self {
         replacingBodies { signature, body in
             guard signature.name == name, case .unary(let call) = body else { return body }

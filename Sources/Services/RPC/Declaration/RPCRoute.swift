@@ -1,6 +1,7 @@
-/// Method and path template of a call by REST.
+/// The HTTP method and path template with which an RPC method is called over REST.
 ///
-/// Members of the input that the template names come from the path, the others from the query (GET, HEAD, DELETE) or the JSON body.
+/// Input properties that the template names come from the path. All other properties come from the query (for GET, HEAD
+/// and DELETE) or from the JSON body.
 struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
     enum Segment: Hashable, Sendable {
         case text(String)
@@ -24,12 +25,12 @@ struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Members of the input that are part of the path.
+    /// The names of the input's properties that are path parameters.
     var members: [String] {
         segments.compactMap { if case .member(let name) = $0 { name } else { nil } }
     }
 
-    /// Whether the rest of the input is in the query, not in a body.
+    /// Whether the input's properties that are not path parameters go in the query instead of a body.
     var usesQuery: Bool { ["GET", "HEAD", "DELETE"].contains(method) }
 
     /// The path template, such as "/products/{id}".

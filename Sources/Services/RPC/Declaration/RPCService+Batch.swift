@@ -1,6 +1,6 @@
 extension RPCService {
-    /// Adds a handler that gets the calls that arrive together, at most 256, on every protocol. A lone call is a batch
-    /// of one and waits for no other. Batches run concurrently.
+    /// Adds a handler that gets up to 256 calls that arrive together, on every protocol. A lone call is a batch of one
+    /// and does not wait for further calls. Batches run concurrently.
     ///
     ///     service.on(batch: Stock.count) { calls in
     ///         let counts = try await store.counts(of: calls.map(\.input))

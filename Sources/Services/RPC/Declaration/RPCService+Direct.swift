@@ -2,11 +2,11 @@ import ApusPlacement
 import NIOCore
 
 extension RPCService {
-    /// Calls a method in the current task, with its values encoded and decoded as in frames.
+    /// Calls a method in the current task. Its input and output are encoded and decoded as for `RPCWire.frames`.
     ///
     /// No host is involved, so the handler sees the `Caller.current` of this task.
     ///
-    /// - Throws: the handler's error, unchanged; `Problem` 501 for an unknown method, or 400 for one with streams.
+    /// - Throws: the handler's error, unchanged; `Problem` 501 for an unknown method, or 400 for a streaming method.
     package func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         let output = try await PartitionRoute.$current.withValue(nil) {
             try await RPCMethodTable([self]).callEncoded(method.signature.name, input, returning: Output.self)
@@ -16,9 +16,9 @@ extension RPCService {
 }
 
 extension RPCMethodTable {
-    /// Calls a method without streams with a copy of `input`, made by encoding it.
+    /// Calls a unary method with a copy of `input` that is made by encoding and decoding it.
     ///
-    /// - Parameter encoded: the positional encoding of the input, if the caller already has it.
+    /// - Parameter encoded: the result of `FrameValue.encode(input)`, if the caller already has it.
     @inline(never)
     func callEncoded<Input: Encodable>(
         _ name: String, _ input: Input, returning output: any Any.Type, encoded: ByteBuffer? = nil

@@ -55,8 +55,8 @@ public struct RPCService: Sendable {
             })
     }
 
-    /// Adds a handler for a streaming method, which receives the input stream and a sender for the output. A side that
-    /// does not stream carries exactly one value.
+    /// Adds a handler for a streaming method, which receives the input stream and a sender for the output. A
+    /// non-streaming input or output consists of exactly one value.
     public mutating func on<Input, Output>(
         _ method: RPCStreamingMethod<Input, Output>,
         _ handler: @escaping @Sendable (RPCValues<Input>, RPCSender<Output>) async throws -> Void
@@ -87,7 +87,7 @@ public struct RPCService: Sendable {
 }
 
 extension RPCMethod {
-    /// Runs a call that came through a gateway or the mesh. It is not inlined, so that other calls have a small frame.
+    /// Runs a call if the access check `check` allows it. Not inlined, so that unchecked calls have a smaller frame.
     @inline(never)
     fileprivate func respond(
         _ payload: any RPCPayload, checkedBy check: CallPath.Check, _ handler: (Input) async throws -> Output

@@ -9,7 +9,7 @@ struct Frame: Equatable, Sendable {
         case hello = 1
         /// Begins a call: a `FrameCallHead`, then the input.
         case call
-        /// Begins a call with streams: a `FrameCallHead`, then `FrameValue.byNameFlag` if the schemas differ.
+        /// Begins a streaming call: a `FrameCallHead`, then `FrameValue.byNameFlag` if the peers' schemas differ.
         case open
         /// One value of a stream.
         case value
@@ -19,11 +19,11 @@ struct Frame: Equatable, Sendable {
         case credit
         /// The client gave up; the server still ends the call.
         case cancel
-        /// Ends a call, with the output unless it has streams.
+        /// Ends a call successfully. The payload is the output, or is empty for a streaming call.
         case result
         /// Ends a call with a problem, or ends the connection if `call` is 0.
         case failure
-        /// The server has not started any call after `call`, and will not.
+        /// Announces that the server has not started, and will not start, any call with an ID above `call`.
         case goAway
         /// Begins several calls of one method, numbered from `call` on: a `FrameEnvelope`.
         case envelope
@@ -31,11 +31,11 @@ struct Frame: Equatable, Sendable {
 
     /// The client's first bytes. No other protocol on the port begins with a zero.
     static let preface = Array("\0APUS/1\n".utf8)
-    /// Length of the payload (4), kind (1), call (8).
+    /// The header size: 4 bytes for the payload length, 1 for the kind and 8 for the call ID.
     static let headerBytes = 13
     /// The `hello` feature bit of a server that accepts bearer tokens in call heads.
     static let tokensFeature: UInt8 = 1
-    /// The `hello` feature bit of a server that sends its fingerprints and can decode values by field name.
+    /// The `hello` feature bit of a server that sends its schema hashes and can decode values by field name.
     static let schemasFeature: UInt8 = 2
 
     let kind: Kind

@@ -41,7 +41,7 @@ struct FrameCallHead: Equatable, Sendable {
         trace = parent.isEmpty ? nil : TraceContext(traceparent: parent, tracestate: state.isEmpty ? [] : [state])
     }
 
-    /// Reads the head of a call in an envelope, which names the method once and has the trace in binary.
+    /// Reads the head of a call in a `FrameEnvelope`. Such a head omits the method name and has the trace in binary.
     init(of method: String, reading bytes: inout ByteBuffer) throws(Problem) {
         self.method = method
         guard let (high, low, span, flags) = bytes.readMultipleIntegers(as: (UInt64, UInt64, UInt64, UInt8).self) else {
@@ -58,7 +58,7 @@ struct FrameCallHead: Equatable, Sendable {
             traceState: state.isEmpty ? nil : TraceState(headers: [state]))
     }
 
-    /// Reads the fields that end both forms of a head.
+    /// Reads the timeout, priority and token, which end a head both inside and outside a `FrameEnvelope`.
     private static func tail(reading bytes: inout ByteBuffer) throws(Problem) -> (UInt32, RequestPriority, BearerToken?)
     {
         guard let (timeout, level) = bytes.readMultipleIntegers(as: (UInt32, UInt8).self) else {
@@ -74,7 +74,7 @@ struct FrameCallHead: Equatable, Sendable {
         if let token { bytes.writeFrameText(token.text) }
     }
 
-    /// The head for a server of an earlier release, which would read a token as the start of the value.
+    /// A copy without the token, for an older server, which would misread a token as the start of the input.
     var withoutToken: FrameCallHead {
         var head = self
         head.token = nil

@@ -6,12 +6,12 @@ import ApusResilience
 public import NIOCore
 public import NIOPosix
 
-/// One connection to a `FrameServer`, which all calls share. It does not reconnect: `ServiceClient` does, and finds servers by name.
+/// One connection to a `FrameServer`, which all calls share. Use `ServiceClient` to reconnect or find servers by name.
 ///
 ///     let client = FrameClient(host: "127.0.0.1", port: 9090)
 ///     let product = try await client.call(Arith.multiply, Factors(a: 6, b: 7))
 public final class FrameClient: Sendable {
-    /// The connection ended before the server's greeting.
+    /// The connection ended before the server's `hello` frame arrived.
     package struct ConnectionError: Error {
         package let reason: String
     }
@@ -45,7 +45,7 @@ public final class FrameClient: Sendable {
             .whenFailure { [handler] in handler.end("\($0)") }
     }
 
-    /// Calls a method, with the deadline, priority and trace of the current task. Cancelling it cancels the handler.
+    /// Calls a method with the current task's deadline, priority and trace. Cancelling the task cancels the handler.
     ///
     /// - Throws: the service's `Problem`; 502 if the connection failed, 503 if the call was not sent, 504 if the
     ///   deadline passed; `CancellationError`.
@@ -63,9 +63,9 @@ public final class FrameClient: Sendable {
     }
 
     /// Calls a streaming method. `sending` and `receiving` run concurrently, and the call ends when `receiving`
-    /// returns. A side that does not stream carries one value.
+    /// returns. A non-streaming input or output consists of one value.
     ///
-    /// - Throws: the errors of the unary `call`, and those of the two closures.
+    /// - Throws: the errors of the unary `call`, and any error of `sending` or `receiving`.
     public func call<Input, Output, Result: Sendable>(
         _ method: RPCStreamingMethod<Input, Output>,
         sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
@@ -83,14 +83,14 @@ public final class FrameClient: Sendable {
         try? await loop.submit { [handler] in handler.end("the client was closed") }.get()
     }
 
-    /// Waits for the server's greeting.
+    /// Waits for the server's `hello` frame.
     ///
     /// - Throws: `ConnectionError`, `CancellationError`.
     package func waitUntilConnected() async throws { try await handler.connected.value }
 
     package var takesCalls: Bool { handler.newCallError.withLock { $0 == nil } }
 
-    /// - Throws: as `WireConnection.call`.
+    /// - Throws: the same errors as `WireConnection.call`.
     func response<Input, Output>(
         to head: FrameCallHead, _ method: RPCMethod<Input, Output>, _ input: Input, encoded: ByteBuffer
     ) async throws -> FrameValue {
@@ -130,7 +130,7 @@ public final class FrameClient: Sendable {
         carriesContext ? FrameCallHead(method, on: .continuous) : FrameCallHead(withoutContext: method)
     }
 
-    /// Sends `input`. If the server's greeting lists different schemas, sends the result of `byName` instead.
+    /// Sends `input`. If the server's `hello` frame lists different schemas, sends the result of `byName` instead.
     private func begin(
         _ kind: Frame.Kind, _ head: FrameCallHead, _ input: ByteBuffer, of schemas: SchemaFingerprint,
         mayShareFrame: Bool, byName: () throws -> ByteBuffer
@@ -147,7 +147,7 @@ public final class FrameClient: Sendable {
         _ kind: Frame.Kind, _ head: FrameCallHead, _ input: ByteBuffer, fingerprint: UInt64?, mayShareFrame: Bool
     ) async throws -> (call: FrameClientHandler.Call, output: ByteBuffer) {
         var call: FrameClientHandler.Call?
-        // The inbox does not retain the handler, which must stay alive to reject the call.
+        // `handler.inbox` does not retain `handler`, which must stay alive to reject the call if the connection ends.
         defer { withExtendedLifetime(handler) {} }
         do {
             let output = try await Waiter<ByteBuffer>.wait { waiter in

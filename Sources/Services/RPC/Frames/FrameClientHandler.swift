@@ -3,23 +3,23 @@ import ApusPrimitives
 import DequeModule
 import NIOCore
 
-/// The client's side of a frames connection. Calls wait for the server's credit, and then for their responses.
+/// The client side of a frames connection. Calls queue while the server's limit of calls in flight is reached.
 // Safe: it is confined to its event loop, and callers reach it through its inbox.
 final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// A call was not sent, because it is encoded by position and the server has different schemas.
+    /// A call was not sent, because it is encoded by field number and the server's schemas differ from the client's.
     struct SchemaMismatch: Error {}
 
-    // Safe: the event loop sets `stream` before it resumes the waiter, and only it uses `number`.
+    // Safe: the event loop sets `stream` before it resumes `waiter`, and only the event loop uses `number`.
     final class Call: @unchecked Sendable {
         let kind: Frame.Kind
         let head: FrameCallHead
         let input: ByteBuffer
-        /// The hash of the method and its schemas; nil if values are encoded by name.
+        /// The hash of the method and its schemas; nil if values are encoded by field name.
         let fingerprint: UInt64?
-        /// Whether the call may be sent in an envelope.
+        /// Whether the call may share a `FrameEnvelope` with other calls of the same method.
         let mayShareFrame: Bool
         /// Completed with the output, or for a streaming call as soon as the server has accepted it.
         let waiter: Waiter<ByteBuffer>
@@ -56,7 +56,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private(set) var inbox: LoopInbox<Post>!
     /// The error for new calls, once the connection stops accepting them.
     let newCallError = Locked<WireFailure?>(nil)
-    /// Succeeds when the server's greeting arrives, and fails if the connection ends first.
+    /// Succeeds when the server's `hello` frame arrives, and fails if the connection ends first.
     let connected = Signal<Void>()
     private var parser: FrameParser
     private var output = ByteBuffer(bytes: Frame.preface)
@@ -64,12 +64,12 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private var waiting = Deque<Call>()
     private var running: [UInt64: Call] = [:]
     private var lastCall: UInt64 = 0
-    /// The maximum number of calls in flight; 0 before the server's greeting.
+    /// The maximum number of calls in flight; 0 until the server's `hello` frame arrives.
     private var credit: UInt64 = 0
-    /// The longest envelope that the server accepts; 0 if it accepts none.
+    /// The size of the largest `FrameEnvelope` that the server accepts; 0 if it does not support envelopes.
     private var maxEnvelopeBytes = 0
     private var acceptsTokens: Bool = false
-    /// The server's method fingerprints; nil before its greeting, and for an older server that reads only positions.
+    /// The schema hashes of the server's methods; nil before its `hello` frame, or if an older server sends no hashes.
     private var fingerprints: Set<UInt64>?
     private var greeting: Scheduled<Void>?
 
@@ -120,7 +120,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         for post in inbox.takeAll() {
             switch post {
             case .begin(let call):
-                // Unless the queue is full, calls start after the last post, so that they can share a frame.
+                // Unless `waiting` is full, calls start only after this loop, so that they can share a frame.
                 if waiting.count >= max(1, settings.maxCalls) { beginCalls() }
                 if let rejection {
                     call.fail(rejection)
@@ -171,7 +171,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
 
     private func head(of call: Call) -> FrameCallHead { acceptsTokens ? call.head : call.head.withoutToken }
 
-    /// Numbers a call and counts it against the credit.
+    /// Assigns the next call ID to `call`, adds the call to `running`, and returns the ID.
     @discardableResult
     private func start(_ call: Call) -> UInt64 {
         lastCall += 1
@@ -180,7 +180,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         return lastCall
     }
 
-    /// Starts the waiting calls of the same method, in their order, as far as the credit and an envelope allow.
+    /// Packs `first` and waiting calls of the same method into one envelope, as far as `credit` and its size allow.
     ///
     /// - Returns: nil if no other call can join `first`.
     private func envelope(beginningWith first: Call) -> FrameEnvelope? {

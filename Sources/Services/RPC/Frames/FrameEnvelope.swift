@@ -2,10 +2,10 @@ import NIOCore
 
 /// The payload of a frame that begins several calls of one method; docs/internals/frames.md has the format.
 ///
-/// A server's greeting has the maximum envelope size. Servers of earlier releases send no size, and get no envelopes.
+/// A server's `hello` frame has the maximum envelope size. Older servers send no size, and get no envelopes.
 struct FrameEnvelope {
     static let maxCalls = 256
-    /// The longest payload. Larger inputs gain nothing from sharing a frame, and would delay the calls beside them.
+    /// The maximum payload size. Larger inputs gain nothing from sharing a frame, and would delay its other calls.
     static let maxBytes = 64 * 1024
 
     private(set) var payload = ByteBuffer()
@@ -33,7 +33,7 @@ struct FrameEnvelope {
         return true
     }
 
-    /// Returns the calls in a payload: at least one.
+    /// Parses an envelope's payload into its calls. The result is never empty.
     static func calls(in payload: ByteBuffer) throws(Problem) -> [(head: FrameCallHead, input: ByteBuffer)] {
         var rest = payload
         let method = try rest.readFrameText("method")

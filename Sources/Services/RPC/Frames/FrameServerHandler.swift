@@ -12,19 +12,19 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private struct Running {
         let task: Task<Void, Never>
         let stream: FrameStream?
-        /// If set, this is sent instead of the handler's result.
+        /// The error that aborted the call. If set, it is sent instead of the handler's result.
         var failure: Problem?
     }
 
     private enum Phase {
-        /// → `draining` on shutdown or when idle; → `over` on bad input or when the connection closes.
+        /// Accepts calls. Becomes `draining` on shutdown or when idle, and `over` on bad input or disconnection.
         case serving
-        /// Accepts no new calls. → `over` after the last response.
+        /// Accepts no new calls. Becomes `over` after the last response.
         case draining
         case over
     }
 
-    /// The time for the client to close first. Closing with unread input would discard the last responses.
+    /// How long the server waits for the client to close. Closing with unread input would discard the last responses.
     private static let linger = TimeAmount.milliseconds(500)
 
     /// Output is written in chunks, so that a slow reader's progress resets the stall timer.
@@ -122,7 +122,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         switch item {
         case .tooLong(let kind, let call):
             let problem = Problem.payloadTooLarge(limit: server.settings.maxMessageBytes)
-            // The IDs of its calls are unknown, so they cannot be failed individually.
+            // The IDs of the calls in an oversized envelope are unknown, so the whole connection must fail.
             if kind == .envelope { throw problem }
             guard kind == .call || kind == .open else { return abort(call, problem) }
             if try admits(call) { Frame(problem, for: call).write(to: &output) }
@@ -160,7 +160,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private func beginEnvelope(_ frame: Frame) throws(Problem) {
         let calls = try FrameEnvelope.calls(in: frame.payload)
         let found = Result { () throws(Problem) in try server.methods.find(calls[0].head.method, withStreams: false) }
-        // Each call runs on the event loop until it is queued, so that a batch handler gets them all in its own task.
+        // With a batch handler, the calls run on the event loop until they are queued, so that they form one batch.
         let queue = try? found.get().batchQueue
         queue?.hold()
         defer { queue?.release() }
@@ -214,7 +214,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         return .internalError()
     }
 
-    /// The call keeps its credit until its handler has returned.
+    /// Cancels a call so that it fails with `problem`. The call counts toward `maxCalls` until its handler returns.
     private func abort(_ call: UInt64, _ problem: Problem) {
         guard let known = running[call], known.failure == nil else { return }
         running[call]?.failure = problem

@@ -18,7 +18,7 @@ public struct FrameSettings: Sendable {
     /// Whether a server's handlers start on the connection's event loop. This makes calls faster, but a handler that
     /// computes for a long time delays the others.
     public var handlersOnEventLoop = false
-    /// How long a client waits for a connection and the server's greeting.
+    /// How long a client waits for a connection and for the server's first frame.
     public var connectTimeout = Duration.seconds(10)
     /// A client's mutual TLS settings, if its server is in the mesh.
     var mesh: MutualTLS.Dialing?
@@ -26,8 +26,8 @@ public struct FrameSettings: Sendable {
     public var certificate: SharedCertificate?
     /// Adds a client's handlers between the socket and the frames, such as TLS. It runs on the event loop.
     package var prepareChannel: (@Sendable (any Channel) throws -> Void)?
-    /// Whether calls carry deadline, priority, trace and token. False for frames that are not authenticated: a client then sends none of
-    /// them, and a server ignores them.
+    /// Whether calls carry a deadline, priority, trace and token. It is false for unauthenticated connections, on which
+    /// a client does not send these values and a server ignores them.
     package var carriesContext = true
 
     public init() {}

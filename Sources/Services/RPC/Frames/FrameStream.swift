@@ -2,11 +2,11 @@ import ApusChannels
 import ApusPrimitives
 import NIOCore
 
-/// One side of a streaming call. Sending a value uses credit, which the reader returns as it consumes values.
+/// One end of a streaming call. Sending a value uses flow-control credit, which the peer returns as it reads values.
 final class FrameStream: RPCStreamPayload {
-    /// The initial credit of each direction, in bytes. A value may overdraw the remaining credit.
+    /// The initial flow-control credit of each direction, in bytes. One value may exceed the remaining credit.
     static let window = 256 * 1024
-    /// The minimum cost of a value, so that the window also bounds the number of values.
+    /// The minimum credit that a value uses, in bytes, so that `window` also bounds the number of values.
     static let minCost = 1024
 
     /// The call has ended, so nothing more can be sent.
@@ -58,7 +58,7 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // Post under the lock, so that a value that overdraws cannot overtake another task's value.
+                // Post under the lock, so that a value that exceeds the credit cannot overtake another task's value.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }

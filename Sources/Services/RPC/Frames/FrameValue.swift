@@ -10,7 +10,7 @@ struct FrameValue: RPCPayload {
         case bytes, protobuf, json
     }
 
-    /// The maximum size of a value, which leaves room for a head within a frame's length field.
+    /// The maximum size of a value. With a `FrameCallHead` added, the size still fits in a frame's length field.
     static let maxBytes = 1 << 30
     static let byNameFlag: UInt8 = 0x80
     private static let codings = Locked<[ObjectIdentifier: MessageCoding?]>([:])

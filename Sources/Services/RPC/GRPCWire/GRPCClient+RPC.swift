@@ -3,7 +3,7 @@ import ApusPrimitives
 import NIOCore
 
 extension GRPCClient {
-    /// Calls a method, with retries if its effect allows them, unless `options` has its own retry policy.
+    /// Calls a method. Safe and idempotent methods are retried, unless `options` has its own retry policy.
     ///
     /// - Throws: the service's `Problem`, or one that describes a transport failure; `CancellationError`.
     public func call<Input, Output>(
@@ -18,9 +18,9 @@ extension GRPCClient {
     }
 
     /// Calls a streaming method. `sending` and `receiving` run concurrently, and the call ends when `receiving`
-    /// returns. A side that does not stream carries one value.
+    /// returns. A non-streaming input or output consists of one value.
     ///
-    /// - Throws: the errors of the unary `call`, and those of the two closures.
+    /// - Throws: the errors of the unary `call`, and any error of `sending` or `receiving`.
     public func call<Input, Output, Result: Sendable>(
         _ method: RPCStreamingMethod<Input, Output>, options: GRPCCallOptions = GRPCCallOptions(),
         sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
@@ -38,7 +38,7 @@ extension GRPCClient {
                                 RPCSender { try await call.requests.send(try Self.streamMessage($0, input)) })
                             call.finishSending()
                         } catch is GRPCError {
-                            // The receiving side gets the server's status, which is more informative.
+                            // Ignore the error, because `receiving` gets the server's more informative status.
                         } catch {
                             failure.withLock { $0 = error }
                             call.cancel()

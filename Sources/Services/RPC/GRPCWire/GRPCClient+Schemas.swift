@@ -4,17 +4,17 @@ import ApusResilience
 import NIOCore
 
 extension GRPCClient {
-    /// How long requests include field names after a server asks for them. After that, calls try field numbers again.
+    /// How long requests include field names after a server reports a schema mismatch.
     private static let mismatchLifetime: Duration = .seconds(60)
-    /// Longer stream messages omit the names, so that they stay within the server's limit.
+    /// Stream messages above this size omit the field names, so that they stay within the server's size limit.
     private static let maxNamedStreamBytes: Int = 64 * 1024
-    /// The expiry of each mismatch, by input fingerprint. It is not kept per server, because every server can read a
-    /// message with names.
+    /// The time until which requests include field names, by the hash of the input schema. It is not kept per server,
+    /// because every server can read a message with field names.
     private static let mismatches: Locked<[UInt64: MonotonicTime]> = Locked([:])
 
-    /// Calls with field numbers only. If the server rejects that before its handler runs, retries with field names.
+    /// Calls with field numbers only, and retries with field names if the server reports a schema mismatch.
     ///
-    /// - Throws: as `unary(raw:_:options:)`; `EncodingError`.
+    /// - Throws: the errors of `unary(raw:_:options:)`; `EncodingError`.
     func reply<Input, Output>(
         to method: RPCMethod<Input, Output>, _ input: Input, encoded: ByteBuffer, options: GRPCCallOptions
     ) async throws -> ByteBuffer {

@@ -1,9 +1,9 @@
 import ApusGRPC
 import NIOCore
 
-/// Decodes a method's requests and encodes its replies, by position unless the caller announces different schemas.
+/// Decodes a method's requests and encodes its replies: by field number, or by name if the caller's schemas differ.
 struct GRPCCodings: Sendable {
-    /// The metadata key of the caller's fingerprints. It is also set on the error for a request that needs field names.
+    /// The metadata key of the caller's schema hashes. It is also set on the error that asks for field names.
     static let metadataName: String = "apus-schema"
 
     private let input: MessageCoding
@@ -31,7 +31,7 @@ struct GRPCCodings: Sendable {
         return codings
     }
 
-    /// - Throws: `GRPCError` if the client must send the request again, with names.
+    /// - Throws: `GRPCError` if the schemas differ and the client must send the request again with field names.
     func check(_ request: ByteBuffer) throws {
         guard readsNames, NamedField.request.json(in: request) == nil else { return }
         var error = GRPCError(.failedPrecondition, "The caller has another schema, and the message has no field names.")

@@ -5,11 +5,11 @@ import NIOCore
 ///
 /// Its number is reserved in protobuf, so other programs and earlier releases skip it and read the regular fields.
 enum NamedField: UInt32 {
-    /// The tags of the fields 19,000 and 19,001. They differ because a server may echo the fields that it does not know.
+    /// The tags of fields 19,000 (request) and 19,001 (reply). They differ because a server may echo unknown fields.
     case request = 0xC2_A309
     case reply = 0xCA_A309
 
-    /// The length is a varint that is padded to this size.
+    /// The size in bytes to which the varint that holds the field's length is padded.
     private static let lengthBytes: Int = 4
     private static let tagBytes: Int = 3
 

@@ -5,7 +5,8 @@ import ApusPrimitives
 ///     GoInterface.register(Circle.self, as: "main.Circle")
 ///     struct Drawing: Codable { var shapes: [GoInterface] }
 ///
-/// Numbers, `bool`, `string`, `[]byte` and slices of these are preregistered. Other protocols encode the bare value.
+/// Numbers, `bool`, `string`, `[]byte` and slices of these are preregistered. Protocols other than gob encode only
+/// `value`, without its type name.
 public struct GoInterface: Codable, Sendable {
     /// Nil for a nil interface.
     public let value: (any Codable & Sendable)?
@@ -35,7 +36,7 @@ public struct GoInterface: Codable, Sendable {
 
         fileprivate(set) var readers: [String: Read] = [:]
         fileprivate(set) var names: [ObjectIdentifier: String] = [:]
-        /// In the order in which they were registered.
+        /// The registered types, in the order in which they were registered.
         fileprivate(set) var types: [any (Codable & Sendable).Type] = []
 
         fileprivate mutating func add<Value: Codable & Sendable>(_ type: Value.Type, _ name: String) {
@@ -82,7 +83,7 @@ public struct GoInterface: Codable, Sendable {
 }
 
 extension GoInterface: SchemaLeaf {
-    /// A placeholder, because only gob can describe an interface.
+    /// A placeholder schema, because `TypeSchema` has no case for a Go interface.
     static let leafSchema = TypeSchema.structure(.init(name: "interface", fields: []))
     static var empty: GoInterface { GoInterface(nil) }
 }

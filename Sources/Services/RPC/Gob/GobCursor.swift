@@ -16,7 +16,7 @@ struct GobCursor {
 
     init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
-    /// Reads one byte below 128, or a negated byte count followed by that many big-endian bytes.
+    /// Reads an unsigned integer: one byte below 128, or a negated byte count followed by that many big-endian bytes.
     mutating func uint() throws(GobMalformed) -> UInt64 {
         guard position < bytes.count else { throw .endsEarly }
         let first = bytes[position]

@@ -1,5 +1,5 @@
 extension GobReader: Decoder {
-    /// Empty, because errors collect their path as they propagate.
+    /// Always empty, because keys are added to an error's path as the error propagates.
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 

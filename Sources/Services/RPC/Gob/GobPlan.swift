@@ -6,7 +6,7 @@ import ApusPrimitives
 struct GobPlan: Sendable {
     enum Kind: Hashable, Sendable {
         case bool, int, uint, float, bytes, string, time, interface, structure
-        /// Holds the index of the element's node.
+        /// Holds the index in `nodes` of the element type.
         case list(Int)
         case map(key: Int, value: Int)
     }
@@ -15,7 +15,7 @@ struct GobPlan: Sendable {
         var kind: Kind
         /// The gob type ID.
         let id: Int
-        /// A structure's range in the plan's `fields`.
+        /// For a structure, the indices of its fields in `GobPlan.fields`.
         var fields = 0..<0
     }
 
@@ -23,14 +23,14 @@ struct GobPlan: Sendable {
         /// The name of the coding key.
         let name: String
         let node: Int
-        /// An optional that has a value is sent even if it is zero, because it would otherwise arrive as nil.
+        /// Whether the field is optional. A non-nil optional is sent even if it is zero, or it would arrive as nil.
         let isOptional: Bool
     }
 
     /// The first node is the root type.
     fileprivate(set) var nodes: [Node] = []
     fileprivate(set) var fields: [Field] = []
-    /// Messages that define the types.
+    /// The encoded gob messages that define the plan's types.
     fileprivate(set) var definitions: [UInt8] = []
     var id: Int { nodes[0].id }
     var containsInterface: Bool { nodes.contains { $0.kind == .interface } }
@@ -47,7 +47,7 @@ struct GobPlan: Sendable {
     // MARK: The process-wide cache
 
     private struct Known {
-        /// Lower IDs belong to gob's built-in types and the net/rpc headers.
+        /// The next unused type ID. IDs below the initial value belong to gob's built-in types and net/rpc's headers.
         var nextID = NetRPCHeader.firstFreeID
         var byType: [ObjectIdentifier: GobPlan] = [:]
         var byID: [Int: GobPlan] = [:]
@@ -83,7 +83,7 @@ private struct GobPlanBuilder {
 
     init(nextID: Int) { self.nextID = nextID }
 
-    /// Returns the index of the new node.
+    /// Adds a node for `schema` to the plan, and returns the node's index.
     mutating func add(_ schema: TypeSchema) throws(TypeSchema.Unknown) -> Int {
         if schema == GoInterface.leafSchema { return add(.interface, GobTypes.interface) }
         switch schema {

@@ -14,7 +14,7 @@ extension GobReader {
         return nil
     }
 
-    /// Records that the field found last has been read up to the cursor.
+    /// Records that the field that `find` last located has been read, and that its value ends at the cursor.
     func hasRead(_ level: Int) {
         guard frames[level].isUnread, frames[level].expected == frames[level].last + 1 else { return }
         frames[level].isUnread = false

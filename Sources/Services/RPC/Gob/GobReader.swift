@@ -14,7 +14,7 @@ final class GobReader {
     let types: GobTypes
     /// One frame for each `init(from:)` in progress.
     @exclusivity(unchecked) var frames: [Frame] = []
-    /// The positions of the fields seen so far, for all frames.
+    /// The byte offsets of the fields seen so far, for all entries of `frames`.
     @exclusivity(unchecked) var positions: [(field: Int, position: Int)] = []
     @exclusivity(unchecked) var depth = 0
     private var memory: Int
@@ -31,7 +31,7 @@ final class GobReader {
         /// The position to resume at, or the end of the value if `isDone`.
         var next: Int
         var isDone = false
-        /// The field that is requested next if the type follows wire order.
+        /// The index of the field that is requested next if the Swift type decodes its fields in wire order.
         var expected = 0
     }
 
@@ -167,7 +167,7 @@ final class GobReader {
         return try GoInterface.read(self, id, named: String(decoding: name, as: UTF8.self)) as! Value
     }
 
-    /// Charges elements to the memory budget before they are allocated.
+    /// Subtracts `count` elements of `stride` bytes from the memory budget, before they are allocated.
     func charge(_ count: Int, _ stride: Int) throws(GobMalformed) {
         let (bytes, overflow) = count.multipliedReportingOverflow(by: max(stride, 1))
         guard !overflow, bytes <= memory else { throw GobMalformed("elements that take too much memory") }

@@ -8,7 +8,7 @@ extension Data: GobScalar {
 
 /// Go's `time.Time`: version, seconds since the year 1, nanoseconds, minutes east of Greenwich (-1 for UTC).
 extension Date: GobScalar {
-    /// From the year 1 to Foundation's reference date, 2001.
+    /// The number of seconds from the year 1 to Foundation's reference date, 2001.
     private static let offsetSeconds: Int64 = 63_113_904_000
 
     static func read(_ reader: GobReader, _ id: Int) throws -> Date {

@@ -8,7 +8,7 @@ protocol GobScalar: Codable {
     /// - Throws: `EncodingError` when the field is of another kind.
     func write(_ writer: GobWriter, _ kind: GobPlan.Kind) throws
 
-    // These are requirements so that each type gets a specialized loop for its lists.
+    // `list` and `write` are protocol requirements so that each type gets a specialized loop for its arrays.
     static func list(_ reader: GobReader, _ id: Int, _ count: Int) throws -> Any
     static func write(_ list: Any, _ writer: GobWriter, _ kind: GobPlan.Kind) throws
 }
@@ -132,7 +132,7 @@ protocol GobReadableMap {
 
 extension Dictionary: GobReadableMap where Key: Decodable, Value: Decodable {
     static func read(_ reader: GobReader, _ keyID: Int, _ valueID: Int, _ count: Int) throws -> [Key: Value] {
-        // A hash table may be half empty after it has grown.
+        // Count twice the size of the entries, because a hash table may be half empty after it has grown.
         try reader.charge(count, 2 * (MemoryLayout<Key>.stride + MemoryLayout<Value>.stride))
         var map: [Key: Value] = [:]
         map.reserveCapacity(count)

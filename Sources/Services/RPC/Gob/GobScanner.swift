@@ -11,9 +11,9 @@ struct GobScanner {
         case fields(GobStructure, last: Int)
         case elements(Int, left: UInt64)
         case pairs(key: Int, value: Int, left: UInt64)
-        /// The type of an interface's value, or the definition of one.
+        /// Reads the ID of an interface value's concrete type, or an inline type definition.
         case concrete
-        /// After a definition: the length of what follows, which may be in the next message.
+        /// Reads the length that follows an inline type definition, and that may be in the next message.
         case continued
     }
 

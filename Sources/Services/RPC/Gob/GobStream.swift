@@ -80,17 +80,17 @@ struct GobInput {
     private mutating func mayDefineTypes(_ id: Int) -> Bool {
         if id < GobTypes.firstID { return id == GobTypes.interface }
         if let known = withInterfaces[id] { return known }
-        // Decoding will report the undefined type.
+        // Ignore an undefined type here, because decoding the value will report it.
         guard (try? types.type(id)) != nil else { return false }
         let result = types.containsInterface(id)
         withInterfaces[id] = result
         return result
     }
 
-    /// Resumes scanning the open value, and returns it once it is complete.
+    /// Resumes scanning the incomplete value in `open`, and returns the value once it is complete.
     private mutating func resume() throws(GobMalformed) -> GobValue? {
         var (value, scanner, position) = open!
-        // Moved, not copied: otherwise every definition would copy all earlier ones.
+        // Move the type table out, because a copy-on-write would copy all earlier definitions for each new one.
         var types = GobTypes()
         swap(&types, &self.types)
         let result = value.bytes.withCursor { (cursor) throws(GobMalformed) in

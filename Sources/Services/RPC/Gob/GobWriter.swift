@@ -161,7 +161,7 @@ final class GobWriter {
 }
 
 extension GobPlan.Kind {
-    /// Go omits zero values, except for structures and empty maps.
+    /// Whether Go omits a zero value of this kind. It does so for all kinds except structures and maps.
     fileprivate var omitsZero: Bool {
         switch self {
         case .structure, .map: false

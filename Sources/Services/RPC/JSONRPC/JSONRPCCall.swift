@@ -2,7 +2,7 @@
 enum JSONRPCCall {
     static let path = "/rpc"
 
-    /// The ID can be constant, because each request has only one call.
+    /// The JSON-RPC request ID. It can be constant, because each HTTP request has only one call.
     private static let id = "1"
 
     static func request(_ signature: RPCSignature, _ input: some Encodable) throws -> ServiceRequest {
@@ -18,7 +18,7 @@ enum JSONRPCCall {
         return ServiceRequest("POST", path, body: Array(text.bytes))
     }
 
-    /// Converts a JSON-RPC response to the REST form that the client handles.
+    /// Converts a JSON-RPC response to the equivalent REST response, so that `ServiceClient` can handle both alike.
     ///
     /// - Throws: `Problem` 502 if it is not a valid response to `request`.
     static func unwrapped(_ response: ServiceResponse) throws -> ServiceResponse {

@@ -9,7 +9,7 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     package typealias OutboundIn = ByteBuffer
     package typealias OutboundOut = ByteBuffer
 
-    /// A batch counts as one call.
+    /// The maximum number of requests in flight on a connection. A batch counts as one request.
     package static let maxCalls = 64
 
     private let responder: JSONRPCResponder
@@ -24,7 +24,7 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     /// A read was deferred until there is room for more calls.
     private var isReadDeferred = false
     private var isInputClosed = false
-    /// Responses that are ready together share a write.
+    /// Queues finished responses for the event loop, so that responses that are ready together share a write.
     private var responses: LoopInbox<(id: Int, text: ByteBuffer?)>!
     /// The connection accepts no more calls, and closes after the last response.
     private var isEnding = false

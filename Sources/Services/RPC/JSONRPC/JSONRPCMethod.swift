@@ -3,7 +3,7 @@ import NIOCore
 struct JSONRPCMethod: Sendable {
     let signature: RPCSignature
     private let call: @Sendable (any RPCPayload) async throws -> ByteBuffer
-    /// Nil if the input's schema cannot be inferred. The parameters are then decoded as they are.
+    /// The input's schema, or nil if it cannot be inferred. Without a schema, `params` is decoded unchanged.
     private let schema: TypeSchema?
 
     /// Returns nil for a streaming method, which JSON-RPC does not support.

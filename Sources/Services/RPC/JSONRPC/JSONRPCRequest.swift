@@ -11,7 +11,7 @@ struct JSONRPCRequest {
     let method: String
     /// An object or an array.
     let params: JSONFragment?
-    /// The member "authorization", an extension that replaces the HTTP header over TCP.
+    /// The request's non-standard "authorization" member, which replaces the HTTP header over plain TCP.
     private(set) var authorization: [String] = []
 
     init(_ text: JSONFragment) throws(InvalidCall) {

@@ -96,7 +96,7 @@ package struct JSONRPCResponder: Sendable {
             response.writeString("}")
             return response
         } catch {
-            // This runs for a notification too, so that the error is logged.
+            // Call `explain` even for a notification, which gets no response, so that the error is logged.
             let problem = explain(error, method.signature)
             return request.id.map { ByteBuffer(bytes: JSONRPCError(problem).response(to: $0)) }
         }

@@ -26,7 +26,7 @@ final class NetRPCPendingCall: Sendable {
         }
     }
 
-    /// Only the first result takes effect.
+    /// Completes the call with `result`, unless the call has already finished.
     func finish(_ result: Result<any RPCPayload, any Error>) {
         let continuation = state.withLock { state in
             defer { state = (nil, true) }
@@ -44,7 +44,7 @@ final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
 
     private enum Post: Sendable {
         case call(NetRPCPendingCall)
-        /// A call was cancelled, so its slot can be freed.
+        /// A call was cancelled, so the handler can remove it from its pending calls.
         case sweep
     }
 
@@ -142,7 +142,7 @@ final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
     }
 
     private func endLateCalls(at moment: MonotonicTime) {
-        // An earlier timer has superseded this one.
+        // Ignore this timer if a timer for an earlier deadline has replaced it.
         guard moment == wakes else { return }
         wakes = .distantFuture
         let now = TimeSource.continuous.now()

@@ -21,7 +21,7 @@ enum NetRPCCodec {
         }
     }
 
-    /// Returns the next complete message, built by the codec's closure. After it throws, the connection is unusable.
+    /// Returns the next complete message, built by `makeOfGob` or `makeOfJSON`. An error makes the connection unusable.
     mutating func next<Message>(
         gob makeOfGob: (NetRPCHeader, GobValue) -> Message, json makeOfJSON: ([UInt8]) throws -> Message
     ) throws -> Message? {

@@ -49,7 +49,7 @@ enum NetRPCConnect {
         return rest
     }
 
-    /// Splits off the head. Go ends lines without a carriage return.
+    /// Splits `bytes` into the HTTP head and the bytes after it. Go ends lines without a carriage return.
     private static func split(_ bytes: ByteBuffer) -> (head: Substring, rest: ByteBuffer)? {
         let view = bytes.readableBytesView.prefix(maxHeadBytes)
         var isEmptyLine = false

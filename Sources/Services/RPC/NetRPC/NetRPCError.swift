@@ -22,12 +22,12 @@ struct NetRPCError: Error, Equatable {
         error is Problem || error is CancellationError || error is ResilienceError
     }
 
-    /// 404 for a method that the server does not have, else 500.
+    /// The equivalent `Problem`: 404 for a method that the server does not have, and 500 for any other error.
     var problem: Problem {
         text.hasPrefix("rpc: can't find ") ? .notFound(text) : Problem(status: 500, detail: text)
     }
 
-    /// Uses the same messages as Go's `rpc.Server`.
+    /// Returns the error for an unknown method or service, with the same message as Go's `rpc.Server`.
     static func missing(_ method: String, hasService: Bool) -> NetRPCError {
         guard method.contains(".") else { return NetRPCError("rpc: service/method request ill-formed: \(method)") }
         return NetRPCError("rpc: can't find \(hasService ? "method" : "service") \(method)")

@@ -9,14 +9,14 @@ struct NetRPCHeader: Equatable {
     /// The `Authorization` field of a request, an extension that Go and earlier releases skip.
     var authorization: String?
 
-    /// The gob type IDs of the two headers, and the first ID for arguments and results.
+    /// The gob type IDs of the request and response headers, and the first ID that arguments and results may use.
     static let (requestID, responseID, firstFreeID) = (64, 65, 66)
 
     private static let text = TypeSchema.string
     private static let requestDefinition = definition(requestID, "Request", [("ServiceMethod", text), number])
     private static let responseDefinition = definition(
         responseID, "Response", [("ServiceMethod", text), number, ("Error", text)])
-    /// The type ID of a request with a token. A client never sends responses, so it can reuse their ID.
+    /// The type ID of a request header with a token. It reuses `responseID`, because a client never sends responses.
     private static let authorizedRequestID: Int = responseID
     static let authorizedRequestDefinition: [UInt8] = definition(
         authorizedRequestID, "Request", [("ServiceMethod", text), number, ("Authorization", text)])
@@ -27,7 +27,7 @@ struct NetRPCHeader: Equatable {
         let fields = fields.enumerated().map {
             TypeSchema.Field(name: $1.0, number: $0 + 1, schema: $1.1, isOptional: false)
         }
-        // Safe: planning fails only for JSON values and dangling references, and a header has neither.
+        // Safe: `GobPlan.init` fails only for JSON values and dangling references, and a header has neither.
         return try! GobPlan(.structure(.init(name: name, fields: fields)), nextID: &id).definitions
     }
 

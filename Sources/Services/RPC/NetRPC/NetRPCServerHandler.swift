@@ -29,7 +29,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private var nextNumber = 0
     private var wantsRead = false
     private var isClosing = false
-    /// The stall timer, which runs while the channel is not writable.
+    /// The timer for `stalledOutputTimeout`, which runs while the channel is not writable.
     private var stall: Scheduled<Void>?
 
     init(_ methods: NetRPCMethods, settings: NetRPCSettings, logger: Logger) {
@@ -131,7 +131,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
             tasks[completion.number] = nil
             state.respond(completion.ticket, completion.result)
         }
-        // Start the buffered calls that were waiting for a slot.
+        // Start the buffered calls that were held back by the limit of calls in flight.
         beginCalls()
         flush()
     }

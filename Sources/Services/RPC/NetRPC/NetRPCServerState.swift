@@ -2,7 +2,7 @@ import NIOCore
 
 /// The server's state machine, without I/O. It decodes calls, and encodes their responses in any order.
 ///
-/// The first bytes select the codec: gob, JSON, or an HTTP CONNECT handshake followed by one of those.
+/// The first bytes select the codec, gob or JSON. An HTTP CONNECT handshake may come before them.
 struct NetRPCServerState {
     /// Identifies a call when its response is written.
     enum Ticket: Sendable {

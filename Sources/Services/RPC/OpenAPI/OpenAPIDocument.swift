@@ -1,7 +1,7 @@
 import Foundation
 
-/// Describes routes in OpenAPI 3.1 (spec.openapis.org/oas/v3.1.0), with only the features that Apple's swift-openapi-generator
-/// and openapi-python-client both accept.
+/// Describes routes in OpenAPI 3.1 (spec.openapis.org/oas/v3.1.0), with only the features that Apple's
+/// swift-openapi-generator and openapi-python-client both accept.
 package enum OpenAPIDocument {
     /// The methods that OpenAPI allows (section "Path Item Object").
     private static let methods: Set<String> = ["GET", "PUT", "POST", "DELETE", "OPTIONS", "HEAD", "PATCH", "TRACE"]
@@ -52,7 +52,7 @@ package enum OpenAPIDocument {
         return [UInt8](json) + [0x0A]
     }
 
-    /// Returns the names of a path's parameters, or the text around them.
+    /// Returns the names of a path's parameters, or the text around the parameters if `areNames` is false.
     private static func parts(of path: String, areNames: Bool = true) -> [String] {
         let all: [Substring] = path.split(omittingEmptySubsequences: false) { $0 == "{" || $0 == "}" }
         return stride(from: areNames ? 1 : 0, to: all.count, by: 2).map { String(all[$0]) }
@@ -68,7 +68,7 @@ package enum OpenAPIDocument {
             json = .object(["required": .bool(isRequired), "content": content(request, &schemas)])
         }
         var success: [String: JSONValue] = ["description": "The result"]
-        // A generated client returns only a body that is declared.
+        // Declare a response body, because a generated client discards a body that the document does not declare.
         if route.response != nil || route.status == nil {
             success["content"] = content(route.response ?? RouteBody.raw("*/*"), isResponse: true, &schemas)
         }
@@ -132,8 +132,8 @@ package enum OpenAPIDocument {
         return (parameters, body(object, isRequired: rest.contains { !$0.isOptional }))
     }
 
-    /// A list of plain values becomes a repeated parameter. Other compound values become JSON strings, because neither
-    /// generator can send a query parameter with `content`.
+    /// Describes a parameter. A list of scalars becomes a repeated parameter. Other compound values become JSON
+    /// strings, because the supported Swift and Python generators cannot send a query parameter with `content`.
     private static func parameter(
         _ name: String, _ location: JSONValue, _ schema: TypeSchema?, isRequired: Bool, _ schemas: inout OpenAPISchemas
     ) -> JSONValue {

@@ -1,9 +1,9 @@
-/// An operation of an OpenAPI document: a method's REST route, or a plain route.
+/// An operation of an OpenAPI document: the REST route of an RPC method, or an ordinary HTTP route.
 package struct OpenAPIRoute: Sendable {
     package var method: String = ""
     /// A Hummingbird path pattern.
     package var path: String = ""
-    /// The operation's ID; nil makes one from the method and the path.
+    /// The operation's ID. If it is nil, the ID is derived from the HTTP method and the path.
     package var name: String?
     package var tag: String?
     /// The input's schema. Members that are not in the path go in the query if `usesQuery`, and else in a JSON body.

@@ -2,7 +2,7 @@
 struct OpenAPISchemas {
     private(set) var components: [String: JSONValue] = [:]
     private var keys: [TypeSchema: String] = [:]
-    /// Reserves "problem" for our own schema, and the names of classes that openapi-python-client's code imports.
+    /// The component names in use. "problem" is reserved for `Problem`, the rest for openapi-python-client's classes.
     private var names: UniqueNames = UniqueNames(taken: ["problem", "client", "file", "response", "unset"])
     /// The enclosing structures, for resolving recursive references.
     var around: [TypeSchema.Structure] = []

@@ -1,4 +1,4 @@
-/// The content of a plain route's request or response, as OpenAPI describes it.
+/// The request or response body of an ordinary (non-RPC) HTTP route, as OpenAPI describes it.
 public struct RouteBody: Sendable {
     enum Kind: Sendable {
         case json(TypeSchema?, isOptional: Bool)
@@ -24,14 +24,15 @@ public struct RouteBody: Sendable {
         RouteBody(contentTypes: ["text/event-stream"], kind: .events(TypeSchema.withAllCases(type)))
     }
 
-    /// Bytes of these types, such as "text/csv" or "image/*", or of `application/octet-stream`, which every generator supports.
+    /// Raw bytes of these content types, such as "text/csv" or "image/*". `application/octet-stream` is always added,
+    /// because every OpenAPI client generator supports it.
     ///
-    /// Without types, an upload may have any type but multipart.
+    /// If `contentTypes` is empty, an upload may have any content type except multipart.
     public static func raw(_ contentTypes: String...) -> RouteBody {
         RouteBody(contentTypes: contentTypes.map { $0.lowercased() } + [binary], kind: .other(schema: file))
     }
 
-    /// A form with the names of its text fields, single files and lists of files. The handler checks which parts it gets.
+    /// A multipart form with these text fields, files and file lists. The handler must check which parts it gets.
     public static func multipart(fields: [String] = [], files: [String] = [], fileLists: [String] = []) -> RouteBody {
         var parts: [String: JSONValue] = [:]
         for name in fields { parts[name] = ["type": "string"] }

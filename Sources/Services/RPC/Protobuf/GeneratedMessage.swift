@@ -1,7 +1,7 @@
 import Foundation
 public import SwiftProtobuf
 
-/// A coder based on `TypeSchema`, which handles a generated message as serialized bytes. Other coders get JSON.
+/// Marks a coder based on `TypeSchema`, which codes a protoc-generated message as bytes. Other coders use its JSON.
 protocol SchemaCoder {}
 extension ProtobufEncoder: SchemaCoder {}
 extension ProtobufDecoder: SchemaCoder {}

@@ -85,7 +85,7 @@ struct ProtoFileBuilder {
     // MARK: Messages
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
-        // Comparing one level is enough, and gives a recursive type the same key wherever it is entered.
+        // The key covers only the direct fields, so that a recursive type has the same key wherever it is reached from.
         let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.layout).joined(separator: ",")
         if let name = known[key] { return name }
         let name = name(for: shape.pointee.name)
@@ -164,7 +164,7 @@ struct ProtoFileBuilder {
         }
     }
 
-    /// Returns nil if the raw values are strings, are unknown, or do not fit in an `Int32`.
+    /// Returns an enum's protobuf name, or nil if its raw values are strings, are unknown, or do not fit in an `Int32`.
     private mutating func enumeration(_ enumeration: TypeSchema.Enumeration) -> String? {
         let numbers = enumeration.cases.compactMap { Int32($0) }
         guard !numbers.isEmpty, numbers.count == enumeration.cases.count, enumeration.rawValue != .string else {

@@ -6,13 +6,13 @@ import SwiftProtobuf
 ///     print(files.texts["services.proto"]!)
 ///     let reflection = try GRPCReflection(services: [GRPCService(arith)], descriptors: [files.descriptors])
 public struct ProtoFiles: Sendable {
-    /// The text of each file by its name: one for each package, `services.proto` for services without one.
+    /// The text of each file by name. Each package has one file; services without a package are in `services.proto`.
     public let texts: [String: String]
     /// A serialized `google.protobuf.FileDescriptorSet` of these files and their imports.
     public let descriptors: [UInt8]
 
-    /// - Parameter imported: serialised FileDescriptorSets with the messages that were generated from other `.proto` files
-    ///   (`protoc --include_imports --descriptor_set_out=FILE …`).
+    /// - Parameter imported: serialized FileDescriptorSets with the messages that were generated from other `.proto`
+    ///   files (`protoc --include_imports --descriptor_set_out=FILE …`).
     /// - Throws: `TypeSchema.Unknown` if protobuf cannot represent a type, or `imported` lacks a generated message.
     public init(_ services: [RPCService], importing imported: [[UInt8]] = []) throws {
         var others: [Google_Protobuf_FileDescriptorProto] = []
@@ -33,7 +33,7 @@ extension RPCService {
     fileprivate var package: String { name.lastIndex(of: ".").map { String(name[..<$0]) } ?? "" }
 }
 
-/// The file of google.protobuf.Timestamp. It must match protoc's, because descriptor pools reject a conflicting file.
+/// The file descriptor of google.protobuf.Timestamp. Descriptor pools reject it unless it equals protoc's descriptor.
 enum ProtoTimestamp {
     static let name = ".google.protobuf.Timestamp"
     static let file = Google_Protobuf_FileDescriptorProto.with { file in

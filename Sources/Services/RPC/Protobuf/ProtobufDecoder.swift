@@ -2,10 +2,10 @@ struct ProtobufDecoder: Decoder {
     let reader: ProtobufReader
     /// The message or single value that is being decoded.
     let field: ProtobufField.Pointer
-    /// The index of its slot on the reader's stack. The slots of a message's fields follow it.
+    /// The index of the value's `ProtobufSlot` on the reader's stack. For a message, the slots of its fields follow.
     let own: Int
 
-    /// Empty, because errors collect their path as they propagate.
+    /// Always empty, because keys are added to an error's path as the error propagates.
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
@@ -135,7 +135,7 @@ private struct ProtobufSingleReader: SingleValueDecodingContainer {
     func decodeNil() -> Bool { slot.count == 0 }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        // A wrapper around a message, whose fields have already been scanned.
+        // The type only wraps a message whose fields have already been scanned, so reuse this decoder.
         if decoder.field.pointee.form == .message { return try Value(from: decoder) }
         return try decoder.reader.value(type, decoder.field, slot)
     }

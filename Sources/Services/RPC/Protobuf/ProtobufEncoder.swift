@@ -54,7 +54,7 @@ extension ProtobufWriter {
 
 private struct ProtobufFieldsWriter<Key: CodingKey>: KeyedEncodingContainerProtocol {
     let encoder: ProtobufEncoder
-    /// Nil if the field is not a message.
+    /// Looks up the message's fields by coding key; nil if the encoded value is not a message.
     private let keyed: ProtobufKeyed?
 
     private var writer: ProtobufWriter { encoder.writer }
@@ -127,7 +127,7 @@ private struct ProtobufSingleWriter: SingleValueEncodingContainer {
     }
 
     func encode<Value: Encodable>(_ value: Value) throws {
-        // A wrapper around a message, which has already been opened.
+        // The type only wraps a message that the writer has already opened, so do not open a second message.
         if field.pointee.form == .message {
             try value.encode(to: ProtobufEncoder(writer: writer, field: field))
         } else {

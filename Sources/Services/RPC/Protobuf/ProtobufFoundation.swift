@@ -69,7 +69,7 @@ extension Date: ProtobufScalar {
             timeIntervalSinceReferenceDate: Double(seconds - secondsTo2001) + Double(nanoseconds) / 1_000_000_000)
     }
 
-    /// Merges repeated occurrences of a timestamp. The last value of each part wins.
+    /// Returns a timestamp's seconds and nanoseconds. If either occurs more than once, its last value wins.
     private static func parts(_ bytes: UnsafeRawBufferPointer, _ number: Int) throws -> (Int64, Int64) {
         var (seconds, nanoseconds): (Int64, Int64) = (0, 0)
         var fields = ProtobufScanner(bytes)

@@ -10,7 +10,7 @@ final class ProtobufKeys: Sendable {
     /// The address of the table for the first key type used, or 0. The table is immutable and is never freed.
     private let table = Atomic<UInt>(0)
 
-    /// Nil when the keys have to be found by name.
+    /// Returns a table from a key's byte value to its field index, or nil if the keys have to be found by name.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {
@@ -41,7 +41,7 @@ final class ProtobufKeys: Sendable {
         return other
     }
 
-    /// Requires a key type of one byte.
+    /// Returns the key's byte value. `Key` must be one byte in size.
     @inline(__always)
     static func byte<Key: CodingKey>(of key: Key) -> Int { Int(unsafeBitCast(key, to: UInt8.self)) }
 }

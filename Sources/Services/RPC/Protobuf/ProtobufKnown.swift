@@ -21,7 +21,7 @@ enum ProtobufKnown {
         return try other()
     }
 
-    /// - Returns: false for any other type, without writing anything.
+    /// - Returns: false, without writing anything, if the value's type has no special encoding.
     static func write<Value>(
         _ value: Value, _ field: ProtobufField.Pointer, to writer: ProtobufWriter
     ) throws -> Bool {
@@ -48,7 +48,7 @@ enum ProtobufKnown {
         return true
     }
 
-    /// The caller has checked that both types are the same.
+    /// Casts `value` to `To`. The caller must have checked that `From` and `To` are the same type.
     @inline(__always)
     private static func same<From, To>(_ value: From) -> To { unsafeBitCast(value, to: To.self) }
 }

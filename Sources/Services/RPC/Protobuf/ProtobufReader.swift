@@ -1,4 +1,4 @@
-/// Decodes protobuf messages. It keeps a stack with one slot for each field of every message that is being read.
+/// Decodes protobuf messages. It keeps a stack with one `ProtobufSlot` for each field of every message being read.
 final class ProtobufReader {
     private struct Memory {
         var slots: UnsafeMutablePointer<ProtobufSlot>
@@ -11,7 +11,7 @@ final class ProtobufReader {
 
     /// The minimum memory budget for list elements, in bytes. An empty element may decode to a large value.
     static let minimumAllowance = 64 << 20
-    /// The budget is also at least this multiple of the message's length.
+    /// The memory budget for list elements is at least this multiple of the message's length.
     static let allowanceFactor = 16
 
     // Kept behind a pointer to avoid the exclusivity checks on class properties.
@@ -83,7 +83,7 @@ final class ProtobufReader {
 
     // MARK: Messages
 
-    /// Pushes a slot for each field of the shape, and fills the slots from the message.
+    /// Pushes a `ProtobufSlot` for each field of `shape`, and stores in it that field's value or location in `bytes`.
     private func scan(_ bytes: UnsafeRawBufferPointer, _ shape: ProtobufShape.Pointer) throws {
         let fields = shape.pointee.fields
         reserve(fields.count)
@@ -107,7 +107,7 @@ final class ProtobufReader {
                     }
                 } else {
                     guard next.wire == field.pointee.wire else { throw Self.misfit(field) }
-                    // The last occurrence wins, but each must be valid UTF-8.
+                    // The last occurrence of a field wins, but the string that it replaces must still be valid UTF-8.
                     if slots[index].count > 0, field.pointee.form == .text {
                         do {
                             _ = try String.read(slots[index], field)
@@ -130,7 +130,7 @@ final class ProtobufReader {
                 debugDescription: "it is not written as \(field.pointee.schema.word)."))
     }
 
-    /// Decodes a value whose field slots follow `own` on the stack.
+    /// Decodes a scanned message. `own` is the stack index of the message's slot, which the slots of its fields follow.
     private func fields<Value: Decodable>(
         _ type: Value.Type, _ field: ProtobufField.Pointer, _ own: Int
     ) throws -> Value {
@@ -139,7 +139,7 @@ final class ProtobufReader {
         return try Value(from: ProtobufDecoder(reader: self, field: field, own: own))
     }
 
-    /// Scans a nested message, and passes `body` the index of its slot, which its field slots follow.
+    /// Scans a nested message, and calls `body` with the stack index of its slot, which the slots of its fields follow.
     func message<Result>(
         _ slot: ProtobufSlot, _ field: ProtobufField.Pointer, _ body: (Int) throws -> Result
     ) throws -> Result {
@@ -180,7 +180,7 @@ final class ProtobufReader {
         return try body(own)
     }
 
-    /// Checks that an occurrence is well-formed alone, so that the next one cannot complete a truncated field.
+    /// Checks one part of a repeated message alone, so that the next part cannot complete a truncated field.
     private func check(_ part: UnsafeRawBufferPointer, _ shape: ProtobufShape.Pointer) throws {
         var scanner = ProtobufScanner(part)
         do {

@@ -3,7 +3,7 @@ import Foundation
 /// A type that protobuf encodes as a scalar field.
 protocol ProtobufScalar: Codable {
     func write(_ field: ProtobufField.Pointer, to writer: ProtobufWriter) throws
-    /// - Parameter slot: zero when the field is missing.
+    /// - Parameter slot: the field's value or location, which is all zeros if the field is missing.
     static func read(_ slot: ProtobufSlot, _ field: ProtobufField.Pointer) throws -> Self
 }
 
@@ -110,7 +110,7 @@ extension String: ProtobufScalar {
         let bytes = slot.bytes
         guard let start = bytes.baseAddress, !bytes.isEmpty else { return "" }
         var text = String(decoding: bytes, as: UTF8.self)
-        // Invalid UTF-8 was repaired, so it compares as different. This is faster than the validating initializer.
+        // Decoding repairs invalid UTF-8, which changes the bytes. Comparing is faster than the validating initializer.
         let isSame = text.withUTF8 { $0.count == bytes.count && memcmp($0.baseAddress!, start, $0.count) == 0 }
         guard isSame else {
             throw DecodingError.invalid("the text is not UTF-8.")

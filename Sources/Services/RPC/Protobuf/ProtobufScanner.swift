@@ -5,7 +5,7 @@ struct ProtobufSlot {
     /// The numeric value, or the address of the bytes.
     var bits: UInt64 = 0
     var length: UInt32 = 0
-    /// The number of occurrences.
+    /// The number of times that the field occurs in the message.
     var count: UInt32 = 0
 
     var bytes: UnsafeRawBufferPointer {
@@ -87,7 +87,7 @@ struct ProtobufScanner {
         }
     }
 
-    /// Groups are a deprecated proto2 feature that no schema here uses.
+    /// Skips a group. Groups are a deprecated proto2 feature that inferred schemas never use.
     private mutating func skipGroup(_ number: Int) throws {
         var open = [number]
         while let outer = open.last {
@@ -124,7 +124,7 @@ struct ProtobufScanner {
         return Varint.read(UnsafeRawBufferPointer(start: at, count: end - at), at: &count)
     }
 
-    /// The caller has checked that eight bytes remain.
+    /// Reads a 64-bit value. The caller must have checked that eight bytes remain.
     @inline(__always)
     private mutating func fixed64() -> UInt64 {
         defer { at += 8 }

@@ -55,7 +55,7 @@ struct ProtobufField {
     let isOptional: Bool
     /// The schema of the value, or of a list's elements.
     let schema: TypeSchema
-    /// The shape of a nested message, or of a map's entries.
+    /// The layout of a nested message, or of a map's entries.
     let message: ProtobufShape.Pointer?
     /// The layout of a list's elements, with a tag (`element`) and without one (`packed`).
     let element: Pointer?

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// Computes and caches the shapes of types.
+/// Computes and caches the protobuf message layouts (`ProtobufShape`) of types.
 struct ProtobufShapes {
     // Safe: a shape does not change once it is made.
     private struct Known: @unchecked Sendable {
@@ -118,7 +118,7 @@ struct ProtobufShapes {
             element: element.map(Self.keep), packed: packed.map(Self.keep))
     }
 
-    /// Describes an element of a list or map. Protobuf cannot nest those, so an inner one is wrapped in a message.
+    /// Describes an element of a list or map. An element that is itself a list or map is wrapped in a message.
     private mutating func item(
         _ name: String, _ number: Int, _ schema: TypeSchema
     ) throws(TypeSchema.Unknown) -> ProtobufField {

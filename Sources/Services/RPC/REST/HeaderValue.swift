@@ -2,12 +2,12 @@ import Foundation
 
 /// A header value with parameters, such as `Content-Type` or `Content-Disposition` (RFC 9110, section 5.6.6).
 ///
-/// Not every client escapes a file name. So a quote ends a value only before a semicolon or the end, and a backslash escapes
-/// only a quote or a backslash.
+/// Not every client escapes a file name. So a quote ends a value only before a semicolon or the end of the header, and
+/// a backslash escapes only a quote or a backslash.
 package struct HeaderValue {
     /// The text before the parameters, in lower case.
     package let essence: String
-    /// The parameters by their names in lower case. There are none if a quote is not closed.
+    /// The parameters by their names in lower case. The dictionary is empty if a quote is not closed.
     package private(set) var parameters: [String: String] = [:]
 
     package init(_ text: String) {

@@ -2,7 +2,7 @@ import ApusText
 import Foundation
 package import NIOCore
 
-/// Splits `multipart/form-data` (RFC 7578) as it arrives, and keeps at most the head of one part between two chunks.
+/// Splits `multipart/form-data` (RFC 7578) as it arrives. Between chunks, it buffers at most the headers of one part.
 package struct MultipartParser {
     package enum Event: Equatable {
         case head(name: String, fileName: String?, contentType: String?)
@@ -20,8 +20,8 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// The unparsed input. It begins with two bytes that are not content: at first, the CRLF that a delimiter at the
-    /// very start lacks.
+    /// The unparsed input. Its first two bytes are never content. Initially they are a CRLF, so that a boundary at the
+    /// very start of the body matches `delimiter`.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
     /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0
@@ -71,7 +71,7 @@ package struct MultipartParser {
             let line: Substring? = lines.first { $0.prefix(name.count).lowercased() == name }
             return line?.dropFirst(name.count).trimmingCharacters(in: .whitespaces)
         }
-        // Browsers and curl replace these three characters, and do not escape a percent sign.
+        // Browsers and curl percent-encode quotes, CR and LF in names, but do not escape a percent sign.
         let parameters: [String: String] = HeaderValue(field("content-disposition:") ?? "").parameters.mapValues {
             $0.replacing("%22", with: "\"").replacing("%0D", with: "\r").replacing("%0A", with: "\n")
         }
@@ -92,7 +92,7 @@ package struct MultipartParser {
         self.searched = searched
     }
 
-    /// Advances `searched` to the end of the head or to the next delimiter, and returns false if the bytes run out first.
+    /// Advances `searched` to the end of a part's headers or to the next delimiter. Returns false if it finds neither.
     private mutating func search() -> Bool {
         let isHead: Bool = state == .head
         let pattern: [UInt8] = isHead ? Array("\r\n\r\n".utf8) : delimiter

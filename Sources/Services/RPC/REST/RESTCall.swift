@@ -1,6 +1,6 @@
 /// Builds a REST request by mapping the input to the path, query and body. `RESTMethod` does the reverse.
 enum RESTCall {
-    /// - Throws: `Problem` 400 when a member of the path has no value; `EncodingError`.
+    /// - Throws: `Problem` 400 if a path parameter has no value; `EncodingError`.
     static func request<Input: Encodable>(_ signature: RPCSignature, _ input: Input) throws -> ServiceRequest {
         let route = signature.route
         let schema = (Input.self as? any Decodable.Type).flatMap { try? TypeSchema.of($0) }
@@ -32,7 +32,7 @@ enum RESTCall {
         return request
     }
 
-    /// A list of plain values becomes a repeated parameter.
+    /// Returns the `name=value` query pairs for a value. A list of scalars becomes a repeated parameter.
     private static func pairs(_ name: String, _ value: JSONFragment, _ schema: TypeSchema?) -> [String] {
         if value.isNull { return [] }
         let element = RESTValue.element(of: schema)

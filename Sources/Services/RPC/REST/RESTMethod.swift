@@ -79,7 +79,7 @@ package struct RESTMethod: Sendable {
         let pairs: [(name: String, value: String)] = try Self.pairs(query).filter {
             try !repeats(path, $0.name, $0.value) && (!$0.value.isEmpty || RESTValue.canBeEmpty(field($0.name)))
         }
-        // Links and proxies add parameters of their own, such as `utm_source`.
+        // Allow unknown query parameters, because links and proxies add their own, such as `utm_source`.
         var payload = JSONPayload(input: .object(members + (try self.members(pairs))), isStrict: false)
         if case .structure? = schema { payload.emptyMembers = Set(pairs.filter(\.value.isEmpty).map(\.name)) }
         return payload
@@ -106,7 +106,7 @@ package struct RESTMethod: Sendable {
 
     // MARK: The query
 
-    /// Reads an input without members from the query.
+    /// Reads an input that has no properties, such as a number or a list, from the query parameter "value".
     private func single(_ pairs: [(name: String, value: String)]) throws -> JSONFragment {
         let values: [String] = pairs.filter { $0.name == RESTValue.name }.map(\.value)
         return try value(RESTValue.name, values.filter { !$0.isEmpty || RESTValue.canBeEmpty(schema) }, as: schema)
@@ -115,7 +115,7 @@ package struct RESTMethod: Sendable {
     private func members(_ pairs: [(name: String, value: String)]) throws -> [(name: String, value: JSONFragment)] {
         var (names, values): ([String], [String: [String]]) = ([], [:])
         for (name, value) in pairs {
-            // Only unknown parameters may occur twice without being lists, so skip their repetitions.
+            // Ignore repetitions of a parameter that the schema does not know, so that they do not cause an error.
             if values[name] != nil, schema != nil, field(name) == nil { continue }
             if values[name] == nil { names.append(name) }
             values[name, default: []].append(value)

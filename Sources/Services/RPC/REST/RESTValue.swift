@@ -1,6 +1,6 @@
 /// Converts between JSON and the unquoted values in paths and queries.
 enum RESTValue {
-    /// The query parameter of an input without members.
+    /// The name of the query parameter for an input that has no properties, such as a number or a list.
     static let name = "value"
 
     /// Returns whether values of this schema are written as plain text instead of JSON.
@@ -17,7 +17,7 @@ enum RESTValue {
         return element
     }
 
-    /// Returns whether an empty parameter is a value, or an element of a list. Otherwise it is absent.
+    /// Returns whether an empty parameter counts as a value or list element of this schema, instead of as absent.
     static func canBeEmpty(_ schema: TypeSchema?) -> Bool {
         [.string, .bytes, nil].contains(element(of: schema) ?? schema)
     }

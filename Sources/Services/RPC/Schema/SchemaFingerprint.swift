@@ -1,16 +1,16 @@
 import ApusPlacement
 import ApusPrimitives
 
-/// The hashes of a method's input and output schemas. Peers exchange fields by position only if their hashes match.
+/// The hashes of a method's input and output schemas. Peers encode fields by number only if their hashes match.
 ///
-/// They cover the names, numbers and types of all fields, but not the names of the types themselves.
+/// The hashes cover the names, numbers and types of all fields, but not the names of the types themselves.
 struct SchemaFingerprint: Equatable, Sendable {
     private struct Types: Hashable {
         let input: ObjectIdentifier
         let output: ObjectIdentifier
     }
 
-    /// The hash of a message that was generated from a `.proto`, whose author keeps the numbers stable.
+    /// The fixed hash of every message that was generated from a `.proto`, whose author keeps the field numbers stable.
     static let generated: UInt64 = 0
     private static let known: Locked<[Types: SchemaFingerprint]> = Locked([:])
 
@@ -36,7 +36,7 @@ struct SchemaFingerprint: Equatable, Sendable {
         case .generated: return generated
         case nil: text = TypeSchema.json.layout(within: [])
         case .shaped(let root):
-            // An optional is written inside a message of its own.
+            // An optional is encoded inside a wrapper message, so its hash must differ from that of the wrapped type.
             text = (type is any ExpressibleByNilLiteral.Type ? "?" : "") + root.pointee.schema.layout(within: [])
         }
         return XXHash64.hash(Array(text.utf8))

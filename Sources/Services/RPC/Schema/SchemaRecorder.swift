@@ -23,7 +23,7 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether to list the cases of enums that are not `CaseIterable`. Off for protobuf, whose types it would change.
+    /// Whether to list the cases of enums that are not `CaseIterable`. Protobuf leaves it off to keep its field types.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` decodes only value types; false if that cannot be determined.
@@ -49,7 +49,7 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // The remaining fields are unknown, so assume that they include a class.
+            // Decoding stopped early, so the remaining fields are unknown. Assume that one of them is a class.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
@@ -168,7 +168,7 @@ extension SchemaRecorder: Decoder {
         func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? {
             try absent(type, key)
         }
-        // These override the defaults, which would decode a value.
+        // These overloads replace the standard library's default implementations, which would decode a value.
         func decodeIfPresent(_ type: Bool.Type, forKey key: Key) throws -> Bool? { try absent(type, key) }
         func decodeIfPresent(_ type: String.Type, forKey key: Key) throws -> String? { try absent(type, key) }
         func decodeIfPresent(_ type: Double.Type, forKey key: Key) throws -> Double? { try absent(type, key) }

@@ -1,7 +1,7 @@
 import ApusText
 
 extension String {
-    /// Returns this decoded text, unless comparing or hashing it would take quadratic time.
+    /// Returns this string, or throws if it has so many combining marks in a row that comparisons take quadratic time.
     ///
     /// - Throws: `DecodingError`.
     func checkingMarks(limit: Int = CombiningMarks.maxRunInValue) throws -> String {
@@ -11,7 +11,7 @@ extension String {
 }
 
 extension Dictionary {
-    /// Applies the limit for keys to a decoded key that is text.
+    /// Throws if a decoded dictionary key is a string with more than `CombiningMarks.maxRun` combining marks in a row.
     ///
     /// - Throws: `DecodingError`.
     static func checkMarks(in key: Key) throws {

@@ -1,6 +1,6 @@
 /// Reads the cases and stored properties of a type from the Swift runtime. `Mirror` shows them only for a value.
 ///
-/// The offsets are those of Swift's stable ABI for 64 bits: `swift/ABI/Metadata.h` and `swift/RemoteInspection/Records.h`.
+/// The offsets follow Swift's stable 64-bit ABI: see `swift/ABI/Metadata.h` and `swift/RemoteInspection/Records.h`.
 package enum TypeMetadata {
     private typealias InjectTag = @convention(c) (UnsafeMutableRawPointer, UInt32, UnsafeRawPointer) -> Void
 
@@ -10,7 +10,7 @@ package enum TypeMetadata {
 
     package static func isEnum(_ type: any Any.Type) -> Bool { metadata(of: type).load(as: UInt.self) == enumKind }
 
-    /// Returns the names of the cases of an enum, those with associated values first. Other types have none.
+    /// Returns the case names of an enum, with the cases that have associated values first; empty for other types.
     package static func caseNames(of type: any Any.Type) -> [String] {
         guard isEnum(type), let fields = target(of: descriptor(of: type) + 16) else { return [] }
         let recordSize = Int(fields.load(fromByteOffset: 10, as: UInt16.self))
@@ -21,7 +21,7 @@ package enum TypeMetadata {
         }
     }
 
-    /// Returns the cases of an enum without associated values, in the order of their declaration. Other types have none.
+    /// Returns the cases of an enum without associated values, in declaration order; empty for other types.
     package static func cases<Value>(of type: Value.Type) -> [(name: String, value: Value)] {
         guard isEnum(type) else { return [] }
         let payloadCases: UInt32 = descriptor(of: type).load(fromByteOffset: 20, as: UInt32.self) & 0xFF_FFFF

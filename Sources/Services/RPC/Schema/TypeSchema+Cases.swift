@@ -11,7 +11,7 @@ extension TypeSchema {
             var outer: [String: TypeSchema] = [:]
             var schema: TypeSchema? = TypeSchema.withAllCases(Value.self)
             for key in field.split(whereSeparator: { ".[]".contains($0) }) {
-                // The name of a value may look like a path, as `params[0]` does.
+                // Stop at the first enum, because the name of a bare value may look like a path, as `params[0]` does.
                 if case .enumeration? = schema { break }
                 if case .reference(let name)? = schema { schema = outer[name] }
                 if case .structure(let structure)? = schema { outer[structure.name] = schema }

@@ -9,7 +9,7 @@ enum ExactJSON {
         return try encoder.encode(value)
     }
 
-    /// - Throws: `Problem`, as `JSONCoding.decode`.
+    /// - Throws: the same `Problem` as `JSONCoding.decode`.
     static func decode<Value: Decodable>(
         _ type: Value.Type, from text: Data, userInfo: [CodingUserInfoKey: any Sendable] = [:]
     ) throws -> Value {

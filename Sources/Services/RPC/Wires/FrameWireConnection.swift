@@ -4,7 +4,7 @@ import ApusPrimitives
 import ApusResilience
 import NIOCore
 
-/// Calls one instance by frames.
+/// Calls one instance over the `RPCWire.frames` protocol.
 final class FrameWireConnection: WireConnection {
     private let connect: @Sendable () -> FrameClient
     private let time: TimeSource
@@ -37,7 +37,7 @@ final class FrameWireConnection: WireConnection {
         try await withClient { try await $0.stream(FrameCallHead(method.signature.name, on: time), sending, receiving) }
     }
 
-    /// Retries on a new connection if the old one was closing and the call had not started.
+    /// Runs `body` with the current connection, and again with a new one if it closed before the call started.
     private func withClient<Result>(_ body: (FrameClient) async throws -> Result) async throws -> Result {
         let old = current.withLock { $0 }
         if let old, old.takesCalls {

@@ -7,7 +7,7 @@ extension HTTPClient.Configuration {
     static var betweenServices: Self {
         var configuration = standard
         configuration.httpVersion = .http1Only
-        // Each attempt has a span already.
+        // Disable the HTTP client's tracing, because `ServiceClient` already creates a span for each attempt.
         configuration.tracing.tracer = nil
         configuration.timeout.connect = .seconds(1)
         // Shorter than the servers' idle timeout, so that a request is not sent on a connection that is closing.

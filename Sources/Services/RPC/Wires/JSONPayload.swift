@@ -3,10 +3,10 @@ import NIOCore
 /// The payload of a REST or JSON-RPC call.
 struct JSONPayload: RPCPayload {
     var input: JSONFragment
-    /// The field name in errors about an input without members, such as the path parameter "id".
+    /// The field name that errors report if the input is a single value, such as the path parameter "id".
     var name: String?
     var isStrict: Bool = true
-    /// Members that were empty in a query. They are absent if their type rejects an empty string, as `UUID` does.
+    /// The query parameters that were empty. They count as absent if their type rejects "", as `UUID` does.
     var emptyMembers: Set<String> = []
     /// The size of the input. It stays 0 for REST, where the host limits the body.
     var byteCount: Int = 0

@@ -4,7 +4,7 @@ import ApusPlacement
 import ApusPrimitives
 import NIOCore
 
-/// Exposes a host's services to clients in the same process, so that a call by frames becomes a function call.
+/// Exposes a host's services to clients in the same process, so that an `RPCWire.frames` call is a function call.
 package final class LocalEndpoint: Sendable {
     /// The key of the endpoint's `token` in an instance's metadata.
     package static let metadataKey = "rpc.local"
@@ -13,7 +13,8 @@ package final class LocalEndpoint: Sendable {
 
     /// The endpoint's ID. It is random, because a host in another process may have the same name and address.
     package let token = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }.joined()
-    /// Closing releases the methods, because their handlers may hold a client that holds this endpoint.
+    /// The methods and the number of running calls. `close` releases the methods to break a retain cycle, because
+    /// their handlers may hold a client that holds this endpoint.
     private let state: Locked<(methods: LocalMethods?, calls: Int)>
     private let drained = Signal<Void>()
 
@@ -91,7 +92,7 @@ private final class LocalMethods: Sendable {
     private static let skipped: any Error = Problem(status: 500, detail: "A middleware did not run the call.")
 
     private let methods: RPCMethodTable
-    /// Searched by type first, which is cheaper than hashing a name.
+    /// The methods that need no encoding. They are searched by type first, which is cheaper than hashing a name.
     private let direct: [Direct]
 
     init(_ services: [RPCService]) {
@@ -120,7 +121,7 @@ private final class LocalMethods: Sendable {
         return values
     }
 
-    /// Runs a call with only the outgoing token, as over a socket. The caller's identity and partition are hidden.
+    /// Runs a call as if over a socket: the handler gets the outgoing token, but no `Caller` and no `PartitionRoute`.
     @inline(never)
     func runIsolated<Output>(
         _ name: String, _ input: some Encodable, returning output: Output.Type
@@ -142,7 +143,7 @@ private final class LocalMethods: Sendable {
     }
 }
 
-/// Passes the values of one call without encoding. It decodes as the input until the handler returns an output.
+/// Passes a call's values without encoding. `decode` returns the input until the handler has stored its output.
 // Safe: the handler and the caller use it one after the other, and their types have been checked to match.
 private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable {
     private let input: Input
@@ -155,7 +156,7 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
         hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
     }
 
-    /// Kept separate, so that decoding the input does not pay for a runtime lookup of the layout of `Output?`.
+    /// Returns the output. It is not inlined, so that decoding the input avoids a runtime lookup of `Output?`'s layout.
     @inline(never)
     private func decodeOutput<Value>() -> Value {
         unsafeBitCast(output!, to: Value.self)

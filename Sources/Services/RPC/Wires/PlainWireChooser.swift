@@ -10,7 +10,7 @@ package enum PlainWire: Sendable {
     case netRPC
 }
 
-/// Buffers a connection's first bytes until they identify its protocol, then replaces itself with that handler.
+/// Buffers a connection's first bytes until they identify a protocol, then replaces itself with the protocol's handler.
 package final class PlainWireChooser: ChannelInboundHandler, RemovableChannelHandler {
     package typealias InboundIn = ByteBuffer
     package typealias InboundOut = ByteBuffer

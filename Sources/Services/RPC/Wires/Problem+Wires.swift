@@ -26,7 +26,7 @@ extension Problem {
         return problem.markedAsNotSent
     }
 
-    /// A copy that is marked as never having reached an instance. Unlike `isBeforeWork`, breakers still count it.
+    /// A copy with `wasNotSent` set. Circuit breakers still count such a problem, unless `isBeforeWork` is set too.
     var markedAsNotSent: Problem {
         var problem = self
         problem.wasNotSent = true
@@ -34,9 +34,9 @@ extension Problem {
     }
 }
 
-/// A problem with its headers, which its own JSON leaves out.
+/// A `Problem` together with its HTTP headers, which the JSON of a `Problem` leaves out.
 struct WholeProblem: Codable {
-    /// The type name of a problem in an actor's reply. Released peers compare it, so it keeps the old module name.
+    /// The `errorType` of a `Problem` in an actor's reply. Older peers compare it, so it keeps the old module name.
     static let typeName: String = "ApusRPC.Problem"
 
     private let problem: Problem

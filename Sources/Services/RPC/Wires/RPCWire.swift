@@ -1,6 +1,6 @@
 public import ApusCoordination
 
-/// The protocol that a `ServiceClient` uses to call declared methods.
+/// The protocol that a `ServiceClient` uses to call an `RPCMethod`.
 public enum RPCWire: String, CaseIterable, Hashable, Sendable {
     /// JSON over HTTP, at the method's REST route.
     case rest
@@ -9,7 +9,7 @@ public enum RPCWire: String, CaseIterable, Hashable, Sendable {
     case grpc
     /// Go's net/rpc, with gob.
     case netRPC = "net-rpc"
-    /// The protocol between Apus services, and the fastest; a function call if the instance is in this process.
+    /// Apus's own binary protocol, which is the fastest. A call to an instance in this process is a function call.
     case frames
 
     /// The key of this protocol's port in an instance's metadata, such as "port.grpc".

@@ -12,7 +12,7 @@ package protocol SimulatedNetwork: AnyObject, Sendable {
     func send(_ request: ServiceRequest, to port: Int) async throws -> ServiceResponse
 }
 
-/// Calls one instance by frames, over a `SimulatedNetwork`.
+/// Calls one instance with the `RPCWire.frames` protocol, over a `SimulatedNetwork`.
 package struct SimulatedConnection: WireConnection {
     private let network: any SimulatedNetwork
     private let port: Int

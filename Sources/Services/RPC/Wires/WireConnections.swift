@@ -22,14 +22,14 @@ protocol WireConnection: Sendable {
 /// A client's gRPC, net/rpc and frames connections: one for each instance and protocol.
 final class WireConnections: Sendable {
     static let maxConnections = 1_024
-    /// A connection that has been idle for this long is closed the next time one is opened.
+    /// A connection that has been idle for this long is closed when the client next opens a connection.
     static let maxIdle = Duration.seconds(60)
 
     private struct Key: Hashable {
         let wire: RPCWire
         let host: String
         let port: Int
-        /// Part of the key because another workload may later listen at the same address.
+        /// The peer's identity in the mesh. It is part of the key, because another workload may reuse the address.
         let identity: String?
     }
 
@@ -51,7 +51,7 @@ final class WireConnections: Sendable {
     }
 
     deinit {
-        // No call is in flight, because calls retain the client.
+        // No call is in flight, because calls retain the `ServiceClient` that owns these connections.
         Self.close(entries.withLock { Array($0.values) })
     }
 

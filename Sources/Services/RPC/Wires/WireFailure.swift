@@ -24,7 +24,7 @@ struct WireFailure: Error {
             outcome: .unreachable)
     }
 
-    /// Counts as a success, because the instance did respond.
+    /// Returns the failure for an oversized response. It counts as a success for the instance, which did respond.
     static func tooLong(_ address: String, limit: Int) -> WireFailure {
         let detail = "The response from the service exceeds \(limit) bytes."
         return WireFailure(
