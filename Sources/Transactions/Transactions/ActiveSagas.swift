@@ -14,13 +14,14 @@ struct ActiveSagas: Sendable {
     var needsPoll = false
     /// Whether more sagas may be due than there were free slots. New sagas must not overtake them.
     var hasBacklog = true
-    /// The number of slots reserved for a claim in progress.
+    /// The number of slots reserved for the sagas that a running `SagaStore.claim` is about to return.
     private var claiming = 0
-    /// New sagas that were committed with a claim, and are not running yet.
+    /// New sagas that this coordinator claimed in the commit that created them, and that are not running yet.
     private var ready: [ClaimedSaga] = []
-    /// Counts the starts and ends of sessions, so it is odd while one is running. Claims of earlier sessions are void.
+    /// Incremented when `SagaCoordinator.session()` starts and when it ends, so it is odd while the coordinator runs.
+    /// A saga that was admitted under an earlier value is not executed from memory.
     private var session = 0
-    /// The number of running bodies of `withCapacity`. They delay only other callers of `withCapacity`.
+    /// The number of slots that running `withCapacity` calls have reserved. Only other such calls wait for them.
     private var reservations = 0
     private var waiters = Deque<Waiter<Void>>()
 
@@ -47,7 +48,7 @@ struct ActiveSagas: Sendable {
 
     /// Gives a new saga a slot, unless it has to queue.
     ///
-    /// - Returns: the session, for `hand(over:isCreated:of:)`.
+    /// - Returns: the current `session` number, to pass to `hand(over:isCreated:of:)`; nil if the saga has to queue.
     mutating func admit(_ saga: ClaimedSaga) -> Int? {
         if room <= 0 { hasBacklog = true }
         guard session % 2 == 1, !isStopping, !hasBacklog, sagas[saga.record.id] == nil else { return nil }
@@ -88,7 +89,7 @@ struct ActiveSagas: Sendable {
 
 /// The state of `SagaCoordinator.withCapacity`.
 extension ActiveSagas {
-    /// Always true between sessions: no saga ends here then, so waiting for a free slot would be pointless.
+    /// Always true while the coordinator is not running: no saga ends, so waiting for a free slot is pointless.
     private var hasCapacity: Bool { !hasBacklog && room > reservations || isStopping || session % 2 == 0 }
 
     mutating func reserve(evenIfFull: Bool) -> Bool {

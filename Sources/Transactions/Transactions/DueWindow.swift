@@ -1,4 +1,4 @@
-/// The range of due times that a claim searches during a backlog, when claims are frequent.
+/// The range of due times that `SagaStore.claim` searches while sagas are queuing, when it is called frequently.
 ///
 /// While another session holds a snapshot, PostgreSQL keeps the index entries of every saga that has ended since, and a
 /// search of all due times scans them all. So only one claim per second does a complete search, which finds the sagas

@@ -1,7 +1,7 @@
 import Metrics
 
 extension Meter {
-    /// The coordinators and workers of a process share their gauges, so each adds the changes of its own counts.
+    /// Changes the gauge by `change`. The coordinators and workers of a process share gauges, so none may set a value.
     func add(_ change: Int) {
         if change < 0 { decrement(by: Double(-change)) } else { increment(by: Double(change)) }
     }

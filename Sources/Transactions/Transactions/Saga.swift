@@ -14,7 +14,7 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     let records: [SagaStepRecord]
     /// Set it if the steps only read the state. The state is then not encoded between them, and changes are dropped.
     public var hasFixedState = false
-    /// Replaces `JSONEncoder` for the state of a new saga with `hasFixedState`. The state must decode from its result.
+    /// Replaces `JSONEncoder` for the state of a new saga with `hasFixedState`. It must return JSON for `State`.
     public var encodeFixedState: (@Sendable (State) -> [UInt8])?
     /// When the progress is saved. `decisions` requires `hasFixedState`; `SagaCoordinator.register` traps without it.
     public var checkpoints = SagaCheckpoints.everyStep
@@ -27,8 +27,8 @@ public struct Saga<State: Codable & Sendable>: Sendable {
 
     /// A saga with parallel branches: the stages run in order, the steps of each stage at the same time.
     ///
-    /// Each branch works on a copy of the state, and the properties that it changed are merged when it returns. If another
-    /// branch has changed one of them meanwhile, it runs again, on the merged state.
+    /// Each branch works on a copy of the state, and the properties that it changed are merged when it returns. If
+    /// another branch has changed one of those properties meanwhile, the later branch runs again on the merged state.
     ///
     /// - Parameter stages: with at least one step; all names are distinct.
     public init(_ name: String, stages: [[SagaStep<State>]]) {
@@ -72,7 +72,7 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     /// The code of an action or a compensation. Its changes to the state are saved only if it does not throw.
     public typealias Body = @Sendable (inout State, SagaContext) async throws -> Void
 
-    /// Stored with each saga, and part of the idempotency key.
+    /// The step's name, which is stored with each saga and is part of the idempotency key.
     public let name: String
     public let retry: RetryPolicy
     public let compensationRetry: RetryPolicy
@@ -88,7 +88,7 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     var confirm: (name: String, body: Body)?
     /// The name of the try that belongs to this step, if it is a confirm.
     var branch: String?
-    /// Throws if the JSON is not a valid payload. Only a step that waits for a signal has it.
+    /// Throws if the JSON is not a valid payload for the step's signal. Nil unless the step waits for a signal.
     var checkSignal: (@Sendable ([UInt8]) throws -> Void)?
     var signalType: (any (Codable & Sendable).Type)?
 

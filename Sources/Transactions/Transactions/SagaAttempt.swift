@@ -17,7 +17,7 @@ final class SagaAttempt: Sendable {
     private let coordinator: SagaCoordinator
     private let crashScope: CrashScope?
 
-    /// - Parameter step: the machine has checked that the definition has it.
+    /// - Parameter step: a step that the saga's definition contains, as `SagaMachine` has already checked.
     init(_ work: SagaMachine.Work, at step: SagaStepRecord, of execution: SagaExecution) {
         let definition = execution.definition
         guard let operation = work.isCompensation ? definition.compensations[step.name] : definition.actions[step.name]
@@ -59,7 +59,7 @@ final class SagaAttempt: Sendable {
         self.context = context
     }
 
-    /// Whether only this process has written the state, so that it cannot contain members of another version.
+    /// Whether only this process has written the state, so that it has no fields from another version of the program.
     var hasOwnState: Bool { saga.begun != nil }
 
     /// Returns the state that the attempt starts from.
@@ -79,7 +79,7 @@ final class SagaAttempt: Sendable {
         try await TelemetryRecorder.isOn ? runInSpan(in: task) : runMeasured(in: task)
     }
 
-    /// Returns the outcome of this attempt if its `SagaContext.atCommit` has thrown.
+    /// Logs and returns the outcome of this attempt after a body passed to `SagaContext.atCommit` has thrown.
     func writesFailed(with error: any Error) -> SagaMachine.Outcome {
         let outcome = failure(error)
         logFailure(outcome)

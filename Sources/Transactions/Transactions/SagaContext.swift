@@ -13,7 +13,7 @@ public struct SagaContext: Sendable, Hashable {
     struct Waiting: Sendable, Hashable {
         var since: Int64 = 0
         var now: Int64 = 0
-        /// How far `now` is ahead of the wall clock.
+        /// The milliseconds by which `now` is ahead of the wall clock, after the wall clock was set back.
         var lead: Int64 = 0
         /// The JSON payload, if the signal was sent.
         var signal: [UInt8]?
@@ -23,11 +23,11 @@ public struct SagaContext: Sendable, Hashable {
     public static let fencingTokenHeader = "apus-fencing-token"
 
     public let sagaID: String
-    /// The same for all operations of a step or a TCC branch.
+    /// The name of the step or TCC branch. It is the same for the action, compensation, try, confirm and cancel.
     public let step: String
     public let operation: SagaOperation
-    /// `<sagaID>/<step>` for an action or a try, else followed by `/compensate`, `/confirm` or `/cancel`; the same for each
-    /// attempt.
+    /// The key that identifies this call in all its attempts. It is `<sagaID>/<step>` for an action or a try; the other
+    /// operations append `/compensate`, `/confirm` or `/cancel`.
     public let idempotencyKey: String
     /// The number of this attempt, from 1. It includes attempts that `RetryPolicy.maxAttempts` does not count.
     public let attempt: Int

@@ -2,14 +2,14 @@ import ApusChannels
 import ApusPrimitives
 
 extension SagaCoordinator {
-    /// Runs `body` as soon as a saga that it starts would not have to queue, in the order of the calls.
+    /// Waits until a new saga could run without queuing, and then runs `body`. Callers are served in arrival order.
     ///
     ///     try await coordinator.withCapacity(maxWait: .seconds(1)) {
     ///         try await coordinator.start(saga, id: id, state: state)
     ///     }
     ///
-    /// A saga that queues costs two more transactions and is read back from the database. In overload, callers that wait here
-    /// leave that time to the running sagas. Limit their number, for example with a bulkhead.
+    /// A saga that queues costs two more transactions and is read back from the database, so waiting here in overload
+    /// leaves more database time for the running sagas. Limit the number of waiting callers, as a bulkhead does.
     ///
     /// - Parameter maxWait: after this time `body` runs anyway, and its saga queues. Zero or less does not wait.
     /// - Throws: what `body` throws, or `CancellationError` if the task is cancelled while it waits.

@@ -9,8 +9,8 @@ extension SagaCoordinator {
 
     /// Sends a signal to a saga. It is on disk when this returns, and is kept until the saga gets to its step.
     ///
-    /// - Returns: false if the saga has already received this signal. The first payload is kept, unless the saga is
-    ///   stuck because it does not decode.
+    /// - Returns: false if the saga has already received this signal. The first payload is kept, unless it cannot be
+    ///   decoded and has made the saga stuck.
     /// - Throws: `SagaError`: `notFound`; `wrongPhase` if the saga no longer waits for it; `invalidArgument` for a payload
     ///   above `maxSignalBytes`. Or `SQLError`.
     @discardableResult
@@ -25,8 +25,8 @@ extension SagaCoordinator {
         return isNew
     }
 
-    /// Calls `observer` when this coordinator finds a compensation, cancel or confirm overdue
-    /// (`Settings.overdueAfter`). It is called at most once for each, after the finding is saved, and must not block.
+    /// Calls `observer` when this coordinator finds a compensation, cancel or confirm past `Settings.overdueAfter`.
+    /// The observer is called at most once per step, after the step is saved as overdue, and must not block.
     public func onOverdue(_ observer: @escaping @Sendable (SagaStatus, SagaStepStatus) -> Void) {
         observers.withLock { $0.append(Observer(overdue: observer)) }
     }

@@ -17,7 +17,7 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // A coordinator that was paused when the shutdown began still finishes its sagas.
+            // If `run` is called again after the shutdown has begun, one more `session()` still finishes the sagas.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -34,7 +34,7 @@ extension SagaCoordinator {
             self.changeCapacity { $0.stoppingSince = $0.stoppingSince ?? now }
             self.wake()
         }
-        // A separate task ignores this one's cancellation, so the next owner need not wait for the claims to expire.
+        // A new task is not cancelled with `run`, so the claims are released instead of having to expire.
         await Task { await self.releaseClaims() }.value
     }
 
@@ -49,7 +49,7 @@ extension SagaCoordinator {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
 
-    /// Whether sagas must stop at their next durable point.
+    /// Whether the shutdown has passed `finishingEnd`, so that each saga must stop as soon as its progress is saved.
     var mustLeave: Bool { finishingEnd.map { time.now() >= $0 } ?? false }
 
     /// Takes over earlier claims, and runs sagas until the coordinator stops or loses its claims.
@@ -72,7 +72,7 @@ extension SagaCoordinator {
             }
             var nextPoll = time.now()
             var nextSave = nextPoll + settings.pollInterval
-            // A child that throws cancels the group but not this task, so the loop needs `hasExpired`.
+            // A child task that throws cancels the group but not this task, so the loop must check `hasExpired`.
             while !mustLeave, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 execute(active.withLock { $0.takeReady() }, in: &group)
                 if active.withLock({ exchange(&$0.needsPoll, with: false) }) || time.now() >= nextPoll {
@@ -128,8 +128,8 @@ extension SagaCoordinator {
         }
     }
 
-    /// Saves the skipped progress of slow sagas. Doing so once per poll needs no timer per step, and bounds the extra
-    /// saves when overload makes every saga slow.
+    /// Saves the sagas whose progress has been unsaved for `maxUnsavedTime`. Doing so once per poll needs no timer per
+    /// step, and bounds the extra saves when overload makes every saga slow.
     private func saveSlowSagas(in group: inout ThrowingDiscardingTaskGroup<any Error>) {
         let limit = clock.now() - settings.maxUnsavedTime.milliseconds
         for progress in active.withLock({ Array($0.sagas.values) }) {
@@ -191,7 +191,7 @@ extension SagaCoordinator {
                     if store.database.sharedPoll == nil {
                         try await store.renew(ids, until: expiry)
                     } else if !ids.isEmpty {
-                        // Other components of the process can hold all connections until the claims have expired.
+                        // The deadline is needed because other components can exhaust the shared connection pool.
                         try await Deadline.within(valid - start, on: time) { try await store.renew(ids, until: expiry) }
                     }
                     valid = start + settings.claimTTL

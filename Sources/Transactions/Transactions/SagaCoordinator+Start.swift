@@ -3,7 +3,7 @@ import ApusPrimitives
 public import ApusSQL
 
 extension SagaCoordinator {
-    /// Creates a saga in the caller's transaction: it exists if and only if that commits. Call `wake` afterwards.
+    /// Creates a saga in the caller's transaction, so that both commit or neither does. Call `wake` afterwards.
     ///
     /// - Throws: `SQLError.Code.uniqueViolation` when there is a saga with this id, or what encoding the state throws.
     public func enqueue<State>(
@@ -55,7 +55,7 @@ extension SagaCoordinator {
         }
     }
 
-    /// Creates a saga through `commit`, which commits the given statement and returns nil, or else returns a reason.
+    /// Creates a saga through `commit`, which either commits `insertion` and returns nil, or returns why it did not.
     package func start<State, Reason>(
         _ saga: Saga<State>, id: String, state: State,
         committing commit: (_ insertion: @escaping @Sendable () -> SQLQuery) async throws -> Reason?
@@ -68,7 +68,7 @@ extension SagaCoordinator {
     }
 
     private enum Start {
-        /// The saga has a slot here, and runs from memory once its row is committed.
+        /// The saga has one of this coordinator's slots, and runs from memory once its row is committed.
         case admitted(ClaimedSaga, session: Int)
         case queued(id: String, hasTrace: Bool)
     }
@@ -121,7 +121,7 @@ extension SagaCoordinator {
             state: try saga.encodeFixedState?(state) ?? SagaState.encode(state), createdAt: clock.wall())
     }
 
-    /// Begins the saga in memory. Returns nil unless a saga with these steps is registered and the gate admits it.
+    /// Begins the saga in memory. Returns nil if no saga with these steps is registered, or the `SagaGate` rejects it.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?, trace: TraceContext?) -> ClaimedSaga? {
         guard let definition = definitions.withLock({ $0[record.name] }) else { return nil }
         var machine = machine(for: record, of: definition)

@@ -24,8 +24,8 @@ public final class SagaCoordinator: Service {
         public var claimTTL: Duration = .seconds(10)
         /// How often to query the database for sagas that are due without a `wake`.
         public var pollInterval: Duration = .seconds(1)
-        /// The longest time of a graceful shutdown. In its first third the coordinator finishes sagas, because the next
-        /// version may not be able to. In the rest, running steps reach their next durable point.
+        /// The longest time of a graceful shutdown. In the first third the coordinator finishes sagas, because the
+        /// program's next version may not be able to. In the rest, running steps finish and are saved.
         public var shutdownTimeout: Duration = .seconds(10)
         /// How long ended sagas stay visible.
         public var retention: Duration = .seconds(7 * 86_400)
@@ -117,8 +117,8 @@ public final class SagaCoordinator: Service {
 
     /// Registers `saga`. Call it before `run`, on every coordinator of the database.
     ///
-    /// A coordinator leaves a stored saga to the others if it lacks its name or one of its steps, or cannot decode its state.
-    /// If none has taken it after 30 s, it is shown as `stuck` until one does.
+    /// A coordinator leaves a stored saga to other coordinators if it lacks the saga's definition or one of the steps,
+    /// or cannot decode the state. A saga that nobody has claimed after 30 s is shown as `stuck` until it is claimed.
     public func register<State>(_ saga: Saga<State>) {
         monitor.requireRun()
         let definition = SagaDefinition(saga)
@@ -128,18 +128,18 @@ public final class SagaCoordinator: Service {
         }
     }
 
-    /// Registers the sagas of another coordinator, for a command that operates them and runs none.
+    /// Registers the saga definitions of `other`, for a command-line tool that manages sagas without running them.
     package func register(sagasOf other: SagaCoordinator) {
         let others: [String: SagaDefinition] = other.definitions.withLock { $0 }
         definitions.withLock { $0.merge(others) { own, _ in own } }
     }
 
-    /// Calls `observer` for each saga that this coordinator ends, once that is on disk. It must not block.
+    /// Calls `observer` for each saga that this coordinator ends, once the end is on disk. `observer` must not block.
     public func onEnd(_ observer: @escaping @Sendable (SagaStatus) -> Void) {
         observers.withLock { $0.append(Observer(ended: observer)) }
     }
 
-    /// Replaces `Settings.retryBudget` at run time; its counts are kept.
+    /// Replaces `Settings.retryBudget` at run time. The budgets keep their counts of calls and retries.
     public func update(retryBudget: RetryBudget.Configuration?) {
         budgets.update(retryBudget, at: time.now())
     }

@@ -34,7 +34,7 @@ final class SagaDefinition: Sendable {
     let actions: [String: Operation]
     let compensations: [String: Operation]
     let skipping: SagaMachine.Skipping
-    /// Decodes the state for all steps. Returns nil unless it is fixed and readable.
+    /// Decodes the state once for all steps. Returns nil without `Saga.hasFixedState`, or if decoding fails.
     let fixedState: @Sendable ([UInt8]) -> (any Sendable)?
     private let checkState: @Sendable ([UInt8]) throws -> Void
 
@@ -81,7 +81,7 @@ final class SagaDefinition: Sendable {
         checkState = { _ = try SagaState.decode($0) as State }
     }
 
-    /// Returns why only another version can continue a saga; nil if this one can, or if the state is damaged.
+    /// Returns why this version of the program cannot continue a saga; nil if it can, or if the state is damaged.
     func obstacle(for record: SagaRecord) -> String? {
         if let mismatch = record.mismatch(with: plans) { return mismatch }
         do {

@@ -14,14 +14,14 @@ extension SagaExecution {
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }
-        // An operator has retried or cancelled a parked saga.
+        // The saga was stopped for repeated crashes, and an operator has since retried or cancelled it.
         if steps.contains(where: { $0.error.map(CrashLog.isParkingReason) == true }) {
             await log.forget(saga.crashName)
         }
         return CrashLog.History()
     }
 
-    /// Returns the scope to which a trap in an attempt, or in its writes, is attributed.
+    /// Returns the `CrashScope` that blames this step if the process crashes in an attempt or its `atCommit` writes.
     func crashScope(step: String, isCompensation: Bool) -> CrashScope? {
         coordinator.store.crashes.recorder { [saga] in
             (saga.crashName, "the \(isCompensation ? "compensation of" : "step") \(step)")

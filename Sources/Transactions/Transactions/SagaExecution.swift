@@ -18,13 +18,13 @@ final class SagaExecution {
     /// The next thing to wait for.
     private enum Next {
         case save(SagaStore.Save, revision: Int)
-        /// The only attempt, which needs no task of its own.
+        /// Run this attempt in the current task, because no other attempt runs at the same time.
         case run(SagaAttempt)
         case report
         case leave(hasEnded: Bool)
     }
 
-    /// A success whose writes are part of the next save, and the machine to restore if they fail.
+    /// A successful attempt whose `atCommit` writes go into the next save, and the machine to restore if they fail.
     private final class Writing {
         let attempt: SagaAttempt
         let writes: [SagaWrite]
@@ -50,7 +50,7 @@ final class SagaExecution {
     private var storedState: [UInt8]
     private var wakes = Set<Int64>()
     private var writing: Writing?
-    /// The result of an attempt whose task was cancelled by its timeout. The next task handles it.
+    /// The result of an attempt whose timeout cancelled the task that ran `drive`. The next `drive` call handles it.
     private var pendingReport: Report?
     /// Nil until the execution has finished.
     private var hasEnded: Bool?
@@ -102,7 +102,7 @@ final class SagaExecution {
         }
     }
 
-    /// Sets `hasEnded`, unless a step's timeout has cancelled `task` and the saga must continue in another.
+    /// Runs the saga and sets `hasEnded`. If a step's timeout cancels `task`, call it again in a new task.
     private func drive(in task: DeadlineTask) async {
         hasEnded = await withThrowingTaskGroup(of: Report.self) { group in
             defer { if !group.isEmpty { group.cancelAll() } }
@@ -175,7 +175,7 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // The step keeps crashing the service that it calls, which has counted the crashes and asks to park it.
+            // The called service reports that this step keeps crashing it, so the saga is stopped as stuck.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }
@@ -232,7 +232,7 @@ final class SagaExecution {
         return .report
     }
 
-    /// Asks the retry budget for each attempt that is due, and returns the delays of those that it denies.
+    /// Asks the retry budget for each attempt that is due. Returns the delay of each denied attempt, by step index.
     private func postponed(at now: Int64) -> [Int: Duration] {
         var waits: [Int: Duration] = [:]
         for index in machine.dueSteps(at: now) where machine.record.steps[index].needsBudget {
@@ -304,7 +304,7 @@ final class SagaExecution {
             coordinator.metrics.ended(record)
             let status = SagaStatus(record, fencingToken: saga.fencingToken)
             for observer in coordinator.observers.withLock({ $0 }) { observer.ended?(status) }
-            // A program may log only from `notice` up, and nothing else logs a step that aborts.
+            // Failures use `notice`: a program may hide lower levels, and no other line reports an aborted step.
             let level: Logger.Level = record.phase == .succeeded ? .debug : .notice
             guard coordinator.logger.logLevel <= level else { return }
             logger.log(

@@ -10,11 +10,11 @@ public struct SagaInspector: Sendable {
     /// - Parameter database: has `SagaCoordinator.migrations`; otherwise every method throws `SQLError`.
     public init(database: any SQLDatabase) {
         let clock = SteadyClock(SagaCoordinator.systemMilliseconds, table: SagaStore.clockTable)
-        // It claims nothing, so it needs no identity.
+        // An inspector claims no sagas, so `owner` and `run` can be empty.
         store = SagaStore(database: database, owner: "", run: "", clock: clock)
     }
 
-    /// Creates an inspector that, like the coordinator, reports a saga that is not registered there as stuck.
+    /// Creates an inspector that reports a saga as stuck if `coordinator` lacks its definition, as `coordinator` does.
     package init(_ coordinator: SagaCoordinator) {
         store = coordinator.store
         known = Set(coordinator.names)

@@ -6,7 +6,7 @@ extension SagaMachine {
         let hasCompensation: Bool
         let retry: RetryPolicy
         let compensationRetry: RetryPolicy
-        /// Counted from the first attempt of the action; no attempt is scheduled later.
+        /// The time after the action's first attempt beyond which no further attempt is scheduled.
         var deadline: Duration?
         var role: SagaStepRole?
         /// The name of the step that confirms this one, if it is a try.
@@ -24,7 +24,7 @@ extension SagaMachine {
         let index: Int
         let isCompensation: Bool
         let attempt: Int
-        /// Unique within this machine.
+        /// Identifies this attempt among all attempts of one `SagaMachine`.
         let ticket: Int
         let state: [UInt8]
     }
@@ -46,16 +46,16 @@ extension SagaMachine {
         /// The record was read and claimed. `postponed` has the minimum delay of each due step for which the retry
         /// budget allows no attempt.
         case claimed(postponed: [Int: Duration] = [:])
-        /// Sent instead of `claimed` or `finished` for a saga that keeps crashing a process.
+        /// Sent instead of `claimed` or `finished` for a saga that keeps crashing a process. It makes the saga stuck.
         case parked(reason: String)
-        /// The time of a `wake` has come.
+        /// The time that an `Action.wake` asked for has come.
         case woke(postponed: [Int: Duration] = [:])
         /// The record of the `save` with this revision is on disk.
         case saved(revision: Int)
         case finished(ticket: Int, Outcome)
-        /// Stop at the next durable point.
+        /// The coordinator is shutting down: begin no further attempt, and stop once the progress is saved.
         case stopRequested
-        /// Save the next outcome, even if that could be skipped.
+        /// Save the outcome of the next attempt, even if `Skipping` would allow omitting that save.
         case saveRequested
         /// Another coordinator has the saga.
         case claimLost
@@ -86,12 +86,12 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// The successes that need no save of their own. All but `nothing` require a fixed state.
+    /// Selects the successful steps after which no save is made. All cases but `nothing` require `Saga.hasFixedState`.
     enum Skipping: Sendable {
         case nothing
-        /// The success of a branch after which no step begins, because others of its stage still run.
+        /// Skips the save after a parallel step if no new step begins, because other steps of its stage still run.
         case branches
-        /// Also a success after which only marked steps begin.
+        /// Like `branches`, and also skips the save if the next steps are already stored as "may have run".
         case steps
     }
 }

@@ -3,9 +3,9 @@ import ApusResilience
 
 /// The state machine of a saga: a value that turns events into actions.
 ///
-/// For events in any order, it guarantees that an attempt, or a mark for it, is saved before the attempt is made. Only
-/// the steps of one stage run at a time, and no compensation runs while an action does. A late, duplicate or outdated
-/// event changes nothing.
+/// For events in any order, it guarantees that a step is saved as begun, or as "may have run", before it runs. Only the
+/// steps of one stage run at a time, and no compensation runs while an action does. A late, duplicate or outdated event
+/// changes nothing.
 struct SagaMachine: Sendable {
     private enum Stage: Hashable, Sendable {
         /// Changes to `saving` on the event `claimed`.
@@ -41,7 +41,8 @@ struct SagaMachine: Sendable {
         self.plans = plans
     }
 
-    /// The record with its "may have run" marks. `record` has none, so that steps that never began are not compensated.
+    /// A copy of `record` with `markedSteps` marked as "may have run". The marks are kept out of `record` itself, so
+    /// that steps that never began are not compensated.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -85,7 +86,7 @@ struct SagaMachine: Sendable {
         record.openSteps.filter { record.steps[$0].retryAt ?? .max <= now || record.steps[$0].awaitsSignal }
     }
 
-    /// Returns whether this outcome would end its step now. A success does not if another branch has changed the same state.
+    /// Returns whether `outcome` is a success whose state changes do not conflict with those of a parallel step.
     func isSuccess(_ outcome: Outcome, of work: Work) -> Bool {
         guard case .succeeded(let changed) = outcome else { return false }
         return SagaState.merge(changed, from: work.state, into: record.state) != nil
@@ -105,8 +106,8 @@ struct SagaMachine: Sendable {
         return nil
     }
 
-    /// Begins the attempts that are due. A postponed one does not count as an attempt. It waits for an extra random
-    /// time of up to the policy's `maxDelay`, so that sagas postponed together do not retry together.
+    /// Begins the attempts that are due. A step in `postponed` uses up no attempt, and waits for an extra random time
+    /// of up to the policy's `maxDelay`, so that sagas postponed together do not retry together.
     private mutating func retry(
         unless postponed: [Int: Duration], at now: Int64, using random: inout some RandomNumberGenerator
     ) -> [Action] {
@@ -140,7 +141,7 @@ struct SagaMachine: Sendable {
         return damage.map { markStuck($0) } ?? advance(maySkip: maySkip, at: now)
     }
 
-    /// Decides which steps run next, and saves that before they begin unless the save may be skipped.
+    /// Decides which steps run next. The record is saved before they begin, unless the save may be skipped.
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -324,7 +325,7 @@ struct SagaMachine: Sendable {
         return save(.released(due: .max), then: [.leave(.ended)])
     }
 
-    /// Makes the saga stuck. Interrupted steps become due retries, so a later claim knows their crashes were handled.
+    /// Makes the saga stuck. Interrupted steps are stored as due retries, so that they no longer look like a crash.
     private mutating func park(_ reason: String, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].isUnderWay {
             if record.steps[index].phase == .running { record.steps[index].isUncertain = true }

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The progress of a saga that runs here, for readers other than its execution.
+/// The progress of a saga that this coordinator is running, shared with status queries and the periodic save.
 struct SagaProgress: Sendable {
     /// Progress that is not on disk, in the form in which it may be stored.
     struct Unsaved: Sendable {

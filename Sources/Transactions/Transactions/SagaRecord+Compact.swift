@@ -3,10 +3,10 @@ import ApusSQL
 /// The compact text of a saga's steps: a base time, and for each step
 /// `;name,flags,attempts,compensationAttempts,startedAt,endedAt,mustEndSince`.
 ///
-/// Times are relative to the base, and empty if there is none. It covers the steps of a saga in which nothing has gone wrong;
-/// all others are stored as JSON, which begins with `[`.
+/// Times are relative to the base time, and a nil time is empty. The format can hold only steps in which nothing has
+/// gone wrong. The steps of any other saga are stored as JSON, which begins with `[`.
 extension [SagaStepRecord] {
-    /// Reads either format.
+    /// Decodes the steps from the compact text or from JSON.
     init(stored text: String) throws {
         guard text.utf8.first != UInt8(ascii: "[") else {
             self = try SagaState.decode([UInt8](text.utf8))

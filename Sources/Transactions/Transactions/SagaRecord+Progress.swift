@@ -11,13 +11,13 @@ extension SagaRecord {
         return steps.indices.filter { steps[$0].needsCompensation && (stage.contains($0) || steps[$0].role == .try) }
     }
 
-    /// Returns the range of the steps that run in parallel with this one, including itself.
+    /// Returns the range of the step at `index` and all steps that run in parallel with it.
     private func stage(of index: Int) -> Range<Int> {
         let start = steps[...index].lastIndex { $0.isParallel != true } ?? 0
         return start..<(steps[(index + 1)...].firstIndex { $0.isParallel != true } ?? steps.count)
     }
 
-    /// Returns how many steps lie before the next decision, which is the first pending step that cannot be undone.
+    /// The number of steps before the first pending step that cannot be undone, or of all steps if there is none.
     var stepsBeforeDecision: Int {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }
@@ -58,7 +58,7 @@ extension SagaRecord {
 
     /// Makes all pending retries due at the time of the intervention.
     ///
-    /// - Throws: `wrongPhase` if there is no such step.
+    /// - Throws: `wrongPhase` if the saga is stuck, or no step is waiting for a retry.
     mutating func retryWaitingSteps(_ intervention: SagaStepRecord.Intervention) throws(SagaError) {
         try requireNotStuck()
         let waiting = openSteps.filter {
@@ -94,14 +94,14 @@ extension SagaStepRecord {
 
     /// Whether the step may have run although no attempt was saved.
     ///
-    /// The mark is stored as a failure with an unknown outcome and no attempt. Releases that predate marks also run
-    /// such a step in order, and compensate it if the saga fails.
+    /// This "may have run" mark is stored as a failure with an unknown outcome and no attempt. Releases that predate
+    /// the mark also run such a step in order, and compensate it if the saga fails.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether the step has checked for its signal and found none.
     var awaitsSignal: Bool { role == .signal && phase == .running && retryAt != nil && attempts == 0 }
 
-    /// Whether the next attempt needs the retry budget. It does not after a wait, or when an operator requested it.
+    /// Whether the next attempt draws on the retry budget. One after a `SagaWait` or an operator's retry does not.
     var needsBudget: Bool {
         (phase == .compensating ? compensationAttempts : attempts) > 0 && intervention?.at != retryAt
     }

@@ -11,7 +11,7 @@ struct SagaRecord: Hashable, Sendable {
     var error: String?
     let createdAt: Int64
     var endedAt: Int64?
-    /// Whether its row had a `SkipMark`. Only an operator's action reads it.
+    /// Whether the saga's row had a `SkipMark` when it was read. Only the actions of operators use this flag.
     var isSkipped: Bool = false
 }
 
@@ -37,17 +37,17 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     /// The time of the next attempt. It is set only while the step waits for that attempt.
     var retryAt: Int64?
     var role: SagaStepRole?
-    /// True if it runs at the same time as the step before it.
+    /// True if this step runs in parallel with the previous step.
     var isParallel: Bool?
     /// When its compensation, cancel or confirm first began.
     var mustEndSince: Int64?
     /// When the compensation, cancel or confirm was found to be overdue.
     var overdueAt: Int64?
-    /// The latest intervention.
+    /// The latest retry or resolution of this step by an operator.
     var intervention: Intervention?
-    /// The failures of the action, until it ends.
+    /// The failure count that the retry policy uses. It is kept only until the action ends.
     var failures: StepFailures?
-    /// The history of the action and the compensation; nil unless an attempt has failed.
+    /// The failed attempts of the action and the compensation; nil if there are none.
     var failedAttempts: [FailedAttempts]?
 
     /// Whether the step may have taken effect, and has a compensation.

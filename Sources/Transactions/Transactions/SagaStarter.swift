@@ -6,7 +6,7 @@ extension SagaCoordinator {
     ///     let accept = coordinator.batchedStart(saga, key: \Order.userID) { orders, connection in … }
     ///     let rejection = try await accept(id: order.id, state: state, order)
     ///
-    /// Keep the result: it holds the waiting inputs.
+    /// Create the `SagaStarter` once and reuse it, because only calls of the same instance are batched together.
     ///
     /// - Parameters:
     ///   - key: two inputs with the same key are never passed to one call of `body`.

@@ -1,9 +1,9 @@
 import ApusJSON
 import ApusSQL
 
-/// Preserves the members of a state that only another version of its type knows.
+/// Preserves the JSON fields of a saga's state that only another version of the program knows.
 extension SagaState {
-    /// Returns `after`, but keeps the unknown members and the exact numbers of `stored` that the code did not change.
+    /// Returns `after`, with the unknown fields of `stored`, and with the exact digits of numbers that did not change.
     ///
     /// - Parameters:
     ///   - before: `stored`, decoded as `State` and encoded again.
@@ -13,8 +13,8 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // A decoder may read a member that it never writes, such as a former name, and keeping that must not undo a
-        // change. The bytes are sorted because each copy of a set is encoded in a different order.
+        // A decoder may read a field that is never encoded, such as a former name, and keeping that field must not undo
+        // the step's change. The bytes are sorted because each copy of a `Set` is encoded in a different order.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
@@ -31,7 +31,7 @@ extension SagaCoordinator {
     ///
     /// - Parameters:
     ///   - json: `state`, as the caller encodes it: with sorted members, and without escaped slashes.
-    ///   - isOriginal: returns whether such a text is the state with which the saga was started.
+    ///   - isOriginal: returns whether a JSON text in the form of `json` is the state with which the saga was started.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {
@@ -75,14 +75,14 @@ extension JSONFragment {
     /// Merges arrays. Elements have no identity, so only unchanged ones keep their unknown members.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Pairs are checked, because a set may be encoded in a different order than it was stored in.
+        // Equal indices need not match, because a `Set` may be encoded in a different order than it was stored in.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }
         return .array(after.elements.map { originals[$0.bytes]?.popFirst() ?? $0 })
     }
 
-    /// Returns whether this is `known`, apart from additional members.
+    /// Returns whether this JSON value equals `known`, apart from additional object members.
     private func includes(_ known: JSONFragment) -> Bool {
         if bytes == known.bytes { return true }
         if isObject, known.isObject {

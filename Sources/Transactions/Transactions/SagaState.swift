@@ -23,7 +23,7 @@ enum SagaState {
         try JSONDecoder().decode(State.self, from: Data(state))
     }
 
-    /// Returns the prefix of the error of a saga that is stuck on this signal.
+    /// Returns the prefix of the error message for a saga that is stuck because the signal `name` does not decode.
     static func unreadableSignal(_ name: String) -> String { "cannot decode the signal \(name):" }
 
     /// Returns why a state does not decode. Invalid JSON is damage, so its message must not match `isStuckByVersion`.
@@ -42,9 +42,9 @@ enum SagaState {
         String(String.UnicodeScalarView(text.prefix(maxMessageLength).unicodeScalars.filter { $0 != "\0" }))
     }
 
-    /// Applies to `current` what a step changed in `base`, member by member. All three are as `encode` writes them.
+    /// Applies the differences between `base` and `changed` to `current`, field by field. All three come from `encode`.
     ///
-    /// - Returns: nil if both changed the same member, even to the same value, as both may have incremented it.
+    /// - Returns: nil if `changed` and `current` both changed a field, even equally, as both may have incremented it.
     static func merge(_ changed: [UInt8], from base: [UInt8], into current: [UInt8]) -> [UInt8]? {
         if current == base { return changed }
         if changed == base { return current }

@@ -10,7 +10,7 @@ public enum SagaPhase: String, Hashable, Sendable, Codable {
     case succeeded
     /// Every step that was or may have been done is undone. Final.
     case compensated
-    /// No process can continue it, for example because its definition changed. It returns to its phase once one can.
+    /// No process can continue the saga, for example because its definition changed. It resumes once a process can.
     case stuck
 
     public var isFinal: Bool { self == .succeeded || self == .compensated }

@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusResilience
 public import Foundation
 
-/// A message from outside to one saga, such as an approval: `SagaStep.wait` takes it, `SagaCoordinator.send` sends it.
+/// An external message to one saga, such as an approval. `SagaCoordinator.send` sends it; `SagaStep.wait` receives it.
 public struct SagaSignal<Payload: Codable & Sendable>: Sendable {
     /// The name of the signal, and of the step that waits for it.
     public let name: String
@@ -64,7 +64,7 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // A correction of the wall clock brings the date closer, so the end of the wait is rechecked regularly.
+            // If the wall clock was set back and is then corrected, `end` can come sooner, so recheck regularly.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

@@ -21,7 +21,7 @@ extension SagaStore {
 
     /// Stores a signal, and makes the saga due if it waits for it. A claimed saga notices the signal at its next save.
     ///
-    /// - Returns: false if the signal was already stored, unless the saga is stuck on it; then it is replaced.
+    /// - Returns: false if the signal was already stored. A stored payload that has made the saga stuck is replaced.
     func insert(signal name: String, _ payload: [UInt8], for id: String, at now: Int64) async throws -> Bool {
         try await database.transaction { try Self.insert(signal: name, payload, for: id, at: now, in: $0) }
     }
@@ -65,7 +65,7 @@ extension SagaStore {
 
     /// Ends the wait for a signal, so that later senders are rejected.
     ///
-    /// - Returns: false if it has arrived meanwhile.
+    /// - Returns: false if the signal has arrived meanwhile.
     func close(signal name: String, for id: String) async throws -> Bool {
         try await database.transaction { connection in
             try connection.execute(

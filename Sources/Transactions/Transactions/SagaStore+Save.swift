@@ -8,7 +8,7 @@ extension SagaStore {
         let state: String
         let steps: String
         let createdAt: Int64
-        /// Whether this run has the claim from the beginning.
+        /// Whether the row is inserted as already claimed by this coordinator.
         let isClaimed: Bool
 
         fileprivate init(_ record: SagaRecord, steps: String, isClaimed: Bool) {
@@ -31,7 +31,7 @@ extension SagaStore {
 
         let record: SagaRecord
         fileprivate let token: Int64
-        /// Built by the saga's task, because the thread of the database is the bottleneck.
+        /// The UPDATE statement. The saga's task builds it, because the database's thread is the bottleneck.
         fileprivate let update: SQLQuery
         fileprivate let steps: String
         fileprivate let shape: Shape
@@ -86,12 +86,12 @@ extension SagaStore {
 
     /// Writes `save` if the claim still holds.
     ///
-    /// - Returns: false when another run has claimed the saga since.
+    /// - Returns: false if the saga has been claimed again since, so that nothing was written.
     /// - Throws: `SagaWriteError` if the save was rolled back because of its writes.
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)
         do {
-            // Each save goes through the batch first, which orders it after the older saves of its saga.
+            // Every save goes through the `saves` batch first, which orders it after the older saves of its saga.
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
@@ -112,7 +112,7 @@ extension SagaStore {
                 in: self))
     }
 
-    /// The body of `saves`. A batch has one transaction at a time, so a save that is not outdated here precedes any newer one.
+    /// Writes one batch of `saves`. Batches run one at a time, so a save that is not outdated precedes any newer save.
     static func write(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Result<Bool, any Error>] {
         let fallible: [Bool] = calls.map { $0.save.timer != nil }
         let shared = connection as? any SQLSavepoints
@@ -125,7 +125,7 @@ extension SagaStore {
             try write(Array(calls.indices))
             return results
         }
-        // Savepoints isolate the failures. If many writes fail, halving the batch would take more commits than sagas.
+        // Savepoints isolate failing saves. Retrying the batch in halves could take more commits than it has sagas.
         if try savepoints.inSavepoint({ try write(Array(calls.indices)) }) == nil { return results }
         try write(calls.indices.filter { !fallible[$0] })
         for index in calls.indices where fallible[index] {

@@ -5,8 +5,8 @@ extension SagaStore {
     /// A saga that no process can run is shown as stuck once it has been due for this long.
     static let stuckAfterMilliseconds: Int64 = 30_000
 
-    /// Matches the sagas that an incompatible version has marked as stuck, as 0.2.0 does. Other causes, such as damage
-    /// or a step that crashes its process, need an operator.
+    /// The SQL condition for sagas that an incompatible program marked as stuck, as Apus 0.2.0 does. Sagas that are
+    /// stuck for other reasons, such as damage or a step that crashes its process, need an operator.
     static var isStuckByVersion: SQLQuery {
         """
         phase = 'stuck' AND stuck_phase IS NOT NULL AND (
@@ -16,7 +16,7 @@ extension SagaStore {
         """
     }
 
-    /// Returns why no process has run a saga for `stuckAfterMilliseconds`, if the row shows that.
+    /// Returns why no process can run a saga that has been due for `stuckAfterMilliseconds`; nil if there is no reason.
     ///
     /// - Parameter known: the registered sagas; nil accepts every name.
     static func obstacle(of row: SQLRow, known: Set<String>?, at now: Int64) throws -> String? {
@@ -79,14 +79,14 @@ extension SagaRecord {
         return nil
     }
 
-    /// Returns a stuck saga to the phase in which it was. Others, and a damaged one, stay as they are.
+    /// Returns a stuck saga to its previous phase. Does nothing if the saga is not stuck, or that phase is unknown.
     mutating func resumeIfStuck() {
         guard phase == .stuck, let stuckPhase else { return }
         phase = stuckPhase
         self.stuckPhase = nil
         error = nil
         guard phase == .compensating else { return }
-        // The reason for being stuck has replaced the reason for the compensation.
+        // Becoming stuck overwrote `error`, so the cause of the compensation is restored from the failed attempts.
         for step in steps {
             guard let failure = step.failedAttempts?.last(where: { !$0.isCompensation }) else { continue }
             error = "\(step.name): \(failure.error)"

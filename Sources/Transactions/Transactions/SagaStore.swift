@@ -2,7 +2,7 @@ import ApusObservability
 import ApusPrimitives
 import ApusSQL
 
-/// A saga that this run of a coordinator has claimed.
+/// A saga that this coordinator has claimed, and may therefore execute.
 final class ClaimedSaga: Sendable {
     /// The in-memory start of a saga that is claimed by the commit that creates it, and so is never read back.
     final class Begun: Sendable {
@@ -23,7 +23,7 @@ final class ClaimedSaga: Sendable {
     let fencingToken: Int64
     let begun: Begun?
     let progress: SagaProgress
-    /// Nil for a coordinator without a gate.
+    /// Keeps a resharding from moving the saga. Nil for a coordinator without a `SagaGate`.
     let pass: (any SagaPass)?
 
     init(record: SagaRecord, fencingToken: Int64, begun: Begun? = nil, pass: (any SagaPass)? = nil) {
@@ -47,9 +47,9 @@ final class SagaStore: Sendable {
     let database: any SQLDatabase
     /// The name of the instance, which stays the same after a restart.
     let owner: String
-    /// A unique ID of this run of the instance.
+    /// A unique ID of this coordinator. Unlike `owner`, it changes with each restart.
     let run: String
-    /// Synchronized by `takeOver` and `claim`.
+    /// The clock for due times. `takeOver` and `claim` synchronize it with the time stored in the database.
     let clock: SteadyClock
     let saves: SQLBatch<Save.Call, Result<Bool, any Error>>
     let crashes: CrashLog
@@ -90,7 +90,8 @@ final class SagaStore: Sendable {
         CrashLog.migration(group: "apus_saga_crashes"),
     ]
 
-    /// Dropping the owners' index costs `takeOver` and `release` a scan of the open sagas, and spares each saga two index writes.
+    /// Drops the index on `owner`, and limits the index on due times to unfinished sagas. That spares each saga two
+    /// index writes, but `takeOver` and `release` must scan the unfinished sagas.
     static let compactMigration = SQLMigration(
         "3 compact progress", group: "apus.transactions",
         statements: [
@@ -154,7 +155,7 @@ final class SagaStore: Sendable {
                 ?? dueIDs(limit).map { ($0, nil) }
             let count = room(min(due.count, limit))
             let claimed = try claim(due.prefix(count), for: definitions, at: now, until: expiry, in: connection)
-            // More sagas may be due now, for example because a skipped one has left its slot free.
+            // More sagas may be due now, for example because a saga was left to another version and freed its slot.
             if due.count > claimed.count {
                 try clock.synchronize(in: connection, isNeeded: true)
                 return (claimed, now)
@@ -167,7 +168,7 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            // A windowed search may have missed a saga, so another is scheduled for the end of the window.
+            // A search limited by `DueWindow` may have missed a saga, so the caller searches again at its end.
             guard let next else { return (claimed, times == DueWindow.all ? nil : times.upperBound) }
             guard gate?.isMoving == true else { return (claimed, next) }
             return (claimed, max(next, now + Self.movingIntervalMilliseconds))
@@ -221,7 +222,7 @@ final class SagaStore: Sendable {
         }
     }
 
-    /// Extends these claims. Other claims of this run, whose commit was never acknowledged, are left to expire.
+    /// Extends the claims on `ids`. This coordinator's other claims, whose commit was never acknowledged, expire.
     func renew(_ ids: [String], until expiry: Int64) async throws {
         try await database.transaction { [self] connection in
             try connection.execute(each: ids) {
@@ -230,7 +231,7 @@ final class SagaStore: Sendable {
         }
     }
 
-    /// Releases the claims of this run, so that another coordinator can continue immediately.
+    /// Releases this coordinator's claims, so that another coordinator can continue the sagas immediately.
     func release(at now: Int64) async throws {
         guard gate == nil else {
             _ = try await releaseAdmitted(where: "run = \(run)", at: now)
@@ -245,8 +246,8 @@ final class SagaStore: Sendable {
         }
     }
 
-    /// Releases all claims of this owner, including those of earlier runs, and resumes stuck sagas. Call it only while
-    /// this run executes no saga.
+    /// Releases all claims of `owner`, including those from before a restart, and resumes stuck sagas. Call it only
+    /// while this coordinator executes no saga.
     ///
     /// - Returns: the numbers of released claims and of resumed sagas.
     func takeOver(_ names: [String], at now: Int64) async throws -> (claims: Int, stuck: Int) {
@@ -266,11 +267,11 @@ final class SagaStore: Sendable {
             return (claims, try connection.execute("UPDATE apus_sagas SET \(retry) WHERE \(isStuck)"))
         }
         if let taken { return taken }
-        // A database with a gate has no other coordinator, whatever owner a row names.
+        // A database with a `SagaGate` has only one coordinator, so the claims of every owner are released.
         return try await (releaseAdmitted(where: "owner IS NOT NULL", at: now), updateAdmitted(retry, where: isStuck))
     }
 
-    /// Deletes up to `limit` sagas that ended before `time`, and none during a move.
+    /// Deletes up to `limit` sagas that ended before `time`. It deletes nothing during a resharding.
     func purge(endedBefore time: Int64, limit: Int) async throws -> Int {
         try await database.transaction { [gate] connection in
             if gate?.isMoving == true { return 0 }

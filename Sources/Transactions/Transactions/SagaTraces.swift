@@ -4,7 +4,7 @@ import ApusPrimitives
 /// Remembers in memory the spans in which sagas were started. A saga that another process continues, or that waits
 /// while many others begin, gets a new trace, which can be found by the saga's ID.
 struct SagaTraces: Sendable {
-    /// The maximum size of each of the two generations.
+    /// The maximum size of `known.young`. When that dictionary is full, it replaces `known.old`.
     private static let capacity = 16_384
 
     private let known = Locked((young: [String: TraceContext](), old: [String: TraceContext]()))

@@ -2,7 +2,7 @@ import ApusObservability
 import ApusPrimitives
 public import ApusSQL
 
-/// Writes of a step that run once for all sagas of a commit. Create it once, and pass it to `SagaContext.atCommit(_:_:)`.
+/// Database writes of a step, batched over all sagas in one commit. Create it once; pass it to `SagaContext.atCommit`.
 public struct SagaWrites<Input: Sendable>: Sendable {
     let body: SagaWrite.Body
 
@@ -12,8 +12,8 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: marks a body that runs other code for each input, which may be slow, often fail, or set session
-    ///   state. After a failure, each input runs again within a savepoint.
+    /// - Parameter timer: measures `body`. Pass one if `body` runs application code for each input, which may be slow,
+    ///   fail often, or set session state. After a failure, each input then runs again within a savepoint.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []
@@ -39,7 +39,7 @@ extension SagaContext {
         atCommit(SagaWrite.single, SagaWrite.Single(run: body))
     }
 
-    /// Passes `input` to `writes`, together with those of the other sagas in the commit. Otherwise like `atCommit(_:)`.
+    /// Like `atCommit(_:)`, but passes `input` to `writes` in one batch with the inputs of other sagas in the commit.
     public func atCommit<Input>(_ writes: SagaWrites<Input>, _ input: Input) {
         guard let list = self.writes.list else {
             preconditionFailure("atCommit needs the context that a coordinator has passed to the step")
@@ -51,7 +51,7 @@ extension SagaContext {
 
 /// One call of `SagaContext.atCommit`.
 struct SagaWrite: Sendable {
-    /// A type-erased `SagaWrites`. Inputs are grouped by its identity.
+    /// A type-erased `SagaWrites`. Inputs for the same `Body` instance are passed to it in one batch.
     final class Body: Sendable {
         let timer: SQLBodyTimer?
         let run: @Sendable ([any Sendable], any SQLConnection) throws -> Void
@@ -62,9 +62,9 @@ struct SagaWrite: Sendable {
         }
     }
 
-    /// Collects the writes of one attempt. It takes no part in the comparison of contexts.
+    /// Collects the writes of one attempt. All collectors are equal, so that they do not affect `SagaContext`'s `==`.
     struct Collector: Hashable, Sendable {
-        /// Shared by the attempts of a saga.
+        /// The pending writes of all attempts of the saga.
         var list: Locked<[SagaWrite]>?
         var ticket = 0
 
@@ -91,13 +91,13 @@ struct SagaWrite: Sendable {
 
     let body: Body
     let input: any Sendable
-    /// The ticket of the attempt that made the call.
+    /// The `SagaMachine.Work.ticket` of the attempt that called `atCommit`.
     let ticket: Int
     private let crashScope: CrashScope? = CrashScope.current
 
-    /// Runs the writes of several attempts in rounds, one of each attempt per round, to keep each attempt's order.
+    /// Runs the first write of every attempt, then the second, and so on, which keeps each attempt's writes in order.
     ///
-    /// - Parameter shared: the same connection, unless the writes have the transaction to themselves.
+    /// - Parameter shared: `connection` as `SQLSavepoints`, or nil if the writes have the transaction to themselves.
     static func run(_ attempts: [[SagaWrite]], in connection: any SQLConnection, shared: (any SQLSavepoints)?) throws {
         for position in 0..<(attempts.reduce(0) { max($0, $1.count) }) {
             var groups: [(body: Body, writes: [SagaWrite])] = []
@@ -120,7 +120,7 @@ struct SagaWrite: Sendable {
                     }
                 }
             } catch let error where !(error is SQLError || error is CancellationError) {
-                // Only foreign errors are wrapped: the engine needs its own to retry the transaction after a conflict.
+                // An `SQLError` stays unwrapped, so that the database can retry the transaction after a conflict.
                 throw SagaWriteError(cause: error)
             }
         }

@@ -5,7 +5,8 @@ import ApusSQL
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due run, until the task is cancelled.
     ///
-    /// Runs due over 10 s ago are left to maintenance, because an old snapshot keeps all ended runs in the index.
+    /// It looks back only 10 s, because an old PostgreSQL snapshot keeps all ended runs in the index, which slows a
+    /// full search. `waitForMaintenance` finds the runs that were due earlier.
     func whenDue(in table: String, by clock: SteadyClock, _ wake: () -> Void) async {
         while !Task.isCancelled {
             await wait { hasDue(in: "\($0).\(table)", "BETWEEN \(clock.now() - 10_000) AND \(clock.now())") }
@@ -27,7 +28,7 @@ extension SharedPolling {
 }
 
 extension SQLDatabase {
-    /// Returns the interval of a coordinator's or worker's own polls. A shared poll replaces them, so it is then a day.
+    /// Returns how often a coordinator or worker polls by itself: `interval`, or daily if `sharedPoll` polls for it.
     func ownPollInterval(_ interval: Duration) -> Duration { sharedPoll == nil ? interval : .seconds(86_400) }
 }
 

@@ -14,7 +14,7 @@ package struct SkipMark: Sendable {
     /// The reason why the last listed process cannot continue the run.
     package let reason: String
 
-    /// Returns nil for any other content of the column.
+    /// Parses a stored mark. Returns nil if `text` is not a mark.
     package init?(_ text: String?) {
         guard let text, text.hasPrefix(Self.prefix) else { return nil }
         let parts: [Substring] = text.split(separator: " ", maxSplits: 2)
@@ -29,12 +29,12 @@ package struct SkipMark: Sendable {
         return "\(prefix)\(all.suffix(maxProcesses).joined(separator: ",")) \(SagaState.message(reason))"
     }
 
-    /// Returns the condition that the column has a mark.
+    /// Returns the SQL condition that `column` holds a `SkipMark`.
     static func exists(in column: SQLQuery) -> SQLQuery { "\(column) LIKE 'skipped %'" }
 
-    /// Returns the condition that the column has no mark with this process.
+    /// Returns the SQL condition that `column` holds no `SkipMark` that lists `process`.
     static func omits(_ process: String, in column: SQLQuery) -> SQLQuery {
-        // SQLite prepares a statement again whenever a parameter that is a whole pattern is bound.
+        // The pattern is concatenated in SQL, because binding a whole LIKE pattern makes SQLite prepare it again.
         "(\(column) IS NULL OR \(column) NOT LIKE ('skipped %' || \(process) || '%'))"
     }
 }

@@ -18,14 +18,14 @@ final class SteadyClock: Sendable {
         self.table = table
     }
 
-    /// Creates the table. It has a group of its own, which earlier versions ignore.
+    /// Returns the migration that creates the clock's table. It is in its own group, which earlier versions ignore.
     static func migration(table: String) -> SQLMigration {
         SQLMigration(
             "1 clock", group: table,
             statements: ["CREATE TABLE \(raw: table) (id BIGINT NOT NULL PRIMARY KEY, time_ms BIGINT NOT NULL)"])
     }
 
-    /// How far the time is ahead of the wall clock.
+    /// The milliseconds by which `now()` is ahead of the wall clock.
     var lead: Int64 { state.withLock { $0.lead } }
 
     func now() -> Int64 {
@@ -48,9 +48,9 @@ final class SteadyClock: Sendable {
         try !connection.query("SELECT 1 FROM \(raw: table)").isEmpty
     }
 
-    /// Follows the stored time if that is ahead.
+    /// Advances this clock to the time stored in the database, if the stored time is later.
     ///
-    /// - Parameter isNeeded: whether something is waiting; only then is a later time worth a write.
+    /// - Parameter isNeeded: whether a saga or workflow is waiting for a due time. If so, this clock's time is stored.
     func synchronize(in connection: any SQLConnection, isNeeded: Bool) throws {
         let stored: Int64 = try connection.queryValue("SELECT time_ms FROM \(raw: table)") ?? 0
         state.withLock { $0.last = max($0.last, stored) }

@@ -13,7 +13,7 @@ struct StepFailures: Hashable, Sendable, Codable {
 
     /// The failures that count as attempts.
     private(set) var count: Int = 0
-    /// The time since which no call could be sent; nil if the last one was sent.
+    /// The time since which the step's calls could not be sent; nil if its latest call was sent.
     private var outageStart: Int64?
 
     /// Records a failure, and returns whether it counts as an attempt.
@@ -24,7 +24,7 @@ struct StepFailures: Hashable, Sendable, Codable {
         return true
     }
 
-    /// Excludes from the outage the time by which a retry is late, as it is when the whole system was stopped.
+    /// Keeps the lateness of a retry, as after a stop of the whole system, from counting as part of the outage.
     mutating func beginRetry(due: Int64?, at now: Int64) {
         outageStart = outageStart.map { $0 + max(0, now - (due ?? now)) }
     }

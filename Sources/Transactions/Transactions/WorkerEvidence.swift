@@ -11,14 +11,14 @@ struct WorkerEvidence: Sendable {
     /// Due work counts as abandoned after this time.
     let claimTTL: Duration
 
-    /// Returns the monitor of a coordinator or worker that is being created.
+    /// Returns the readiness check for a new coordinator or worker: its tables exist, and some process runs its work.
     func monitor(named name: String, migrations: [SQLMigration]) -> PartMonitor {
         let start = clock.wall()
         let hasSeenWorker = Locked(false)
         return PartMonitor(name, mustRun: false) {
             try await database.missingMigrations(migrations, named: "\(name).migrations")
         } runsElsewhere: {
-            // A later outage of the other process must not make this one unready.
+            // Once a worker has been seen, its later outage must not make this process unready.
             if hasSeenWorker.withLock({ $0 }) { return true }
             return try await database.read { connection in
                 guard try hasWorked(since: start, in: connection) else { return try mayBeIdle(in: connection) }

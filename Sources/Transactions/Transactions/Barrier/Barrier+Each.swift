@@ -13,7 +13,7 @@ public enum BarrierOutcome: Hashable, Sendable {
 }
 
 extension SQLConnection {
-    /// Passes many calls through the barrier, in order, with one read and at most two writes; for batched bodies.
+    /// Does the work of `barrier(_:)` for a batch of calls, in order, with one read and at most two writes.
     ///
     /// ```swift
     /// let outcomes = try connection.barrier(each: debits.map(\.call)) { index in balances.take(debits[index]) }
@@ -22,8 +22,8 @@ extension SQLConnection {
     /// The result is the same as with a transaction and `barrier(_:)` for each call. Several calls may concern one branch.
     /// The database needs `Barrier.migrations`.
     ///
-    /// - Parameter accept: gets the index of each call whose work is due. Return false to reject an action or a try,
-    ///   where a single transaction would throw.
+    /// - Parameter accept: gets the index of each call whose work must be done. Return false to reject an action or a
+    ///   try; with `barrier(_:)` you would throw instead.
     /// - Returns: one outcome for each call.
     /// - Throws: `SQLError`, and what `accept` throws.
     public func barrier(
@@ -32,8 +32,8 @@ extension SQLConnection {
         try barrier(each: calls, prepare: { _ in }, accept: accept)
     }
 
-    /// - Parameter prepare: gets the indices of all calls whose work is due, before `accept` is first called. They are
-    ///   accurate only if no two calls concern the same branch.
+    /// - Parameter prepare: gets the indices of all calls whose work must be done, before `accept` is first called.
+    ///   The indices are accurate only if no two calls concern the same branch.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

@@ -38,7 +38,7 @@ public enum Barrier {
 }
 
 extension SQLConnection {
-    /// Returns whether this transaction must do the work of `call`. The call is recorded when it commits.
+    /// Returns whether this transaction must do the work of `call`. The call is recorded when the transaction commits.
     ///
     /// ```swift
     /// guard try connection.barrier(call) else { return }

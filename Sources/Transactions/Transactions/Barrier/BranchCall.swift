@@ -41,7 +41,7 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension SagaOperation {
-    /// The name in the barrier's table and in calls to participants, which is the same as in DTM.
+    /// The operation's name in the barrier's table and in calls to participants. The DTM project uses the same names.
     package var wireName: String { self == .compensation ? "compensate" : rawValue }
 
     package init?(wireName: String) {

@@ -2,28 +2,30 @@ import ApusPrimitives
 package import ApusSQL
 import Logging
 
-/// Decides which sagas of a database its only coordinator may touch. The rest are copies that a resharding is moving.
+/// Decides which sagas in a partition's database its coordinator may run or change. During a resharding, the database
+/// also holds copies of sagas that belong to another partition, and the coordinator must not touch those.
 package protocol SagaGate: Sendable {
     /// Whether a resharding is in progress, so that the database may contain copies of sagas.
     var isMoving: Bool { get }
     /// Returns the partition key of a saga, which must never change.
     func key(of id: String, state: [UInt8]) -> String?
-    /// Pins the sagas of a key to this database. Returns nil if they are elsewhere, or are being handed over.
+    /// Keeps the sagas with this partition key in this database until the returned `SagaPass` ends. Returns nil if they
+    /// belong to another partition, or are being moved to one.
     func enter(_ key: String?) -> (any SagaPass)?
-    /// Notifies the coordinator of the changes of the gate, until the task is cancelled.
+    /// Notifies `coordinator` whenever the set of sagas that it may run changes, until the task is cancelled.
     func watch(for coordinator: SagaCoordinator) async
 }
 
-/// Pins a saga to its database from before its claim until its execution stops. Deallocating the pass also ends it.
+/// A hold that keeps a resharding from moving a saga while it is claimed and executed. Deallocation also ends the hold.
 package protocol SagaPass: Sendable {
     func end()
 }
 
 extension SagaCoordinator {
-    /// Sets the gate. Call it before `run`, and before any saga is started.
+    /// Restricts this coordinator to the sagas that `gate` admits. Call it before `run` and before starting a saga.
     package func use(_ gate: any SagaGate) { store.gating.withLock { $0.gate = gate } }
 
-    /// Releases the claims that moved sagas still have from another database's coordinator, which makes them due.
+    /// Makes the sagas that a resharding has moved here due, by releasing the claims of their previous coordinator.
     package func adoptArrivals() async {
         do {
             let now = clock.now()
@@ -36,7 +38,7 @@ extension SagaCoordinator {
         }
     }
 
-    /// Catches up with the clock of a database from which sagas arrive, because their waits are measured by it.
+    /// Advances `clock` to the stored time of the database that sagas are moved from, as their due times depend on it.
     package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
         if tables.contains(SagaStore.clockTable) { try clock.synchronize(in: connection, isNeeded: false) }
     }

@@ -4,16 +4,16 @@ import ApusSQL
 extension SagaStore {
     struct Gating: Sendable {
         var gate: (any SagaGate)?
-        /// The keys of the due sagas that the last claim had to skip, so that their states are read only once.
+        /// Caches the partition keys, by saga ID, of the due sagas that `gate` rejected in the last `admit` call.
         var skipped: [String: String?] = [:]
     }
 
-    /// The minimum interval between claims during a resharding, when most sagas that become due may be copies.
+    /// The minimum interval between `claim` calls during a resharding, when most due sagas may be another partition's.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }
 
-    /// Returns the first `limit` due sagas that get a pass, however many copies are due before them.
+    /// Returns the first `limit` due sagas that `gate` admits, however many rejected sagas are due before them.
     ///
     /// - Parameter due: returns the IDs of the oldest due sagas: at least the given number, if that many are due.
     func admit(_ limit: Int, by gate: any SagaGate, in connection: any SQLConnection, due: (Int) throws -> [String])
@@ -45,14 +45,14 @@ extension SagaStore {
         }
     }
 
-    /// Releases the claims on the sagas that match `condition` and get a pass, and returns their number.
+    /// Releases the claims on the sagas that match `condition` and that `gate` admits. Returns the number of sagas.
     func releaseAdmitted(where condition: SQLQuery, at now: Int64) async throws -> Int {
         try await updateAdmitted(
             "owner = NULL, run = NULL, due_at_ms = \(now)",
             where: "\(condition) AND due_at_ms < \(Self.never) AND ended_at_ms IS NULL")
     }
 
-    /// Changes the sagas that match a condition and get a pass, and returns their number.
+    /// Updates the sagas that match `condition` and that `gate` admits. Returns the number of sagas.
     func updateAdmitted(_ assignments: SQLQuery, where condition: SQLQuery) async throws -> Int {
         guard let gate else { return 0 }
         let rows = try await database.query("SELECT id, state FROM apus_sagas WHERE \(condition)")
@@ -71,7 +71,7 @@ extension SagaStore {
 }
 
 extension SagaGate {
-    /// A damaged state counts as empty, so that it does not keep other sagas from being claimed.
+    /// Returns a saga's partition key. A damaged state counts as empty, so that other sagas can still be claimed.
     func key(of row: SQLRow) throws -> String? {
         let state: String = (try? row.decode("state", as: String.self)) ?? ""
         return key(of: try row.decode("id"), state: Array(state.utf8))

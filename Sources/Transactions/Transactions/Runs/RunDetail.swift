@@ -1,8 +1,8 @@
-/// A run with its history. Times are in milliseconds since 1970.
+/// One saga or workflow run with its history, as an operator sees it. Times are in milliseconds since 1970.
 package struct RunDetail: Sendable, Codable {
     package struct Step: Sendable, Codable {
         package let name: String
-        /// Such as `timer` or `confirm`; nil for an ordinary step.
+        /// The kind of step, such as `timer` or `confirm`; nil for an ordinary step.
         package let role: String?
         package let status: RunStatus
         package var attempts: Int = 0

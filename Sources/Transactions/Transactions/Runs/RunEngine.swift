@@ -7,9 +7,9 @@ package protocol RunEngine: AnyObject, Sendable {
     /// Returns nil if the run is not in this database.
     func run(withID id: String) async throws -> RunDetail?
 
-    /// Commits an action together with its record, unless its `requestID` has been committed before.
+    /// Commits an operator's action and its audit record, unless the same `requestID` has been committed before.
     ///
-    /// - Throws: `SagaError` if it is rejected, for workflows too; `SQLError`.
+    /// - Throws: `SagaError` if the action is rejected, even for a workflow; `SQLError`.
     func perform(_ request: RunRequest) async throws
 }
 
@@ -17,7 +17,7 @@ package enum RunKind: String, Sendable, Codable, CaseIterable {
     case saga, workflow
 }
 
-/// The paths and names that the console and the components share.
+/// The HTTP paths and names with which the web console reaches the sagas and workflows of an app's components.
 package enum RunAPI {
     /// Takes a `RunQuery` and returns a `RunListing`.
     package static let listPath: String = "/internal/apus/runs/list"
@@ -27,7 +27,7 @@ package enum RunAPI {
     package static let actionPath: String = "/internal/apus/runs/action"
     /// The header of the operator's token. `Authorization` is not used, because a host verifies it as a user's token.
     package static let tokenHeader: String = "apus-operator-token"
-    /// The control plane stores the token of each component with runs under this prefix and the component's name.
+    /// The control-plane key of a component's operator token is this prefix followed by the component's name.
     package static let componentPrefix: String = "apus/runs/components/"
 }
 

@@ -2,9 +2,9 @@
 package struct RunListing: Sendable, Codable {
     /// The registered sagas and workflows, sorted.
     package var names: [String]
-    /// The runs whose whole ID is the text of the query, however old they are. Only the first page has them.
+    /// The runs whose ID equals `RunQuery.text`, however old they are. Only the first page has them.
     package var exactMatches: [RunSummary] = []
-    /// Newest first.
+    /// The matching runs, newest first.
     package var runs: [RunSummary] = []
     /// The position at which the search has stopped; nil if there are no older runs.
     package var next: RunPosition?

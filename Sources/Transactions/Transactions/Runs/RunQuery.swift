@@ -8,7 +8,7 @@ package struct RunQuery: Sendable, Codable {
     /// The maximum number of unfinished runs that one search decodes to find their status.
     static let maxDecodedRows: Int = 1_000
 
-    /// A part of the ID. The case of ASCII letters does not matter.
+    /// A substring of the run's ID. The case of ASCII letters does not matter.
     package var text: String?
     package var name: String?
     package var kind: RunKind?
@@ -28,7 +28,7 @@ package struct RunQuery: Sendable, Codable {
     /// Searches the table of sagas or that of workflows, which have the same names for the columns used here.
     ///
     /// - Parameters:
-    ///   - condition: holds for at least the rows of the wanted status.
+    ///   - condition: a filter that matches every row with the requested `status`, and may match more rows.
     ///   - summary: returns nil for a row that is not to be listed.
     func search(
         _ table: SQLQuery, columns: SQLQuery, where condition: SQLQuery, names: [String],

@@ -72,8 +72,8 @@ package struct RunRequest: Sendable, Codable {
 
 /// The record of an operator's action.
 ///
-/// It is a row in the table of the run's signals, under a name for which no step waits. It therefore moves and is purged with the
-/// run, needs no migration, and is not overwritten by the instance that executes the run.
+/// It is stored as a row in the signals table, under a name for which no step waits. It is therefore moved and purged
+/// with its saga or workflow run, needs no migration, and is not overwritten by the instance that executes the run.
 package struct RunIntervention: Hashable, Sendable, Codable {
     static let keyPrefix: String = "apus.intervention/"
     /// The maximum number of records for each run. Beyond it, the oldest is deleted.

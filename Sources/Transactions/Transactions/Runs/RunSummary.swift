@@ -1,4 +1,4 @@
-/// A run as a row of a list. Times are in milliseconds since 1970.
+/// One saga or workflow run, as an entry of a `RunListing`. Times are in milliseconds since 1970.
 package struct RunSummary: Hashable, Sendable, Codable {
     package let reference: RunReference
     package let name: String
@@ -9,7 +9,7 @@ package struct RunSummary: Hashable, Sendable, Codable {
     package let error: String?
     package let startedAt: Int64
     package let endedAt: Int64?
-    /// The component and the partition that have the run. The caller fills them in.
+    /// The component that stores the run. The caller of the `RunEngine` sets this and `partition`.
     package var service: String = ""
     package var partition: Int?
 
@@ -38,7 +38,7 @@ package struct RunPosition: Comparable, Hashable, Sendable, Codable {
         self.id = id
     }
 
-    /// Compares IDs by their bytes, as both databases do.
+    /// Orders by start time, and then by the bytes of the ID, as SQLite and PostgreSQL do.
     package static func < (left: RunPosition, right: RunPosition) -> Bool {
         left.startedAt == right.startedAt
             ? left.id.utf8.lexicographicallyPrecedes(right.id.utf8) : left.startedAt < right.startedAt

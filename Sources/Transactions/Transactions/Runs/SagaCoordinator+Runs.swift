@@ -41,7 +41,7 @@ extension SagaCoordinator: RunEngine {
             else { return nil }
             var detail: RunDetail = try detail(of: row, known: Set(names))
             let recorded: [RunIntervention] = try Self.interventions(in: id, connection).map(\.record)
-            // The steps also have the last intervention that was made through the API or the command line.
+            // Interventions made through the Swift API or the command line are stored only in the step records.
             let others: [RunIntervention] = detail.interventions.filter { other in
                 !recorded.contains { $0.at == other.at && $0.by == other.by }
             }
@@ -69,7 +69,7 @@ extension SagaCoordinator: RunEngine {
         intervened(request.intervention(at: clock.now()), in: id, of: name)
     }
 
-    /// Returns the name of the saga, or nil for a duplicate request.
+    /// Applies and records an operator's action. Returns the name of the saga, or nil for a duplicate request.
     private func commit(_ request: RunRequest, in connection: any SQLConnection) throws -> String? {
         let id: String = request.run.id
         let step: String = request.action.step ?? ""
@@ -100,7 +100,7 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // The saga has nothing to undo, and is ended here because no remaining coordinator may know it.
+                // The saga has nothing to undo. It is ended here, because no coordinator may have its definition.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }
@@ -121,7 +121,7 @@ extension SagaCoordinator: RunEngine {
         return record.name
     }
 
-    /// Returns the records of `perform`, oldest first.
+    /// Returns the operator actions that `perform` has recorded for the saga `id`, oldest first.
     private static func interventions(in id: String, _ connection: any SQLConnection) throws
         -> [(key: String, record: RunIntervention)]
     {

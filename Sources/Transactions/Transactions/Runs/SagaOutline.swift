@@ -6,9 +6,9 @@ package struct SagaOutline: Sendable {
         package let name: String
         package let role: SagaStepRole?
         package let hasCompensation: Bool
-        /// Whether it runs at the same time as the step before it.
+        /// Whether this step runs in parallel with the previous step.
         package let isParallel: Bool
-        /// The payload of the signal for which it waits.
+        /// The payload type of the signal for which this step waits; nil if it waits for none.
         package let signal: (any (Codable & Sendable).Type)?
     }
 

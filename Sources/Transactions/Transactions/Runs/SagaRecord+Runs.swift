@@ -53,7 +53,7 @@ extension SagaRecord {
         guard phase != .stuck else { throw SagaError(.wrongPhase, "the row of the saga \(id) is damaged") }
     }
 
-    /// Fails the open steps with an unknown outcome, as if their last attempts had timed out.
+    /// Starts the compensation. The current steps fail with an unknown outcome, as if their attempts had timed out.
     private mutating func cancel(plans: [String: SagaMachine.Plan], at now: Int64) throws(SagaError) {
         let mayBeInFlight: Bool = phase != .stuck && !isSkipped
         try requireResumption()
@@ -63,7 +63,7 @@ extension SagaRecord {
         let open: [Int] = openSteps
         for (index, step) in steps.enumerated() where step.phase == .succeeded || open.contains(index) {
             if plans[step.name] == nil, step.phase == .succeeded, step.role == nil {
-                // The unknown step may need to be undone, or may be a point of no return.
+                // This version lacks the step, which may need to be undone, or may be impossible to undo.
                 throw needsOtherVersion("this one lacks the step \(step.name)")
             }
             guard step.role != .confirm, plans[step.name]?.isPointOfNoReturn != true else {
@@ -78,7 +78,7 @@ extension SagaRecord {
             // A pending step has not begun, so its code is not needed.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // A parked step keeps its error, from which the next claim learns that its crashes have been handled.
+            // A step that was stopped for repeated crashes keeps its error, so that `readCrashes` resets its count.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating
@@ -86,7 +86,7 @@ extension SagaRecord {
         if let mismatch = mismatch(with: plans) { throw needsOtherVersion(mismatch) }
     }
 
-    /// The error with which the span of an execution ends; nil unless something has gone wrong.
+    /// The error to record on the tracing span of the saga's execution; nil unless something has gone wrong.
     var failure: String? {
         switch phase {
         case .succeeded: nil
@@ -108,7 +108,7 @@ extension SagaStepRecord {
         if mustEnd, overdueAt != nil { return .overdue }
         switch phase {
         case .pending: return .pending
-        // A wait resets the attempts, and leaves its reason in `error`.
+        // A step that throws `SagaWait` has its `attempts` reset to 0, and the reason for the wait in `error`.
         case .running where attempts == 0: return .waiting
         case .running: return error != nil && (retryAt != nil || attempts > 1) ? .retrying : .running
         case .succeeded: return .succeeded
@@ -137,7 +137,7 @@ extension RunDetail.Step {
             name: step.name, role: step.role?.rawValue, status: status, attempts: step.attempts,
             compensationAttempts: step.compensationAttempts, startedAt: step.startedAt,
             endedAt: status.isUnfinished ? nil : step.endedAt,
-            // The wait for a signal is stored with an end even if it has no timeout.
+            // A step that awaits a signal has a `retryAt` even without a timeout, so that time is not shown.
             dueAt: step.awaitsSignal ? nil : step.retryAt,
             error: [.running, .waiting].contains(status) ? nil : step.error, failedAttempts: step.failedAttempts ?? [])
     }

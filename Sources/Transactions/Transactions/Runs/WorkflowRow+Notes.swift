@@ -6,7 +6,7 @@ import ApusSQL
 extension WorkflowRow {
     private static let attemptsPrefix: String = "apus.attempts/"
 
-    /// - Parameter event: the number, from 1, that the step's event will have.
+    /// - Parameter event: the position, counted from 1, that the step will have in the run's history.
     func noteFailure(of attempt: Int, error: String, event: Int) throws {
         let earlier: [FailedAttempts] = try failedAttempts(event: event)
         try write(earlier.adding(attempt, error: error, at: now), key: Self.attemptsPrefix + String(event))
@@ -14,7 +14,7 @@ extension WorkflowRow {
 
     func failedAttempts(event: Int) throws -> [FailedAttempts] {
         let json: String? = try note(Self.attemptsPrefix + String(event))
-        // A damaged note must not stop the run.
+        // A damaged record of failed attempts must not stop the run, so it counts as empty.
         return json.flatMap { try? WorkflowCoding<[FailedAttempts]>().decode($0) } ?? []
     }
 

@@ -81,7 +81,7 @@ extension WorkflowWorker: RunEngine {
         wake()
     }
 
-    /// Returns nil for a duplicate request, and throws unless the action is possible.
+    /// Returns the run's status, or nil for a duplicate request. Throws if the requested action is not possible.
     private static func status(before request: RunRequest, in row: WorkflowRow) throws -> WorkflowStatus? {
         let status: WorkflowStatus = try row.existingStatus()
         guard try row.note(request.key) == nil else { return nil }

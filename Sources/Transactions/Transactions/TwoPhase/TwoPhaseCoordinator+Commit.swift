@@ -79,7 +79,7 @@ extension TwoPhaseCoordinator {
                 result = .failure(error)
             }
         }
-        // A separate task ignores cancellation: at a shutdown recovery stops too, and the locks would stay held.
+        // A new task ignores cancellation. At a shutdown recovery stops too, so nothing else would release the locks.
         await Task(executorPreference: state.withLock { $0.executor }) { [fate] in
             await self.finish(branches, of: id, fate)
         }.value
@@ -88,7 +88,7 @@ extension TwoPhaseCoordinator {
         return try result.get()
     }
 
-    /// Returns once the decision to commit is on disk. After any error but `outcomeUnknown` it never will be.
+    /// Returns once the decision to commit is on disk. Any error but `outcomeUnknown` means that it is never written.
     private func decide(_ branches: [TwoPhaseTransaction.Branch], in run: TwoPhaseRun) async throws {
         let decisions = try branches.map { branch in
             guard case .prepared(let identity) = branch.phase else {
@@ -120,7 +120,7 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // Even without a decision in the log, recovery may have committed the branches and deleted it.
+                    // A missing decision proves nothing: recovery may have committed the branches and deleted it.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)

@@ -7,7 +7,8 @@ import Logging
 import Metrics
 
 extension TwoPhaseCoordinator {
-    /// The waiting branches of each database, sorted by name. It makes no calls, so it also works during an outage.
+    /// The prepared branches still waiting in each database, sorted by database name. It needs no query, so it also
+    /// works during an outage.
     public var status: [TwoPhaseStatus] {
         let now = time.now()
         return participants.map { participant in
@@ -24,9 +25,9 @@ extension TwoPhaseCoordinator {
             .mapValues { $0.map(\.branch).sorted() }
     }
 
-    /// Searches each database once for branches in doubt, and ends those that it may; `run` does this all the time.
+    /// Searches each database once for branches in doubt, and ends those that it safely can. `run` does this in a loop.
     ///
-    /// - Returns: `status` after that.
+    /// - Returns: the `status` after the search.
     @discardableResult
     public func recover() async -> [TwoPhaseStatus] {
         // A program may schedule the recovery itself instead of calling `run`.
@@ -40,7 +41,7 @@ extension TwoPhaseCoordinator {
     func keepRecovering(_ participant: TwoPhaseParticipant) async {
         while !Task.isCancelled {
             guard await recover(participant) else {
-                // Notifications are ignored after a failure, so that an unavailable database is not called more often.
+                // `wakeUps` is ignored after a failure, so that an unavailable database is not called more often.
                 try? await time.sleep(for: settings.recoveryInterval)
                 continue
             }
@@ -79,7 +80,7 @@ extension TwoPhaseCoordinator {
 
     private func settle(_ participant: TwoPhaseParticipant) async throws {
         let run = try await currentRun()
-        // Read the decisions first. A decided branch was prepared, so if the search misses it, it has committed.
+        // Read the decisions before listing the prepared branches: a decided branch that is not listed has committed.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity
@@ -98,7 +99,7 @@ extension TwoPhaseCoordinator {
             suspect((try? decided.get()) ?? [], in: participant)
             throw error
         }
-        // Read the active transactions after the search, so that a found branch without one is known to be in doubt.
+        // Read `active` after listing the prepared branches: a listed branch of an inactive transaction is in doubt.
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
@@ -119,7 +120,7 @@ extension TwoPhaseCoordinator {
         if let failure { throw failure }
     }
 
-    /// - Returns: the first error of a branch; it does not keep the others from being ended.
+    /// - Returns: the first error in ending a branch. The remaining branches are still ended.
     private func end(
         _ branches: [(name: String, run: TwoPhaseRun)], in participant: TwoPhaseParticipant, own: TwoPhaseRun?
     ) async throws -> (any Error)? {

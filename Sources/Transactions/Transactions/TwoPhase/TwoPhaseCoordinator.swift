@@ -13,15 +13,16 @@ public import ServiceLifecycle
 /// Each branch is prepared in its database, the decision to commit is written to the log, and then the branches are committed.
 /// `run` ends the branches that a crash or a failure has left prepared, so it must run while `transaction` is used.
 ///
-/// Coordinators can share a log. A decision can be written only under a run that is still registered in the log, and
-/// recovery rolls back another coordinator's branch only after evicting that run. So atomicity depends on no clock.
+/// Coordinators can share a log. Each registers in it as a *run*, and can write decisions only while that run is still
+/// registered. Recovery rolls back another coordinator's branch only after evicting that coordinator's run, so
+/// atomicity depends on no clock.
 public final class TwoPhaseCoordinator: Service {
     public struct Settings: Sendable {
         /// The timeout for the body of one attempt, and separately for writing its decision.
         public var timeout: Duration = .seconds(10)
         /// The timeout of each call that ends a branch, and of each call that recovery makes.
         public var callTimeout: Duration = .seconds(5)
-        /// The retries after a lock timeout, as in a deadlock across servers, or after the eviction of the run.
+        /// The retry policy after a lock timeout, as in a deadlock across servers, or after eviction from the log.
         public var retry = RetryPolicy(
             maxAttempts: 5, baseDelay: .milliseconds(100), maxDelay: .seconds(2), jitter: .full)
         /// How often each database is searched for branches in doubt.
@@ -37,7 +38,7 @@ public final class TwoPhaseCoordinator: Service {
     public static let migrations: [SQLMigration] = TwoPhaseLog.migrations
 
     struct State {
-        /// Nil before the first run is registered, and after a run was given up.
+        /// This coordinator's registration in the log. Nil before it registers, and after `giveUp`.
         var run: TwoPhaseRun?
         var lastSequence: Int64 = 0
         /// The transactions that a call of `transaction` is still handling, and when each began.
@@ -52,7 +53,7 @@ public final class TwoPhaseCoordinator: Service {
     let time: TimeSource
     let logger: Logger
     let log: TwoPhaseLog
-    /// Sorted by name.
+    /// The databases that take part in transactions, sorted by name.
     let participants: [TwoPhaseParticipant]
     let state = Locked(State())
     private let registration = Semaphore(permits: 1)
@@ -110,7 +111,7 @@ public final class TwoPhaseCoordinator: Service {
         }
     }
 
-    /// Returns the current run. If there is none, it registers one, which evicts the owner's earlier run.
+    /// Returns this coordinator's registration in the log. If there is none, it registers, replacing `owner`'s old one.
     func currentRun() async throws -> TwoPhaseRun {
         if let run = state.withLock({ $0.run }) { return run }
         return try await within(settings.callTimeout, "the log") {

@@ -5,7 +5,7 @@ struct TwoPhaseDoubts {
     enum Step: Equatable {
         /// The branch's coordinator may still be working on it.
         case wait
-        /// The branch's coordinator seems to be gone: evict its run, and read the log again.
+        /// The branch's coordinator seems to be gone: remove its registration from the log, and read the log again.
         case evict
         case commit
         case rollBack
@@ -14,7 +14,7 @@ struct TwoPhaseDoubts {
     private struct Doubt {
         let since: MonotonicTime
         var fate = TwoPhaseStatus.Fate.undecided
-        /// The number of searches that have found it.
+        /// The number of recovery passes that have found this branch.
         var sightings = 0
     }
 
@@ -41,7 +41,7 @@ struct TwoPhaseDoubts {
 
     /// - Parameters:
     ///   - branch: a branch that no call of this coordinator was still handling when `view` was read.
-    ///   - isOwn: whether `run` was this coordinator's current run then. If so, no decision of it is still in flight.
+    ///   - isOwn: whether `run` was this coordinator's own when `view` was read, so that no decision is in flight.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime
@@ -50,7 +50,7 @@ struct TwoPhaseDoubts {
         let isOrphan = isOwn || !view.liveRuns.contains(run)
         if view.decided.contains(branch) {
             doubts[branch]?.fate = .commit
-            // Give its coordinator until the next search to commit it, as the second of two concurrent commits fails.
+            // Give the branch's coordinator one more pass to commit it, as the second of two concurrent commits fails.
             return isOrphan || doubt.sightings > 1 ? .commit : .wait
         }
         guard isOrphan else { return now - doubt.since >= takeOverAfter ? .evict : .wait }

@@ -1,8 +1,8 @@
-/// A coordinator's registration with a log. It may write decisions until the run is evicted.
+/// A coordinator's registration in a decision log. The coordinator may write decisions until it is evicted.
 struct TwoPhaseRun: Hashable, Sendable {
     /// A random ID that is created with the log's tables.
     let logID: String
-    /// Unique within the log, and never reused.
+    /// The number of this registration, which is unique within the log and never reused.
     let number: Int64
 
     /// The prefix that distinguishes the branches of this log from all other prepared transactions.
@@ -26,6 +26,6 @@ struct TwoPhaseID: Hashable, Sendable {
         guard name == branch(Int(numbers[2])) else { return nil }
     }
 
-    /// The name of its prepared transaction in one database.
+    /// Returns the name under which the branch with this index is prepared in its database.
     func branch(_ index: Int) -> String { "\(run.prefix)\(run.number):\(sequence):\(index)" }
 }

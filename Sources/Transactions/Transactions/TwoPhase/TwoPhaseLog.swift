@@ -88,19 +88,20 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Returns up to `batch` decisions with this identity, plus up to `batch` others, which are never deleted.
+    /// Returns up to `batch` decisions for the database `name` with this `identity`, plus up to `batch` that were made
+    /// for another identity under that name. Recovery never deletes the latter.
     func decisions(in name: String, identity: String?) async throws -> [Decision] {
         try await database.read { connection in
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // Ordered, so that the status shows the same ones each time.
+            // The rows are ordered, so that `TwoPhaseCoordinator.status` shows the same branches each time.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }
     }
 
-    /// Returns up to `batch` decisions for databases with other names.
+    /// Returns up to `batch` decisions for databases that are not in `names`.
     func decisions(outside names: [String]) async throws -> [Decision] {
         try await database.read { try Self.decisions(where: "database_name NOT IN (\(list: names))", in: $0) }
     }

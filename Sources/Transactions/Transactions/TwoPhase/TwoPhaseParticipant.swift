@@ -15,7 +15,7 @@ final class TwoPhaseParticipant: Sendable {
         (self.name, self.database) = (name, database)
     }
 
-    /// Nil until the database has responded once.
+    /// The `preparingIdentity` that the database last reported; nil until it has responded once.
     var lastIdentity: String? { knownIdentity.withLock { $0 } }
 
     func identity() async throws -> String {

@@ -9,7 +9,7 @@ public struct TwoPhaseStatus: Hashable, Sendable {
 
     /// A prepared transaction, which keeps its locks. While its database is unavailable, it may have ended already.
     public struct Branch: Hashable, Sendable {
-        /// Its `gid` in `pg_prepared_xacts`.
+        /// The transaction's `gid` in PostgreSQL's `pg_prepared_xacts`.
         public let name: String
         public let fate: Fate
         /// The time since this coordinator first saw it waiting.

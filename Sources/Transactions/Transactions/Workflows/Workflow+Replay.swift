@@ -68,7 +68,7 @@ extension WorkflowWorker {
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         let runs = try await recent(limit: limit, workflow: workflow.name, phase: phase)
         for run in runs {
-            // An ID can be long and contain any character. The checksum separates IDs that are sanitized alike.
+            // An ID can be long and contain any character. The checksum tells apart IDs with the same `readable` form.
             let readable = String(run.id.prefix(100).map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
             let file = "\(folder)/\(readable)-\(String(CRC32C.checksum(Array(run.id.utf8)), radix: 16)).json"
             let history = try encoder.encode(await history(of: run.id))

@@ -9,7 +9,7 @@ public struct Workflow<Input: Codable & Sendable, Output: Sendable>: Sendable {
 
     /// The name is stored with each run, so do not change it while stored runs use it.
     public var name: String { definition.name }
-    /// The name by which a `PartSimulator` knows it.
+    /// The name under which a simulation reports this workflow (see `PartSimulator.declare`).
     package var partName: String { definition.partName }
 
     /// - Parameter body: an error that it throws ends the run as `failed`.

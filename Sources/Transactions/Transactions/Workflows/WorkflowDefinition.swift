@@ -2,14 +2,14 @@ import ApusPrimitives
 
 /// A workflow without the types of its input and output.
 struct WorkflowDefinition: Sendable {
-    /// How one pass through the body ends.
+    /// The way in which one execution of the workflow's body ends.
     enum Ending: Sendable {
         case completed(output: String)
         case failed(String)
         case startsOver(input: String)
         /// The run waits, and its claim is released. In a replay check: the code has reached the end of the history.
         case parked
-        /// The worker is stopping, and another may continue immediately.
+        /// The worker is stopping, and another worker may continue the run immediately.
         case yields
         case stuck(String)
         /// The body catches every error and never returns. It stays suspended forever, so each retry leaks memory.

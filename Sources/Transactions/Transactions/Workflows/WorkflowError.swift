@@ -28,7 +28,7 @@ public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible 
     }
 
     public let code: Code
-    /// Human-readable. Only this text is kept of a step's error, so that a replay throws what the first run threw.
+    /// A readable explanation. A step's error is reduced to this text, so that a replay can throw an equal error.
     public let message: String
 
     init(_ code: Code, _ message: String) {

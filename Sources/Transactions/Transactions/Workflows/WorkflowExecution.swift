@@ -38,7 +38,7 @@ struct WorkflowExecution: Sendable {
         }
     }
 
-    /// Runs `body` as a span. Each pass over a run is a separate trace, which can be found by the run's ID.
+    /// Runs `body` in a tracing span. Each execution of a run is a separate trace, which can be found by the run's ID.
     func traced<Value>(
         _ name: @autoclosure () -> String, failure: (Value) -> String? = { _ in nil }, _ body: () async throws -> Value
     ) async rethrows -> Value {
@@ -92,7 +92,7 @@ struct WorkflowExecution: Sendable {
         }
     }
 
-    /// Runs one pass and stores its outcome. Returns the error for the span, or nil if there was none.
+    /// Executes the workflow's body once and stores the outcome. Returns the error for the tracing span, if any.
     private func advance(_ definition: WorkflowDefinition) async -> String? {
         do {
             let pass = try await playUnlessParked(definition)
@@ -139,7 +139,7 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // The interruption may already have parked the run and released the claim, so `write` cannot be used.
+            // The run may already be waiting, with its claim released, and `write` needs the claim.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

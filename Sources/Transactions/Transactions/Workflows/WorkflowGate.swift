@@ -1,8 +1,8 @@
 package import ApusSQL
 
-/// Decides which runs of a database its worker may touch, as a `SagaGate` does for sagas.
+/// Decides which workflow runs in a database its worker may execute, while a resharding may be moving some of them.
 package protocol WorkflowGate: Sendable {
-    /// Pins a run to this database. Returns nil if the run is elsewhere, or is being handed over.
+    /// Keeps a run in this database until the result is ended. Returns nil if the run is elsewhere, or is being moved.
     func enter(_ id: String) -> (any SagaPass)?
     /// Runs `body`, which executes the run.
     func execute(_ id: String, _ body: () async -> Void) async
@@ -12,17 +12,17 @@ package protocol WorkflowGate: Sendable {
     func idempotencyKey(for step: String) -> String
 }
 
-/// Selects the due runs that get a pass from the gate, and that stay within the limits of their workflows.
+/// Selects the due runs that a `WorkflowGate` admits, within the concurrency limits of their workflows.
 struct WorkflowAdmission: Sendable {
     struct Selection {
         var passes: [String: any SagaPass] = [:]
-        /// The workflows that are below their limits.
+        /// The workflows that are still below their concurrency limits.
         var names: [String]
-        /// Whether the gate has held back a due run.
+        /// Whether `WorkflowGate.enter` has rejected a due run.
         var isHeldBack: Bool = false
     }
 
-    /// The interval between claims while the gate holds back a due run.
+    /// The interval between attempts to claim runs while `gate` rejects a due run.
     static let retryMilliseconds: Int64 = 250
 
     let gate: any WorkflowGate
@@ -30,8 +30,8 @@ struct WorkflowAdmission: Sendable {
     var limits: [String: Int] = [:]
 
     /// - Parameters:
-    ///   - isRunning: the condition that a run counts toward its limit.
-    ///   - due: returns the query for the IDs of at most so many due runs of these workflows.
+    ///   - isRunning: the SQL condition for the runs that count toward `limits`.
+    ///   - due: gets workflow names and a maximum count, and returns the query for the IDs of their due runs.
     func select(
         _ limit: Int, of names: [String], isRunning: SQLQuery, in connection: any SQLConnection,
         due: ([String], Int) -> SQLQuery

@@ -29,7 +29,7 @@ public struct WorkflowHistory: Hashable, Sendable, Codable {
     /// The format version of an exported file.
     public var format = currentFormat
     public let status: WorkflowStatus
-    /// The input of the current generation, to which the events belong too.
+    /// The workflow's input. Like `events`, it is replaced by each `WorkflowSteps.startOver`.
     public let input: String
     public let events: [Event]
 }

@@ -49,7 +49,7 @@ extension WorkflowStatus {
         "id, name, phase, generation, pending, error, parent, owner, created_at_ms, ended_at_ms"
     }
 
-    /// A damaged run has a status too, so that it can be shown and cancelled.
+    /// Decodes a row. A damaged run gets a status too, so that it can be shown and cancelled.
     init(_ row: SQLRow) throws {
         try self.init(
             id: row.decode("id"), workflow: row.decode("name"), phase: Phase(rawValue: row.decode("phase")) ?? .stuck,

@@ -2,13 +2,13 @@ import ApusSQL
 
 /// Reads and changes one run inside a transaction.
 ///
-/// The transaction that parks a run also checks for the awaited signal or result, and the transaction that delivers
-/// one also wakes the run. Transactions are serializable, so no wake-up is lost.
+/// The transaction that suspends a run also checks for the awaited signal or child result, and the transaction that
+/// delivers either also wakes the run. Transactions are serializable, so no wake-up is lost.
 struct WorkflowRow {
     typealias Event = WorkflowHistory.Event
 
     enum Transition: Sendable {
-        /// The run continues, with the event that it asked for if the transaction has found one.
+        /// The run continues. The event is the awaited signal or child result, if the transaction has found it.
         case continues(Event?)
         case released
         /// The run has ended. The count is of the signals that were accepted but never consumed.
@@ -105,14 +105,14 @@ struct WorkflowRow {
     }
 
     func nextSignalNumber() throws -> Int64 {
-        // Updating the run makes two senders conflict, instead of choosing the same number.
+        // This no-op update makes two concurrent senders conflict, so that they cannot choose the same signal number.
         try connection.execute("UPDATE apus_workflows SET token = token WHERE id = \(id)")
         let last: Int64? = try connection.queryValue(
             "SELECT COALESCE(MAX(number), 0) FROM apus_workflow_signals WHERE run = \(id)")
         return (last ?? 0) + 1
     }
 
-    /// Consumes the oldest signal or parks the run. Signals sent after `until` are left for a later wait.
+    /// Consumes the oldest signal of this name, or suspends the run. Signals sent after `until` stay for a later wait.
     func takeSignal(_ name: String, until: Int64) throws -> Transition {
         let oldest = try connection.queryOne(
             """

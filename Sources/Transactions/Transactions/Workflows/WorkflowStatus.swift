@@ -1,16 +1,16 @@
 /// The status of a workflow run. Times are in milliseconds since 1970.
 public struct WorkflowStatus: Hashable, Sendable, Codable {
     public enum Phase: String, Hashable, Sendable, Codable {
-        /// It waits for a worker that has its workflow.
+        /// The run waits for a worker on which its workflow is registered.
         case queued
-        /// A worker has claimed it.
+        /// A worker has claimed the run.
         case running
-        /// It waits for a timer, a signal, a child or the next attempt of a step, and occupies no worker.
+        /// The run waits for a timer, a signal, a child or the next attempt of a step, and occupies no worker.
         case waiting
-        /// It cannot continue with this code or these limits, and is retried periodically.
+        /// The run cannot continue with the deployed code or the worker's size limits, and is retried periodically.
         case stuck
         case completed
-        /// Its body threw an error.
+        /// The workflow's body threw an error.
         case failed
         case cancelled
 

@@ -3,7 +3,7 @@ public import ApusResilience
 import Logging
 
 extension WorkflowSteps {
-    /// Runs `body` until an attempt succeeds, and records its result; a replay returns that without running it.
+    /// Runs `body` until an attempt succeeds, and records the result. A replay returns that result and skips `body`.
     ///
     /// An attempt that a crash interrupts is made again, whatever `retry` says: make `body` idempotent, by
     /// `WorkflowStepContext.idempotencyKey`.
@@ -46,7 +46,7 @@ extension WorkflowSteps {
         try await step(name, retry: retry, timeout: timeout, coding: .nothing) { _ in try await body() }
     }
 
-    /// - Parameter parks: whether the run waits for an operator when no attempt is left.
+    /// - Parameter parks: if true, a step with no attempt left makes the run stuck until an operator acts.
     func step<Value>(
         _ name: String, retry: RetryPolicy, timeout: Duration, coding: WorkflowCoding<Value>, parks: Bool = false,
         _ body: @Sendable (WorkflowStepContext) async throws -> Value
@@ -107,7 +107,7 @@ extension WorkflowSteps {
 
     /// Returns the backoff before the next attempt, or nil if the attempts are used up.
     ///
-    /// - Parameter earlier: the wait before the attempt that has failed.
+    /// - Parameter earlier: the run's pending step before the failed attempt, which holds the previous backoff.
     private func recordFailure(
         _ error: any Error, earlier: WorkflowStatus.Pending?, retry: RetryPolicy, at now: Int64
     ) -> Duration? {
@@ -124,7 +124,7 @@ extension WorkflowSteps {
         return delay
     }
 
-    /// Parks the run until its next attempt, and so always throws. Without a delay, only an operator can start that attempt.
+    /// Suspends the run until the next attempt, and so always throws. With a nil `delay`, it waits for an operator.
     private func postpone(by delay: Duration?, after error: any Error, in execution: WorkflowExecution) async throws {
         let due: Int64? = delay.map(execution.worker.moment)
         progress.pending?.since = execution.worker.clock.now()
@@ -133,7 +133,7 @@ extension WorkflowSteps {
         progress.pending?.error = message
         let attempt: Int = progress.pending?.attempts ?? 1
         let event: Int = progress.position + progress.events.count + 1
-        // The prefix is that of a `CrashLog` reason, so that a starting worker does not retry the run.
+        // "parked after" satisfies `CrashLog.isParkingReason`, so that a starting worker does not retry the run.
         let reason: String = "parked after \(attempt) attempt\(attempt == 1 ? "" : "s"): \(message)"
         if due == nil { execution.logger.error("the job has no attempt left", metadata: ["error": "\(message)"]) }
         try await commit(in: execution) { row in

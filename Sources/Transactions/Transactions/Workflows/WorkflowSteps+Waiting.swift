@@ -13,7 +13,7 @@ extension WorkflowSteps {
         }
     }
 
-    /// Takes the oldest such signal that was sent to this run, or waits for one.
+    /// Consumes the oldest `signal` that was sent to this run, or waits until one is sent.
     public func wait<Payload>(for signal: WorkflowSignal<Payload>) async throws -> Payload {
         try outcome(of: await take(signal.name, timeout: nil), by: WorkflowCoding())
     }
@@ -105,12 +105,12 @@ extension WorkflowSteps {
             progress.pending = .init(
                 kind: kind, name: name, since: worker.clock.now(), until: duration.map(worker.moment))
         }
-        // If a new version of the code has removed the timeout, it could not handle the expiry of the stored one.
+        // If a new version of the code has removed the timeout, drop the stored timeout, which it could not handle.
         if duration == nil { progress.pending?.until = nil }
         return progress.pending?.until
     }
 
-    /// - Parameter change: either parks the run or returns an event.
+    /// - Parameter change: either suspends the run, or returns the event that ends the wait.
     private func commitWait(
         in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
     ) async throws -> Event {
@@ -118,7 +118,7 @@ extension WorkflowSteps {
         return event
     }
 
-    /// - Parameter execution: nil leaves the check of the size to the worker.
+    /// Encodes `value` as JSON, or makes the run stuck. The size is checked only if `execution` is given.
     private func stored(_ value: some Codable & Sendable, as role: String, in execution: WorkflowExecution?) throws
         -> String
     {

@@ -3,12 +3,12 @@
 /// It is not `Sendable`: a workflow does one thing at a time, and uses children for concurrent work.
 ///
 /// When a run has to wait, its call throws an internal error, which unwinds the body; the run is replayed later.
-/// Catch only `WorkflowError`. If that other error is caught too, every further call throws it again, and what the body
-/// returns is ignored.
+/// Catch only `WorkflowError`. If the body catches the internal error too, every further call throws it again, and the
+/// body's result is ignored.
 public final class WorkflowSteps {
     typealias Event = WorkflowHistory.Event
 
-    /// The number of calls after an interruption at which the body counts as an endless loop.
+    /// A body that makes this many further calls after catching `Interruption` is treated as an endless loop.
     static let maxCallsAfterInterruption = 10_000
 
     private struct Interruption: Error, CustomStringConvertible {
@@ -51,7 +51,7 @@ public final class WorkflowSteps {
     /// Whether the body is repeating earlier work. Use it to avoid duplicate logs, but never to decide anything.
     public var isReplaying: Bool { !recorded.isEmpty || progress.pending != nil || execution == nil }
 
-    /// Changes a workflow that has stored runs: `if step.changed("fraud-check") { … } else { … }`.
+    /// Returns whether this run takes a newly added code path: `if step.changed("fraud-check") { … } else { … }`.
     ///
     /// The call and its `else` branch can be removed once no run is left that got false.
     ///
@@ -101,7 +101,7 @@ public final class WorkflowSteps {
         return event
     }
 
-    /// Commits the progress and `change`. Throws unless the run continues.
+    /// Commits `progress` and `change` in one transaction. Throws if the run must wait or cannot continue.
     @discardableResult func commit(
         in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
     ) async throws -> Event? {
@@ -149,7 +149,7 @@ public final class WorkflowSteps {
         return Interruption()
     }
 
-    /// Returns `ending`, or a mismatch if the history has calls that the code did not make.
+    /// Returns `ending`, or `.stuck` if the history has calls that the code did not make.
     func verified(_ ending: WorkflowDefinition.Ending) -> WorkflowDefinition.Ending {
         guard let next = upcoming else { return ending }
         return switch ending {
@@ -159,7 +159,7 @@ public final class WorkflowSteps {
         }
     }
 
-    /// Ends the pass, once the body has returned or thrown.
+    /// Reports the outcome of this execution, once the workflow's body has returned or thrown.
     func finish(_ ending: WorkflowDefinition.Ending) {
         var ending = interruption ?? verified(ending)
         // The worker's own cancellation, which the body may have noticed, is no failure of the workflow.

@@ -6,7 +6,7 @@ struct WorkflowClaim: Sendable {
     let workflow: String
     let fencingToken: Int64
     var wasStuck: Bool = false
-    /// The workers whose code does not fit the run.
+    /// Lists the workers that have skipped this run because their code does not match its history.
     var mark: SkipMark?
     var pass: (any SagaPass)?
 }
@@ -14,7 +14,7 @@ struct WorkflowClaim: Sendable {
 /// Stores workflows. `due_at_ms` is the time from which any worker may claim a run: immediately, when its timer or next
 /// attempt is due, when its claim expires, or `never`.
 struct WorkflowStore: Sendable {
-    /// Another worker has claimed the run since, or it was cancelled.
+    /// Another worker has claimed the run in the meantime, or the run was cancelled.
     struct ClaimLost: Error {}
 
     static let never = Int64.max
@@ -24,12 +24,12 @@ struct WorkflowStore: Sendable {
 
     var database: any SQLDatabase
     let owner: String
-    /// Synchronized by `takeOver` and `claim`.
+    /// The clock for due times. `takeOver` and `claim` synchronize it with the time stored in the database.
     var clock: SteadyClock?
-    /// The name of this worker in a `SkipMark`. Unlike `owner`, it changes with a restart, as the code may.
+    /// The name of this worker in a `SkipMark`. Unlike `owner`, it changes at a restart, which may bring new code.
     let process: String = UUID().uuidString
 
-    /// The prefixes of errors that another version of the code may not have. `claim` repeats them as SQL patterns.
+    /// The prefixes of the errors that another version of the code may fix. `claim` repeats them as SQL patterns.
     static let versionErrors: [String] = ["not deterministic: ", "cannot decode "]
 
     static let migrations = [
@@ -115,7 +115,7 @@ struct WorkflowStore: Sendable {
             LIMIT \(limit)
             """
         }
-        // A run that was replaced or cancelled has no claim, but may still be active.
+        // A run that was replaced or cancelled has no claim, but this worker may still be executing it.
         let isRunning: SQLQuery = """
             id IN (SELECT id FROM apus_workflows WHERE \(Self.isClaimed(after: now))
                 UNION SELECT id FROM apus_workflows WHERE id IN (\(list: active)))
@@ -187,7 +187,7 @@ struct WorkflowStore: Sendable {
             """)
     }
 
-    /// Marks the run as stuck until a worker starts, even after a release, unless it was claimed again or has ended.
+    /// Marks the run as stuck until a worker starts, even after `release`, unless it was claimed again or has ended.
     func markStuck(_ claim: WorkflowClaim, because reason: String) async throws {
         try await database.execute(
             """
@@ -210,7 +210,7 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Deletes up to `limit` runs that ended before `time` and that no parent can ask for, and the keys of old signals.
+    /// Deletes up to `limit` runs that ended before `time` and have no parent left, and old signals' idempotency keys.
     ///
     /// - Returns: the number of runs.
     func purge(before time: Int64, limit: Int) async throws -> Int {

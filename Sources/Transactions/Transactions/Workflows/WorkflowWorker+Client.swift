@@ -2,7 +2,7 @@ import ApusChannels
 import ApusResilience
 public import ApusSQL
 
-// These need neither `register` nor `run`: any process on the database can call them.
+// These methods need neither `register` nor `run`: any process on the database can call them.
 extension WorkflowWorker {
     /// The maximum number of runs that `recent` and `export` return.
     public static let maxListed = 1_000
@@ -19,7 +19,7 @@ extension WorkflowWorker {
         return try await store.database.transaction { try self.enqueue(workflow, id: id, input: input, in: $0) }
     }
 
-    /// As `start`, in the caller's transaction: the run exists if and only if that commits. Call `wake` afterwards.
+    /// Like `start`, but creates the run in the caller's transaction. Call `wake` after the commit.
     @discardableResult
     public func enqueue<Input, Output>(
         _ workflow: Workflow<Input, Output>, id: String, input: Input, in connection: any SQLConnection
@@ -30,7 +30,7 @@ extension WorkflowWorker {
     /// Sends a signal to a run. It is kept until the run waits for it, and dropped if the run ends first.
     ///
     /// - Parameter key: makes the call idempotent: of the signals to one run with the same key, only the first counts.
-    /// - Returns: false when the key was known.
+    /// - Returns: false if a signal with this `key` was already sent to the run.
     /// - Throws: `WorkflowError` (`notFound`, `ended`, `overloaded`, `invalid`), `SQLError`, or what encoding throws.
     @discardableResult
     public func send<Payload>(_ signal: WorkflowSignal<Payload>, _ payload: Payload, to id: String, key: String? = nil)
@@ -55,7 +55,7 @@ extension WorkflowWorker {
     /// Ends a run immediately, even a stuck one. None of its code runs any more, so nothing is undone, and its children
     /// continue. A running step is cancelled within a third of `claimTTL`.
     ///
-    /// - Returns: false when it had ended.
+    /// - Returns: false if the run had already ended.
     /// - Throws: `WorkflowError.Code.notFound`, `SQLError`.
     @discardableResult public func cancel(_ id: String, reason: String) async throws -> Bool {
         defer { wake() }
@@ -111,7 +111,7 @@ extension WorkflowWorker {
         ).map(WorkflowStatus.init)
     }
 
-    /// - Throws: `WorkflowError` (`notFound`; `invalid` for a damaged one), `SQLError`.
+    /// - Throws: `WorkflowError` (`notFound`; `invalid` for a damaged history), `SQLError`.
     public func history(of id: String) async throws -> WorkflowHistory {
         try await store.database.read { try self.row(id, $0).history() }
     }

@@ -3,7 +3,7 @@ package import ApusResilience
 package import ApusSQL
 
 extension Workflow where Output == Void {
-    /// Returns a workflow of one step. When that has no attempt left, its run is parked for an operator instead of failing.
+    /// Returns a workflow of one step. If the step runs out of attempts, the run does not fail but awaits an operator.
     package static func job(
         _ name: String, retry: RetryPolicy, timeout: Duration,
         _ body: @escaping @Sendable (Input, WorkflowStepContext) async throws -> Void
@@ -17,15 +17,15 @@ extension Workflow where Output == Void {
 }
 
 extension WorkflowWorker {
-    /// The condition that a run is a job whose delay has not ended. Every other waiting run has a pending call.
+    /// The SQL condition for jobs whose start delay has not ended. Every other waiting run has a `pending` value.
     package static var isDelayed: SQLQuery { "(phase = 'waiting' AND pending IS NULL)" }
 
     package var gate: (any WorkflowGate)? { state.withLock { $0.admission?.gate } }
 
-    /// Sets the gate. Call it before the worker is used.
+    /// Restricts this worker to the runs that `gate` admits. Call it before the worker is used.
     package func use(_ gate: any WorkflowGate) { state.withLock { $0.admission = WorkflowAdmission(gate: gate) } }
 
-    /// Limits the runs of a workflow that all workers of the database execute concurrently. It needs a gate.
+    /// Limits the concurrent runs of a workflow across all workers of the database. Call `use(_:)` first.
     package func limit(_ name: String, to count: Int?) { state.withLock { $0.admission?.limits[name] = count } }
 
     package func isRegistered(_ name: String) -> Bool { state.withLock { $0.definitions[name] != nil } }
@@ -43,7 +43,7 @@ extension WorkflowWorker {
                 "UPDATE apus_workflows SET token = token + 1, pending = NULL, ended_at_ms = NULL WHERE id = \(id)")
         }
         if delay > .zero { _ = try row.park(until: moment(after: delay)) }
-        // The worker's claim normally waits for this transaction to commit. If not, the next poll finds the run.
+        // The woken worker's query normally waits for this transaction to commit. If not, the next poll finds the run.
         wake()
     }
 

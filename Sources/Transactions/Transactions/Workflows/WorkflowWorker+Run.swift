@@ -53,7 +53,7 @@ extension WorkflowWorker {
     ///
     /// - Parameters:
     ///   - database: the worker's database, or another connection to it.
-    ///   - start: gets the ID of each run, and must call its function in a new task.
+    ///   - start: gets the ID of each claimed run and a closure that executes it, and must call that in a new task.
     package func startDue(
         in database: any SQLDatabase, start: (String, @escaping @Sendable () async -> Void) -> Void
     ) async throws -> Int64? {

@@ -95,7 +95,7 @@ public final class WorkflowWorker: Service {
         ).monitor(named: "WorkflowWorker", migrations: Self.migrations)
     }
 
-    /// Lets this worker execute runs of `workflow`. Call it before `run`, once for each name; children need it too.
+    /// Lets this worker execute `workflow`. Call it before `run`, once for each workflow, including child workflows.
     public func register<Input, Output>(_ workflow: Workflow<Input, Output>) {
         monitor.requireRun()
         state.withLock { state in
