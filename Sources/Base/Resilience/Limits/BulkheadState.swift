@@ -53,7 +53,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return configuration.maxConcurrent - running
     }
 
-    /// Marks `count` permits as free again, after they were removed from the `PermitPool`.
+    /// Takes back `count` unused permits that `lend()` had handed to the `PermitPool`.
     mutating func takeBack(_ count: Int) {
         running -= count
     }

@@ -3,7 +3,8 @@ import ApusPrimitives
 /// A token bucket, whose level goes negative when waiting calls reserve future tokens (J. Turner, "New Directions in
 /// Communications", IEEE Communications Magazine 24(10), 1986).
 struct TokenBucket: Sendable {
-    /// The fill level, where one token is `LimitRate.period` units; negative while future tokens are reserved.
+    /// The number of tokens, multiplied by `LimitRate.period` so that fractions of a token are exact. It is negative
+    /// while future tokens are reserved.
     private var level: Int128
     private var updated: MonotonicTime
 

@@ -13,7 +13,8 @@ struct CacheFilter: RequestFilter {
     /// Requests with these headers bypass the cache, because only the service can evaluate them.
     private static let bypassing = ["range", "if-match", "if-unmodified-since"]
     private static let conditions: [String] = ["if-none-match", "if-modified-since"]
-    /// The limit on waits for a `CacheFill`: one reveals the URL's `Vary`, and one fetches the request's own variant.
+    /// A request waits for at most two `CacheFill`s: the first reveals the URL's `Vary` header, and the second fetches
+    /// the variant that the request needs.
     private static let maxWaits: Int = 2
 
     func inspect(_ request: Request) -> Verdict {

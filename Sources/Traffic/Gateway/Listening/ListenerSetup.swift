@@ -11,7 +11,7 @@ struct ListenerSetup: Sendable {
     /// The reason why TLS could not be set up at all, such as a missing CA file for client certificates.
     private(set) var fault: String?
 
-    /// - Parameter waits: whether unusable TLS files are recorded in `faults` instead of causing an error.
+    /// - Parameter waits: whether an error in the TLS files is only recorded, instead of thrown.
     init(_ listener: GatewayListener, waits: Bool, logger: Logger) throws {
         self.listener = listener
         do {

@@ -88,7 +88,8 @@ extension WorkflowSteps {
         return try outcome(of: event, by: coding)
     }
 
-    /// Saves the attempt before it is made, so that changed code cannot overlook a step that may have taken effect.
+    /// Saves the attempt before it is made. If a newer version of the workflow replays the run after a crash, the
+    /// history then shows that this step may have taken effect.
     private func beginAttempt(of name: String, key: String, in execution: WorkflowExecution) async throws
         -> WorkflowStepContext
     {
