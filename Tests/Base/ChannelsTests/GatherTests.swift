@@ -5,7 +5,7 @@ import Testing
 @testable import ApusChannels
 
 @Suite struct GatherTests {
-    struct Refused: Error, Equatable {
+    struct Rejected: Error, Equatable {
         let node: Int
     }
 
@@ -42,7 +42,7 @@ import Testing
         let found = try await gather(from: [1, 2, 3], until: .majority) { node in
             if node == 1 {
                 failed.done()
-                throw Refused(node: node)
+                throw Rejected(node: node)
             }
             // So that the failure is there before the quorum.
             try await failed.wait()
@@ -50,12 +50,12 @@ import Testing
         }
         #expect(found.isEnough)
         #expect(Set(found.answers.map(\.source)).isSubset(of: [2, 3]))
-        for failure in found.failures { #expect(failure.error as? Refused == Refused(node: failure.source)) }
+        for failure in found.failures { #expect(failure.error as? Rejected == Rejected(node: failure.source)) }
     }
 
     @Test func itEndsWhenTheGoalIsOutOfReach() async throws {
         let found = try await gather(from: [1, 2, 3], until: .quorum(2)) { node in
-            if node < 3 { throw Refused(node: node) }
+            if node < 3 { throw Rejected(node: node) }
             return try await never()
         }
         #expect(found.ending == .outOfReach)
@@ -140,7 +140,7 @@ import Testing
                 default:
                     guard asked > 0 else { continue }
                     let index = random.below(asked)
-                    state.failed(index, Refused(node: index))
+                    state.failed(index, Rejected(node: index))
                     if ending == nil, !answered.contains(index), !failed.contains(index) { failed.append(index) }
                 }
                 decide()

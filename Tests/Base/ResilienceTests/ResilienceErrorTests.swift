@@ -3,11 +3,12 @@ import ApusResilience
 import Testing
 
 @Suite struct ResilienceErrorTests {
-    private struct Refused: Error {}
+    private struct Rejected: Error {}
 
     @Test func itSaysWhichPolicyWhatItSawWhenToTryAgainAndWhy() {
         let error = ResilienceError(
-            code: .circuitOpen, message: "5 of 10 failed", policy: "payment", retryAfter: .seconds(3), cause: Refused())
+            code: .circuitOpen, message: "5 of 10 failed", policy: "payment", retryAfter: .seconds(3), cause: Rejected()
+        )
         #expect(
             "\(error)" == "payment: 5 of 10 failed (circuit-open), retry in 3 s, cause: Rejected()")
     }

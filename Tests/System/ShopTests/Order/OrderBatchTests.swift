@@ -133,7 +133,7 @@ struct OrderBatchTests {
         #expect(rowsRead < 1_000)
     }
 
-    @Test(arguments: StoreEngine.inTier)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `the contents of an order are only returned for its buyer`(engine: StoreEngine) async throws {
         let store = OrderStore(database: try await engine.database(OrderStore.migrations + [Outbox.batchMigration]))
         let order = Self.order(1, of: "ada", products: ["mug", "cup"])
