@@ -26,7 +26,8 @@ enum SourceLines {
     /// Returns `File.swift:12` for a position in the application.
     private static func line(at position: Substring) -> String? {
         let isForeign: Bool =
-            position.hasPrefix(platform) && !position.hasPrefix(platform + "Programs/") || position.contains("/checkouts/")
+            position.hasPrefix(platform) && !position.hasPrefix(platform + "Programs/")
+            || position.contains("/checkouts/")
         let parts: [Substring] = (position.split(separator: "/").last ?? "").split(separator: ":")
         guard !isForeign, parts.count >= 2, parts[0].hasSuffix(".swift"), parts[1] != "0" else { return nil }
         return "\(parts[0]):\(parts[1])"
