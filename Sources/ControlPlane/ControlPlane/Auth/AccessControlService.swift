@@ -10,7 +10,8 @@ import SwiftProtobuf
 
 /// etcd's Auth service: users, roles and their permissions, and log-ins.
 struct AccessControlService: Sendable {
-    /// The maximum attempts of a login, which restarts if users, roles or permissions change during its password check.
+    /// The maximum number of attempts at one login. A login starts over if users, roles or permissions change while its
+    /// password is being checked.
     private static let maximumLoginAttempts = 10
 
     let member: LocalMember
@@ -137,8 +138,8 @@ struct AccessControlService: Sendable {
         service.unary("RoleGrantPermission", by: member) {
             (request: EtcdAuthRoleGrantPermissionRequest, caller) async throws(EtcdError) in
             let permission = request.hasPerm ? AuthPermission(request.perm) : nil
-            // Reject an empty key or range before proposing: applying the grant must still accept one, to agree with
-            // the logs and members of earlier releases.
+            // Reject a permission with an empty key or range here, before it enters the log. The state machine cannot
+            // reject it: earlier releases accepted it, and every release must apply a log entry in the same way.
             if let permission, permission.key.isEmpty || permission.range.isEmpty {
                 try await member.read(linearizable: true) { machine throws(EtcdError) in
                     try machine.auth.checkRoot(caller)
@@ -170,7 +171,7 @@ struct AccessControlService: Sendable {
         return member.header(try await member.propose(.auth(command, caller)).1)
     }
 
-    /// Rejects a name that would stall every member when it is looked up.
+    /// Rejects a name with a long run of Unicode combining marks, which Swift takes quadratic time to hash or compare.
     private static func check(_ name: String) throws(EtcdError) {
         if CombiningMarks.exceed(in: name) {
             throw EtcdError(.invalidArgument, "auth: a name has \(CombiningMarks.excess())")
@@ -191,7 +192,7 @@ struct AccessControlService: Sendable {
             try await verify(password, of: name, against: user?.passwordHash, from: address)
             let caller = Caller(user: name, authRevision: authRevision)
             if let signer = tokens.signer {
-                // Any auth change, such as a new password, invalidates signed tokens, so check the password again.
+                // A signed token is valid only at the current auth revision, so start over if that has changed.
                 guard tokens.revision == authRevision else { continue }
                 let token = try signer.token(for: caller)
                 return .with {
@@ -215,13 +216,14 @@ struct AccessControlService: Sendable {
         throw .oldAuthRevision
     }
 
-    /// Checks a password. Failures are counted by client address and user, so that a stranger cannot lock a user out.
+    /// Checks a password. Failed logins are throttled for each pair of client address and user name, so that wrong
+    /// guesses from one address cannot lock the user out everywhere.
     private func verify(
         _ password: String, of name: String, against hash: Bytes?, from address: String?
     ) async throws(EtcdError) {
         let isRight: Bool?
         do {
-            // Hash the name to bound the size of the key under which failures are counted.
+            // The throttle's key has the name's hash instead of the name, which could be very long.
             isRight = try await logins.attempt("\(address ?? "") \(name.hashValue)") {
                 try await passwords.verify(password, against: hash) ? true : nil
             }
@@ -231,8 +233,8 @@ struct AccessControlService: Sendable {
         guard isRight == true else { throw .authenticationFailed }
     }
 
-    /// Hashes the request's password or, if it is empty, returns the client's `hashedPassword`. That is usually empty
-    /// too, and an empty hash matches no password.
+    /// Returns the hash to store for a password change. If the request has no plaintext password, this is its
+    /// base64-decoded `hashedPassword`. If that is empty too, the result is an empty hash, which no password matches.
     private func passwordHash(_ request: EtcdAuthUserChangePasswordRequest) async throws(EtcdError) -> Bytes {
         if !request.password.isEmpty { return try await passwords.hash(request.password) }
         guard let hash = Data(base64Encoded: request.hashedPassword) else { throw .passwordForUserWithoutPassword }

@@ -1,10 +1,10 @@
 import ApusPrimitives
 
-/// A change of users, roles or permissions in the log. It holds hashes, but never a password or a token.
+/// A replicated command that changes users, roles or permissions. It holds hashes, but never a password or a token.
 enum AuthCommand: Hashable, Sendable {
     case enable
     case disable
-    /// A login whose password was already checked, at `Caller.authRevision`. `digest` hashes the token's secret.
+    /// Records a login whose password the proposing member has checked. `digest` is the hash of the new token's secret.
     case authenticate(user: String, digest: Bytes)
     case addUser(name: String, passwordHash: Bytes, hasNoPassword: Bool)
     case deleteUser(name: String)
@@ -13,7 +13,7 @@ enum AuthCommand: Hashable, Sendable {
     case revokeRole(user: String, role: String)
     case addRole(name: String)
     case deleteRole(name: String)
-    /// A nil permission fails with etcd's `permissionNotGiven`.
+    /// The permission is nil if the request had none. Applying the command then fails with `permissionNotGiven`.
     case grantPermission(role: String, AuthPermission?)
     case revokePermission(role: String, key: Bytes, rangeEnd: Bytes)
 

@@ -16,7 +16,7 @@ struct AuthRole: Hashable, Sendable {
         for permission in permissions { grant(permission) }
     }
 
-    /// Replaces any permission on exactly the same range.
+    /// Adds a permission to the role, replacing any existing permission on exactly the same key range.
     mutating func grant(_ permission: AuthPermission) {
         if let index = permissions.firstIndex(where: { $0.isOn(permission.key, permission.rangeEnd) }) {
             permissions[index] = permission
@@ -56,7 +56,8 @@ struct AuthPermission: Hashable, Sendable {
     }
 
     var kind: Kind
-    /// Stored exactly as granted, for listing and revoking. An empty key matches nothing.
+    /// The first key of the range. It is stored exactly as it was granted, because listing and revoking the permission
+    /// use the original bytes. An empty key grants nothing.
     var key: Bytes
     var rangeEnd: Bytes
 

@@ -2,11 +2,11 @@ import ApusEtcdAPI
 import ApusKV
 import ApusPrimitives
 
-/// Permission checks. Reads are checked before they run, writes when they are applied: the caller's permissions may change in
-/// between.
+/// Permission checks. A read is checked just before it runs. A write is checked when its log entry is applied rather
+/// than when it is proposed, because the caller's permissions may change in between.
 extension AuthState {
-    /// Checks a command on keys and leases, including nested transactions.
-    /// - Parameter store: has the keys of each lease. Revoking a lease, or attaching keys to it, needs write permission for them.
+    /// Checks that the caller may run a key or lease command. `store` supplies the keys attached to each lease, because
+    /// revoking a lease, or attaching another key to it, needs write permission for all of those keys.
     func check(_ caller: Caller?, _ command: Command, on store: KVStore) throws(EtcdError) {
         guard isEnabled else { return }
         switch command {
@@ -27,7 +27,7 @@ extension AuthState {
         try check(caller, range: request.range)
     }
 
-    /// Checks the permissions for a transaction. A read-only transaction is checked here too, before it runs.
+    /// Checks the caller's permissions for a transaction's comparisons and for every operation in both branches.
     func check(_ caller: Caller?, txn request: TxnRequest, on store: KVStore) throws(EtcdError) {
         guard isEnabled else { return }
         for compare in request.compares { try check(caller, range: compare.range) }
@@ -65,7 +65,7 @@ extension AuthState {
         guard user.isRoot else { throw .permissionDenied }
     }
 
-    /// Users may read their own record.
+    /// Checks that the caller may read the user `name`: root may read any user, and others only themselves.
     func check(_ caller: Caller?, readingUser name: String) throws(EtcdError) {
         do {
             try checkRoot(caller)
@@ -74,7 +74,7 @@ extension AuthState {
         }
     }
 
-    /// Users may read the roles that they have.
+    /// Checks that the caller may read the role `name`: root may read any role, and others only their own roles.
     func check(_ caller: Caller?, readingRole name: String) throws(EtcdError) {
         do {
             try checkRoot(caller)
@@ -111,10 +111,11 @@ extension AuthState {
         caller.flatMap { users[$0.user] }?.isRoot ?? false
     }
 
-    /// Whether the union of the sets covers the range. Repeatedly advances to the furthest key that any set reaches.
+    /// Returns whether every key of `range` is in at least one of `sets`. Starting at the range's first key, it
+    /// repeatedly jumps to the furthest end of an interval that contains the current key.
     private static func cover(_ range: KeyRange, by sets: [KeyIntervals]) -> Bool {
         guard !range.start.isEmpty else { return false }
-        // An empty range is checked like its first key.
+        // If the range is empty, check only its start key. Appending a zero byte gives the next possible key.
         let end = range.isEmpty ? Bytes(range.start.array + [0]) : range.firstKeyAfter
         var reached = range.start
         while end.map({ reached < $0 }) ?? true {

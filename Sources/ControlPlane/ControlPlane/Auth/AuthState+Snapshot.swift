@@ -24,7 +24,8 @@ extension AuthState {
         }
     }
 
-    /// Decodes a snapshot, and drops this member's tokens, because any of their users may have changed.
+    /// Decodes the auth state from a snapshot. It empties `tokens`, because the snapshot may have deleted a token's
+    /// user or changed that user's password.
     init(from reader: inout ByteReader, tokens: AuthTokens = AuthTokens()) throws {
         guard try reader.read(UInt8.self) == Self.formatVersion else {
             throw Malformed("a snapshot of another version")
@@ -51,7 +52,7 @@ extension AuthState {
 }
 
 extension ByteReader {
-    /// Reads an item count, bounded by the remaining input.
+    /// Reads the number of items in a list. Throws if it exceeds the remaining bytes, since each item needs a byte.
     mutating func readCount() throws -> Int {
         let count = try readVariable(UInt64.self)
         guard count <= UInt64(remaining) else { throw AuthState.Malformed("\(count) items in \(remaining) bytes") }

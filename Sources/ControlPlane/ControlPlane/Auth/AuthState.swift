@@ -1,6 +1,6 @@
-/// Users, roles and permissions as a replicated value, with etcd's rules, checks and texts (its server/auth/store.go).
+/// The replicated users, roles and permissions. The rules and error messages follow etcd's server/auth/store.go.
 ///
-/// A new value has authentication disabled. The tokens that each member stores are in `tokens`, which all copies share.
+/// Authentication starts disabled. `tokens` is a reference to this member's login tokens, so copies share it.
 struct AuthState: Sendable {
     /// Invalid bytes in a command or snapshot.
     struct Malformed: Error, CustomStringConvertible {
@@ -16,7 +16,7 @@ struct AuthState: Sendable {
     /// Increases with every change of users, roles and permissions. A request that was authenticated at an earlier
     /// revision is rejected, because its caller may have lost the permission since.
     var revision: UInt64 = 1
-    /// The number of logins so far, which numbers the tokens.
+    /// The number of logins so far. Each login's token gets the new value of this counter as its ID.
     var logins: UInt64 = 0
     var users: [String: AuthUser] = [:]
     var roles: [String: AuthRole] = [:]
@@ -25,7 +25,6 @@ struct AuthState: Sendable {
         self.tokens = tokens
     }
 
-    /// The users, sorted by name.
     var sortedUsers: [AuthUser] { users.values.sorted { AuthUser.precedes($0.name, $1.name) } }
     var sortedRoles: [AuthRole] { roles.values.sorted { AuthUser.precedes($0.name, $1.name) } }
 }

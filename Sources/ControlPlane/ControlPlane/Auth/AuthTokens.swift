@@ -11,7 +11,7 @@ import Foundation
 final class AuthTokens: Sendable {
     /// A token expires on a member after it has been unused there for this long.
     static let defaultTTL = Duration.seconds(300)
-    /// Beyond this number, the tokens closest to expiry are evicted.
+    /// The maximum number of stored tokens. Beyond it, the tokens closest to expiry are evicted.
     static let maximumCount = 100_000
     private static let secretLength = 16
 
@@ -48,7 +48,7 @@ final class AuthTokens: Sendable {
     var isEnabled: Bool { state.withLock { $0.isEnabled } }
     var revision: UInt64 { state.withLock { $0.revision } }
 
-    /// The user of a token. Using a token renews it.
+    /// Returns the user that a token belongs to. Using a stored token restarts its TTL.
     /// - Throws: `.invalidAuthToken`.
     func caller(of token: String) throws(EtcdError) -> Caller {
         if let signer { return try signer.caller(of: token) }
@@ -73,10 +73,11 @@ final class AuthTokens: Sendable {
         Caller(user: user, authRevision: revision)
     }
 
-    /// Whether this member may not have applied the token's login yet. If so, a linearizable read catches up.
+    /// Returns whether the token may come from a login that this member has not applied from the log yet. If so, the
+    /// caller should catch up with a linearizable read before it checks the token.
     func isAhead(_ token: String) -> Bool {
         if let signer {
-            // The token was issued after auth was enabled, which this member has not applied yet.
+            // This member has auth disabled. A token with a newer auth revision shows that it may be enabled by now.
             guard !isEnabled, let caller = try? signer.caller(of: token) else { return false }
             return caller.authRevision > revision
         }

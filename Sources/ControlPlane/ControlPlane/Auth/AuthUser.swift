@@ -7,7 +7,7 @@ struct AuthUser: Hashable, Sendable {
     /// The bcrypt hash in text form; empty for a user who logs in only by certificate.
     var passwordHash: Bytes
     var hasNoPassword: Bool
-    /// Sorted, without duplicates.
+    /// The names of the user's roles, sorted and without duplicates.
     private(set) var roles: [String] = []
 
     init(name: String, passwordHash: Bytes, hasNoPassword: Bool, roles: [String] = []) {

@@ -9,11 +9,11 @@ enum CertificateName {
         (try? certificate.toDERBytes()).flatMap { commonName(inDER: $0) }
     }
 
-    /// Returns the last common name, as Go does, or nil if it is missing or empty.
+    /// Returns the subject's common name, or nil if it is missing or empty. As in Go, the last of several names wins.
     static func commonName(inDER bytes: [UInt8]) -> String? {
         var outer = DER(content: bytes[...])
         guard var certificate = outer.next(0x30), var body = certificate.next(0x30) else { return nil }
-        // The version may be left out; then serial number, algorithm, issuer and validity come before the subject.
+        // Skip the certificate's fields before the subject: optional version, serial, algorithm, issuer and validity.
         _ = body.next(0xA0)
         guard body.next(0x02) != nil, body.next(0x30) != nil, body.next(0x30) != nil, body.next(0x30) != nil,
             var subject = body.next(0x30)
@@ -50,7 +50,7 @@ enum CertificateName {
             guard let first = rest.popFirst() else { return nil }
             var length = Int(first)
             if first >= 0x80 {
-                // No certificate needs more than four length bytes.
+                // In DER's long form, the low seven bits count the length bytes that follow. Four are enough here.
                 let count = Int(first & 0x7F)
                 guard (1...4).contains(count), rest.count >= count else { return nil }
                 length = rest.prefix(count).reduce(0) { $0 << 8 | Int($1) }

@@ -5,7 +5,7 @@ import ApusPrimitives
 struct KeyIntervals: Hashable, Sendable {
     private struct Interval: Hashable {
         let start: Bytes
-        /// Exclusive; nil if unbounded.
+        /// The first key after the interval, or nil if the interval has no upper bound.
         var end: Bytes?
     }
 

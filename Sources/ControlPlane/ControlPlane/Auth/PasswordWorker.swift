@@ -4,7 +4,7 @@ import ApusPrimitives
 import ApusRuntime
 import NIOCore
 
-/// Hashes and checks passwords, off the event loops: each takes tens of milliseconds on purpose.
+/// Hashes and checks passwords off the event loops, because bcrypt deliberately takes tens of milliseconds per call.
 final class PasswordWorker: Sendable {
     /// The maximum number of queued requests. More are rejected, so that password guessing cannot exhaust memory.
     static let maximumWaiting = 256
@@ -30,7 +30,7 @@ final class PasswordWorker: Sendable {
         }
     }
 
-    /// A nil `hash` stands for an unknown user, and matches no password.
+    /// Returns whether the password matches `hash`. Pass nil for an unknown user, which matches no password.
     /// - Throws: `.tooManyRequests`, `.stopped`.
     func verify(_ password: String, against hash: Bytes?) async throws(EtcdError) -> Bool {
         let dummyHash = unknownUserHash

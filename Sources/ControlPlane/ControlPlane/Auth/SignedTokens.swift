@@ -1,5 +1,5 @@
-/// Signed tokens (JWT, RFC 7519) instead of random ones that the members store: etcd's `--auth-token jwt,…`. All members need
-/// the same key. Tokens of an etcd with that key are accepted too.
+/// Settings for signed auth tokens (JWT, RFC 7519), like etcd's `--auth-token jwt,…`. They replace the random tokens
+/// that members store. All members need the same key, and also accept tokens that an etcd server signed with that key.
 public struct SignedTokens: Hashable, Sendable {
     /// Signature algorithms (RFC 7518, RFC 8037).
     public enum Method: String, CaseIterable, Sendable {
@@ -19,9 +19,9 @@ public struct SignedTokens: Hashable, Sendable {
     }
 
     public var method: Method
-    /// A PEM file; for HS256, HS384 and HS512, the raw secret. Without it, this member verifies tokens but issues none.
+    /// The path of the PEM signing key, or of the raw secret for the HS methods. If nil, tokens can only be verified.
     public var privateKeyFile: String?
-    /// A PEM file with a key or a certificate; not needed with `privateKeyFile`.
+    /// The path of a PEM file with the public key or a certificate. It is optional if `privateKeyFile` is set.
     public var publicKeyFile: String?
     /// Lifetime of a token, whether it is used or not.
     public var ttl = Duration.seconds(300)

@@ -14,7 +14,7 @@ struct TokenKey: Sendable {
 
     typealias Sign = @Sendable (Data) throws -> Data
 
-    /// Nil if there is only a public key.
+    /// Returns the signature of the given bytes. It is nil if only a public key was configured.
     let sign: Sign?
     let isSigned: @Sendable (_ content: Data, _ signature: Data) -> Bool
 
@@ -49,7 +49,6 @@ struct TokenKey: Sendable {
 }
 
 extension TokenKey {
-    /// The two keys in PEM format.
     private typealias Keys = (private: String?, public: String?)
 
     /// Loads the key pair, deriving a missing public key. If both keys are given, they must belong together.
@@ -95,7 +94,7 @@ extension TokenKey {
     private static func rsa<Hash: HashFunction>(
         _: Hash.Type, _ padding: _RSA.Signing.Padding, _ keys: Keys
     ) throws -> TokenKey {
-        // etcd accepts keys of any size.
+        // The "unsafe" initializers allow RSA keys shorter than 2,048 bits, which etcd accepts too.
         let (own, known) = try halves(
             keys, { try _RSA.Signing.PrivateKey(unsafePEMRepresentation: $0) },
             { try _RSA.Signing.PublicKey(unsafeDERRepresentation: $0) }, \.publicKey, \.derRepresentation)

@@ -11,7 +11,7 @@ struct TokenSigner: Sendable {
         var typ: String?
     }
 
-    /// The numbers are `Double`s because another issuer with the same key may write fractions.
+    /// A JWT's payload. The numbers are `Double`s, because other software that signs tokens may write fractions.
     private struct Claims: Codable {
         var username: String
         var revision: Double
@@ -86,7 +86,7 @@ extension EtcdError {
 }
 
 extension Data {
-    /// RFC 4648, section 5, without padding.
+    /// The bytes in URL-safe base64 without padding (RFC 4648, section 5).
     fileprivate var base64URL: String { Base64.url.encode(Array(self)) }
 
     fileprivate init?(base64URL text: Substring) {

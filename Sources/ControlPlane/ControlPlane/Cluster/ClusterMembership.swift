@@ -6,7 +6,7 @@ import ApusEtcdAPI
 struct ClusterMembership: Hashable, Sendable {
     struct Member: Hashable, Sendable {
         var id: UInt64
-        /// Empty until the member has started.
+        /// The member's name. A member that was added to a running cluster has an empty name until it first starts.
         var name: String
         var peerURLs: [String]
         var clientURLs: [String] = []

@@ -48,7 +48,7 @@ struct ClusterService: Sendable {
                     $0.members = members.map(EtcdMember.init)
                 }
             }
-            // Clients list the members before they authenticate.
+            // `MemberList` needs no auth token, because clients list the members before they log in.
             service.unary("MemberList") { (request: EtcdMemberListRequest, _) in
                 let membership: ClusterMembership = try await EtcdError.asStatus {
                     try await member.read(linearizable: request.linearizable) { machine in machine.cluster }
@@ -97,7 +97,7 @@ struct ClusterService: Sendable {
         guard let candidate = membership[id] else { throw .memberNotFound }
         guard candidate.isLearner else { throw .memberNotLearner }
         if member.settings.strictReconfigurationCheck { try membership.checkMayBePromoted(id) }
-        // The learner may not be in Raft's configuration yet.
+        // A recently added learner may not be in Raft's configuration yet, so bring the configuration up to date first.
         try await reconciler.reconcile(attempts: 30)
         do {
             try await member.node.change([.promote(NodeID(id))])
@@ -122,27 +122,29 @@ struct ClusterService: Sendable {
 
     private func change(_ command: ClusterCommand) async throws(EtcdError) -> [ClusterMembership.Member] {
         guard case .member(.members(let members)) = try await member.propose(.member(command)).0 else { return [] }
-        // Adding a second voter cannot commit until that voter runs, and it starts only after this response. So
-        // `MembershipReconciler` changes the configuration in the background.
+        // Do not wait for Raft's configuration to include an added member: that may need the new member to be running,
+        // and it is started only after this response. `MembershipReconciler` makes the change in the background.
         if case .add = command { return members }
         do {
             try await reconciler.reconcile()
         } catch {
-            // The change is committed. If the removed member was the leader, the next leader completes the change.
+            // The call still succeeds: the member list has changed, and the leader's reconciler will keep retrying.
             member.logger.info(
                 "Raft's configuration does not match the member list yet", metadata: ["error": "\(error)"])
         }
         return members
     }
 
-    /// Rejects a membership change that unavailable voters would make unsafe. Only the leader can detect them.
+    /// Rejects a membership change that is unsafe because some voters are unreachable. Only the leader knows which
+    /// voters are reachable, so on other members this check always passes.
     ///
     /// - Throws: `.unhealthy`.
     private func checkHealth(of voters: [ClusterMembership.Member], without leaving: UInt64? = nil)
         async throws(EtcdError)
     {
         guard (try? await checkActivity(of: voters, without: leaving)) == nil else { return }
-        // The leader resets its activity flags once in each election timeout, so wait for new heartbeats.
+        // The leader clears `isRecentlyActive` every election timeout, so a healthy voter can briefly look inactive.
+        // Check again after a few heartbeats.
         try? await Task.sleep(for: member.settings.heartbeatInterval * 3)
         try await checkActivity(of: voters, without: leaving)
     }

@@ -4,8 +4,9 @@ import ApusRaft
 import Logging
 import ServiceLifecycle
 
-/// On the leader, makes Raft's configuration match the member list. The list is changed first, so that invalid changes are
-/// rejected in one place, and the next leader can complete a change that was interrupted.
+/// Runs on the leader, and makes Raft's configuration match the replicated member list (`ClusterMembership`). A request
+/// to add, update or remove a member changes that list first, so that the request is validated in one place, and a new
+/// leader can finish a change that was interrupted.
 struct MembershipReconciler: Service {
     private static let interval = Duration.milliseconds(500)
 
@@ -30,7 +31,7 @@ struct MembershipReconciler: Service {
 
     /// Changes Raft's configuration until it matches the member list.
     ///
-    /// - Parameter attempts: The number of attempts, a heartbeat apart, while another change is in progress.
+    /// - Parameter attempts: How often to try, one heartbeat interval apart, if another Raft change is in progress.
     /// - Throws: `.timeout` or another transient error; `run` retries later.
     func reconcile(attempts: Int = 1) async throws(EtcdError) {
         for _ in 0..<attempts {
@@ -59,8 +60,8 @@ struct MembershipReconciler: Service {
         return true
     }
 
-    /// Transfers leadership if `leaving` is the leader. Otherwise it would stop before the other members learn of its
-    /// removal, and they and the caller would have to wait for an election.
+    /// Transfers leadership to another voter if `leaving`, the member to be removed, is the leader. A leader that
+    /// removed itself would stop, and the cluster could not serve requests until it had held an election.
     private func transferLeadership(_ leaving: NodeID, _ status: Status) async {
         guard status.standing.leader == leaving else { return }
         let candidates = status.configuration.voters.filter { $0 != leaving }
@@ -78,8 +79,8 @@ struct MembershipReconciler: Service {
 }
 
 enum ClusterChanges {
-    /// Returns the changes that make the configuration match `membership`. It omits promotions, which need a learner
-    /// that has caught up.
+    /// Returns the changes that make Raft's configuration match `membership`. It never promotes a learner:
+    /// `ClusterService.promote` does that, because the learner must have caught up with the log first.
     static func between(
         _ membership: ClusterMembership, _ configuration: Configuration, _ addresses: [Member]
     ) -> [MemberChange] {

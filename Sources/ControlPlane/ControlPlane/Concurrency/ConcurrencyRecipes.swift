@@ -10,8 +10,8 @@ struct ConcurrencyRecipes: Sendable {
     let member: LocalMember
     let hub: WatchHub
 
-    /// Runs `body` with the authenticated caller. An `EtcdError` becomes a `GRPCError` with the code `unknown`, because
-    /// etcd implements these services with an internal client that loses the code.
+    /// Runs `body` with the authenticated caller. An `EtcdError` is rethrown with the gRPC code `unknown`, because that
+    /// is the code with which etcd's Lock and Election services report their errors.
     func asCaller<Value>(_ head: GRPCRequestHead, _ body: (Caller?) async throws -> Value) async throws -> Value {
         do {
             return try await body(try await member.knownCaller(head))

@@ -55,7 +55,7 @@ struct ElectionService: Sendable {
         do {
             try await recipes.waitForDeletions(under: name, createdThrough: Revision(mine.rawValue - 1), caller)
         } catch {
-            // As in etcd's client, cancellation withdraws the candidate, but other errors do not.
+            // As in etcd's client, a cancelled campaign deletes its candidate key. After other errors, the key stays.
             if Task.isCancelled { withdraw(key, mine, caller) }
             throw error
         }
@@ -70,7 +70,7 @@ struct ElectionService: Sendable {
         }
     }
 
-    /// Deletes the key if its create revision still matches, without waiting for the result.
+    /// Withdraws a candidate by deleting its key, unless the key was recreated after `created`. It does not wait.
     private func withdraw(_ key: Bytes, _ created: Revision, _ caller: Caller?) {
         member.propose(.kv(.txn(Self.resignation(key, created)), caller)) { _ in }
     }

@@ -41,7 +41,8 @@ struct LockService: Sendable {
             if own.kvs.isEmpty { throw EtcdError(.unknown, "mutex: session is expired") }
             return locked(key, own.revision)
         } catch {
-            // As in etcd's client, a failed waiter leaves the queue, even if its caller has disconnected.
+            // Delete this waiter's key, even if its client has disconnected, so that it does not block later waiters.
+            // If the session has expired, the key was already deleted with its lease.
             if (error as? EtcdError)?.message != "mutex: session is expired" {
                 member.propose(.kv(.delete(DeleteRangeRequest(.key(key))), caller)) { _ in }
             }

@@ -3,7 +3,7 @@ import ApusObservability
 import ApusPrimitives
 import Metrics
 
-/// `grpc_server_handling_seconds` of unary calls, which etcd has with `--metrics extensive`.
+/// Records the latency of unary calls in `grpc_server_handling_seconds`, as etcd does with `--metrics extensive`.
 final class CallDurations: GRPCServerMiddleware {
     private let timers: [String: Timer]
 

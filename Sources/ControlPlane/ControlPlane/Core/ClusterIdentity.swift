@@ -6,12 +6,13 @@ struct ClusterIdentity: Hashable, Sendable {
     let clusterID: UInt64
     let memberID: UInt64
 
-    /// Derives a member ID from the SHA-1 of the sorted peer URLs, the cluster token and any time of `member add`.
+    /// Derives a member ID from the SHA-1 of its sorted peer URLs and the cluster token. For a member that is added to
+    /// a running cluster, the time of the `member add` request is hashed too.
     static func memberID(peerURLs: [String], token: String, addedAtUnixSeconds time: Int64? = nil) -> UInt64 {
         firstEight(of: Array((peerURLs.sorted().joined() + token + (time.map(String.init) ?? "")).utf8))
     }
 
-    /// The SHA-1 of the founding members' sorted IDs.
+    /// Derives the cluster ID from the SHA-1 of the initial members' sorted IDs.
     static func clusterID(founders: [UInt64]) -> UInt64 {
         firstEight(
             of: founders.sorted().flatMap { id in (0..<8).map { UInt8(truncatingIfNeeded: id >> (56 - 8 * $0)) } })

@@ -3,10 +3,10 @@ import ApusPrimitives
 import ApusRaft
 import NIOCore
 
-/// The response to a joining member's inquiry: the cluster's ID, its founders and its current members.
+/// The description of a cluster that a running member sends to a starting one: its ID, initial and current members.
 struct ClusterIntroduction: Hashable {
     let clusterID: UInt64
-    /// The members as they were before the first change: every member's state begins with them.
+    /// The cluster's initial members. Every member starts its state machine with this list, then applies the log.
     let founders: ClusterMembership
     let members: ClusterMembership
 
@@ -35,7 +35,7 @@ extension ClusterIntroduction {
     }
 }
 
-/// Responds to the inquiries of joining members from this member's state.
+/// Responds with a `ClusterIntroduction` when a starting member asks this member about the cluster.
 final class ClusterHost: Sendable {
     private struct Member {
         let node: ReplicatedNode<ControlMachine>
@@ -63,8 +63,8 @@ final class ClusterHost: Sendable {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // Until its log is replayed, this member knows only the initial member list. Replying with that list would
-            // let a member that lost its data bootstrap again.
+            // Wait until the log is replayed. Before that, `machine` may not show that the asking member has run
+            // before, and a member that lost its data would be allowed to start again with an empty store.
             guard member.observer.view.appliedIndex >= member.recovered else {
                 member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return

@@ -9,11 +9,11 @@ import Logging
 /// Otherwise the member either creates a cluster with the members in the settings, or contacts them to join theirs.
 struct ClusterPlan: Hashable, Sendable {
     let identity: ClusterIdentity
-    /// The members before the first change; every member's state starts with them.
+    /// The cluster's initial members. Every member starts its state machine with this list, then applies the log.
     let founders: ClusterMembership
     /// The `host:port` that peers connect to.
     let advertisedPeer: String
-    /// The members known at the start.
+    /// The members of the cluster at the time when this member first started.
     private let known: ClusterMembership
 
     var beginning: Beginning {
@@ -57,7 +57,8 @@ struct ClusterPlan: Hashable, Sendable {
             do {
                 plan = try await joining(settings, addresses, timeout, logger)
             } catch let error as ControlPlaneError {
-                // Mention unmigrated etcd data only on failure, since a successful join gets the cluster's data anyway.
+                // If old etcd data still await migration, report that instead. After a successful join they would not
+                // matter, because the member gets its data from the cluster.
                 try folder.checkIsCarriedOver(for: settings)
                 throw error
             }
@@ -95,8 +96,8 @@ extension ClusterPlan {
         return try ClusterPlan(identity, founders: membership, known: membership)
     }
 
-    /// Asks the other initial members whether this member has run before, as etcd does: if its disk is not mounted, it
-    /// must not start empty in a running cluster. Members that do not respond are assumed not to have started.
+    /// Asks the other initial members whether this member has run before, as etcd does. If it has, its data are missing
+    /// (perhaps a disk is not mounted), and it must not start. Peers that do not respond are assumed not to be running.
     ///
     /// - Throws: `ControlPlaneError` `.cannotJoin`.
     private func checkIsNew(_ settings: ControlPlaneSettings) async throws {
@@ -133,7 +134,8 @@ extension ClusterPlan {
                 "member \(id) was removed from its cluster: to join it again, use `member add` and "
                     + "--initial-cluster-state existing")
         }
-        // An initial member has a name from the start, so only its published client URLs show that it has run.
+        // A member publishes its client URLs when it starts, so if there are none, it has never run. `hasStarted`
+        // cannot be used here: it tests the name, which initial members have from the beginning.
         guard !own.clientURLs.isEmpty else { return }
         throw ControlPlaneError(
             .cannotJoin,
@@ -207,7 +209,7 @@ extension ClusterPlan {
         }
     }
 
-    /// Applies etcd's checks: the settings must list all members, including this one.
+    /// Returns the plan for joining `cluster`. As in etcd, `--initial-cluster` must list exactly its current members.
     private static func joining(
         _ cluster: ClusterIntroduction, _ named: NamedMembers, _ addresses: PeerAddresses
     ) async throws -> ClusterPlan {

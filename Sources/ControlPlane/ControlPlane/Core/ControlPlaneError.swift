@@ -1,6 +1,6 @@
 /// Why a control-plane node could not start, or stopped.
 public struct ControlPlaneError: Error, Sendable, CustomStringConvertible {
-    /// More codes may be added.
+    /// The kind of error. Later releases may add more codes.
     public struct Code: RawRepresentable, Hashable, Sendable {
         public let rawValue: String
 

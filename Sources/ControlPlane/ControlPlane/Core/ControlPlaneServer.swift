@@ -43,13 +43,13 @@ public final class ControlPlaneServer: Service {
         get async throws { try await listening.value }
     }
 
-    /// Returns when the cluster has a leader, and knows this member and its client URLs. Clients wait until then; health probes
-    /// over HTTP do not.
+    /// Waits until the cluster has a leader and has recorded this member's name and client URLs. Until then, client
+    /// requests are held back, but HTTP health probes are served.
     ///
     /// - Throws: the error that prevented joining, `CancellationError`.
     public func waitUntilJoined() async throws { try await joined.value }
 
-    /// Returns once the node's event loop responds, with or without a quorum.
+    /// A liveness check: returns once the Raft node's event loop responds, even if the cluster has no quorum.
     package func pulse() async throws { _ = try await member.node.status }
 
     /// The local member. Reading this property waits until `run` has created the Raft node.

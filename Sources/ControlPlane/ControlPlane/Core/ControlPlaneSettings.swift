@@ -23,25 +23,25 @@ public struct ControlPlaneSettings: Sendable {
         case revision(Int64)
     }
 
-    /// Must be unique in `initialCluster`.
+    /// This member's name, which must be unique in `initialCluster`.
     public var name = "default"
-    /// Created if missing. Only one process can use it at a time.
+    /// The data directory, which is created if it is missing. Only one process can use it at a time.
     public var dataFolder: String
-    /// The `--wal-dir` of an etcd that this node replaces. It is only checked for data that were not migrated.
+    /// The `--wal-dir` of the etcd server being replaced. A new member does not start while etcd's log files are there.
     public var formerLogFolder: String?
-    /// Distinguishes clusters with the same members; part of every ID.
+    /// A string that is hashed into the member and cluster IDs, to distinguish clusters with the same peer URLs.
     public var clusterToken = "etcd-cluster"
     /// The members of a new cluster, including this node; ignored if the data directory already has a member. If it is
     /// empty, this node is the only member, at `initialAdvertisePeerURLs`.
     public var initialCluster: [InitialMember] = []
-    /// Whether to create a cluster. If false, the node joins one; `initialCluster` must list all members, and this one.
+    /// Whether to create a cluster. If false, the node joins one, and `initialCluster` must list all of its members.
     public var isNew = true
 
     public var listenClientURLs = ["http://localhost:2379"]
     public var advertiseClientURLs = ["http://localhost:2379"]
     public var listenPeerURLs = ["http://localhost:2380"]
     public var initialAdvertisePeerURLs = ["http://localhost:2380"]
-    /// More URLs, only for `/health`, `/livez`, `/readyz`, `/metrics` and `/version`; https uses `clientTLS`.
+    /// Extra URLs that serve only `/health`, `/livez`, `/readyz`, `/metrics` and `/version`; https uses `clientTLS`.
     public var listenMetricsURLs: [String] = []
 
     /// Whether `/metrics` has a latency histogram for each method.
@@ -49,7 +49,7 @@ public struct ControlPlaneSettings: Sendable {
     /// Whether the client URLs serve the API as JSON too.
     public var servesGateway = true
 
-    /// A client that pings more often is disconnected.
+    /// The minimum time between a client's HTTP/2 pings. A client that pings more often is disconnected.
     public var minimumPingInterval = Duration.seconds(5)
     /// A client is pinged after this time without traffic; `.zero` for never.
     public var keepaliveInterval = Duration.seconds(7_200)
@@ -58,22 +58,23 @@ public struct ControlPlaneSettings: Sendable {
 
     /// The origins whose pages may call the HTTP endpoints; "*" allows all. Other cross-site requests get 403.
     public var corsOrigins: [String] = []
-    /// Allowed Host headers of HTTP requests without TLS; "*" allows all. If empty, foreign domain names get 403 on the
-    /// loopback, which prevents DNS rebinding.
+    /// The Host headers allowed in HTTP requests without TLS; "*" allows all. If the list is empty, a request to a
+    /// loopback address gets 403 if its Host is an unknown domain name, which prevents DNS rebinding.
     public var allowedHosts: [String] = []
 
-    /// At least 1 ms, and the same on all members.
+    /// The time between the Raft leader's heartbeats. It must be at least 1 ms, and the same on all members.
     public var heartbeatInterval = Duration.milliseconds(100)
-    /// At least five heartbeats, at most 50 s.
+    /// How long a follower waits for the leader before it starts an election: from five heartbeat intervals to 50 s.
     public var electionTimeout = Duration.milliseconds(1_000)
 
-    /// Size of the data above which writes are rejected with the NOSPACE alarm; 0 is 2 GiB, a negative number is no quota.
+    /// The data size above which writes fail with the NOSPACE alarm. Zero means 2 GiB; a negative value, no quota.
     public var quotaBytes: Int64 = 2 << 30
     /// Maximum number of operations in a transaction, at least 1.
     public var maxTxnOperations = 128
     /// Maximum size of a request, in bytes: 1.5 MiB by default.
     public var maxRequestBytes = 1_536 * 1_024
-    /// The bytes of changes that trigger a snapshot. The changes must also reach a quarter of the last snapshot's size.
+    /// The number of bytes by which the Raft log must grow before the next snapshot is taken. For a large store the
+    /// threshold is higher: up to a quarter of the last snapshot's size.
     public var snapshotBytes = 64 << 20
     public var autoCompaction = AutoCompaction.off
     /// Maximum number of concurrent streams (watches, keep-alives) and calls on a connection.
@@ -85,9 +86,9 @@ public struct ControlPlaneSettings: Sendable {
     /// Time between progress notifications for watches that request them, plus up to 10 % jitter.
     public var watchProgressInterval = Duration.seconds(600)
 
-    /// Required for https client URLs.
+    /// The TLS configuration for client connections, which https client URLs require.
     public var clientTLS: TLSConfiguration?
-    /// Required for https peer URLs.
+    /// The TLS configuration for connections between members, which https peer URLs require.
     public var peerTLS: TLSConfiguration?
     /// Decides whether to accept a client certificate that `clientTLS` trusts. Nil accepts all of them.
     public var acceptsClient: (@Sendable (NIOSSLCertificate) -> Bool)?
@@ -97,13 +98,13 @@ public struct ControlPlaneSettings: Sendable {
     public var authTokenTTL = Duration.seconds(300)
     /// The settings for signed tokens (JWT). If nil, tokens are random and the members store them.
     public var signedTokens: SignedTokens?
-    /// Cost of hashing a password, as a power of two: 4 to 31.
+    /// The bcrypt cost for hashing passwords, from 4 to 31. Each increment doubles the time that a hash takes.
     public var bcryptCost = 10
     /// Authenticate clients by certificate: its common name is the user.
     public var clientCertAuth = false
     /// Reject membership changes that could lose the quorum.
     public var strictReconfigurationCheck = true
-    /// Time between comparisons of the members' data; `.zero` for never.
+    /// The time between checks that all members' data have the same hash; `.zero` disables the checks.
     public var corruptCheckTime = Duration.zero
 
     public init(dataFolder: String) {
@@ -115,7 +116,7 @@ extension ControlPlaneSettings {
     /// Timeout of a request: five seconds and two election timeouts.
     var requestTimeout: Duration { .seconds(5) + electionTimeout * 2 }
 
-    /// One and a half election timeouts, in whole seconds: a lease must outlive an election.
+    /// The shortest lease TTL: 1.5 election timeouts, rounded up to seconds, so that a lease survives an election.
     var minimumLeaseTTLSeconds: Int64 {
         max(1, (electionTimeout.milliseconds * 3 / 2 + 999) / 1_000)
     }
@@ -182,7 +183,8 @@ extension ControlPlaneSettings {
         return urls
     }
 
-    /// Like etcd, allows only IP addresses and `localhost`, because the addresses of a name can change.
+    /// Checks that the host of a URL to listen on is an IP address or `localhost`. Like etcd, it rejects other host
+    /// names, because the addresses that they resolve to can change.
     private static func checkListens(_ url: ServiceURL, _ flag: String) throws(ControlPlaneError) {
         if url.isUnix || url.host.lowercased() == "localhost" || url.host.isEmpty { return }
         let isAddress =

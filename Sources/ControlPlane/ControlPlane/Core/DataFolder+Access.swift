@@ -1,7 +1,8 @@
 import Foundation
 
 extension DataFolder {
-    /// Checks file permissions at every start, because a restore as root creates files that the service cannot read.
+    /// Checks that this process can read and write the member's files. This runs at every start, because a restore that
+    /// was run as root leaves files that the service's user cannot access.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsAccessible() throws(ControlPlaneError) {

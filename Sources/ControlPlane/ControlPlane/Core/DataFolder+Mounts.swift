@@ -1,7 +1,8 @@
 import Foundation
 
 extension DataFolder {
-    /// Rejects an empty directory where a disk should be mounted, because the data may be on that disk. Linux only.
+    /// Throws if /etc/fstab puts this directory on a disk that is not mounted. The directory then looks empty, although
+    /// the member's data may be on that disk. The check runs only on Linux.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsMounted() throws(ControlPlaneError) {

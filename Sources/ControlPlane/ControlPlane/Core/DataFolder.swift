@@ -2,14 +2,14 @@ package import ApusStorage
 import ApusText
 import Foundation
 
-/// Checks a data directory before a member starts in it. If there may be data, the member must not start with an empty
-/// store, which clients would take for the real one.
+/// Checks a data directory before a member starts in it. If there are signs that earlier data exist but are out of
+/// reach, the member must not start with an empty store, because clients would conclude that their keys are gone.
 package struct DataFolder {
     let path: String
     /// The subdirectory of the member's log, named as in etcd.
     static let logName = "member"
-    /// A file with the name of one of etcd's directories, so that an etcd started here fails instead of creating an
-    /// empty store.
+    /// The name of a placeholder file in the log directory. etcd needs a directory of this name, so an etcd that is
+    /// started here by mistake fails instead of creating an empty store.
     private static let guardName = "snap"
     private static let guardText = """
         This folder has the data of `apus server`, which etcd cannot read. This file prevents etcd from creating an empty store here.
@@ -21,7 +21,8 @@ package struct DataFolder {
         self.path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
     }
 
-    /// Returns the manifest of this directory's required files. A member that lacks one must not rejoin its cluster.
+    /// Returns the manifest that lists the files this directory must have. `wayOut` selects the recovery advice that
+    /// the error gives if a file is missing.
     package func installation(wayOut: Installation.WayOut = .newDirectory) -> Installation {
         let advice =
             wayOut == .withoutPart
@@ -80,8 +81,8 @@ package struct DataFolder {
                 + "or to join as a new member, empty the directory \(path)")
     }
 
-    /// For a new member, checks that there are no other data in or near the directory, as after a wrong path or an
-    /// unfinished move.
+    /// Checks, before a new member is created, that this directory, its parent and its subdirectories have no data of
+    /// etcd or of another member. Such data suggest a wrong `--data-dir` or an unfinished move.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsFree(for settings: ControlPlaneSettings) throws(ControlPlaneError) {
@@ -108,7 +109,7 @@ package struct DataFolder {
                 )
             }
         }
-        // NSString traps on a path of one letter.
+        // Call `deletingLastPathComponent` only if the path has a parent, because it crashes on a one-letter path.
         let above =
             path.hasPrefix("/") || path.split(separator: "/").count > 1
             ? (path as NSString).deletingLastPathComponent : ""
@@ -129,7 +130,7 @@ package struct DataFolder {
         throw .etcdDataFound(self, settings, found: setAside)
     }
 
-    /// The directories to which etcd's data were moved for a migration, the latest last.
+    /// The existing directories `<path>.etcd`, `<path>.etcd2` and so on, to which migrations have moved etcd's data.
     fileprivate var setAsides: [String] { (1...).lazy.map(setAside).prefix { !Self.isMissing($0) } }
 
     /// The directory to move etcd's data to for the next migration. It must not exist, or `mv` would nest the data.
@@ -184,7 +185,7 @@ extension ControlPlaneError {
                 "\(found) has part of the data of etcd, but the database, \(database), is missing: is a disk not mounted? "
                     + "To create an empty store, use another directory or remove those files")
         }
-        // A mount point cannot be moved.
+        // A mount point cannot be renamed, so etcd's data stay there and are restored into a subdirectory.
         let stays = !isSetAside && folder.isMountPoint
         let new = stays ? "\(folder.path)/apus" : folder.path
         var words = [
@@ -212,7 +213,7 @@ extension ControlPlaneError {
                     : "`apus server` does not start with an empty store instead.")
                 + " To migrate them"
                 + (stays ? " to \(new), the new --data-dir" : "")
-                // The databases of two members may differ in their last changes, which would go undetected.
+                // Members restored from different databases could silently differ in their last writes.
                 + (settings.initialCluster.count > 1 ? ", using the same database for all members" : "")
                 + ", with etcd stopped: \(command)")
     }

@@ -34,7 +34,7 @@ final class LeaderMonitor: Service {
             while (try? await Task.sleep(for: self.interval)) != nil {
                 let hasLeader: Bool = self.hasLeader
                 self.intervalsWithoutLeader.withLock { $0 = hasLeader ? 0 : $0 + 1 }
-                // Signal at every check, because a stream may have been admitted just after the last signal.
+                // While there is no leader, signal on every iteration, to end streams opened since the last signal.
                 guard self.isLeaderLost else { continue }
                 let lost: Signal<Void> = self.lost.withLock { exchange(&$0, with: Signal()) }
                 lost.send()

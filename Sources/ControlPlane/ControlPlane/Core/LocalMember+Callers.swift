@@ -2,8 +2,8 @@ import ApusEtcdAPI
 import ApusGRPC
 import SwiftProtobuf
 
-// Authentication of calls. If a token's login is not applied here yet, the call waits, so that a new token works on
-// every member immediately.
+// Authentication of calls. A client may log in on one member and immediately use the token on another. If this member
+// has not applied that login from the log yet, the call waits for it instead of failing.
 extension LocalMember {
     /// Runs `body` with the authenticated caller, and fails the call if it throws.
     func asCaller(
@@ -28,7 +28,8 @@ extension LocalMember {
         return try caller(token: token, head)
     }
 
-    /// Returns the user of a call, from its token or else its certificate, or nil. It does not wait for a new login.
+    /// Returns the user that a call's token or client certificate identifies, or nil. Unlike `knownCaller`, it does not
+    /// wait for this member to apply a recent login.
     ///
     /// - Throws: `.invalidAuthToken`.
     func caller(_ head: GRPCRequestHead) throws(EtcdError) -> Caller? {
@@ -36,7 +37,7 @@ extension LocalMember {
     }
 
     private func caller(token: String?, _ head: GRPCRequestHead) throws(EtcdError) -> Caller? {
-        // Most calls have no user.
+        // The fast path for the common case: without a token or certificate authentication, the call is anonymous.
         if token == nil, !settings.clientCertAuth { return nil }
         // Tokens are ignored while authentication is disabled, as in etcd since 3.5.10.
         guard tokens.isEnabled else { return nil }
@@ -47,7 +48,7 @@ extension LocalMember {
         return tokens.caller(named: name)
     }
 
-    /// gRPC clients send `token`, and the JSON gateway forwards `authorization`.
+    /// Returns the call's auth token, which gRPC clients send as `token`, and the JSON gateway as `authorization`.
     private static func token(_ head: GRPCRequestHead) -> String? {
         head.text("token") ?? head.text("authorization")
     }

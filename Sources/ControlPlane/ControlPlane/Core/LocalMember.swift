@@ -5,7 +5,7 @@ import ApusPrimitives
 import ApusRaft
 import Logging
 
-/// The local member as its services see it: proposes their commands, and reads the replicated state.
+/// The gRPC services' interface to this member's Raft node, for proposing commands and reading the replicated state.
 final class LocalMember: Sendable {
     let node: ReplicatedNode<ControlMachine>
     let settings: ControlPlaneSettings
@@ -83,7 +83,7 @@ final class LocalMember: Sendable {
 
     /// Passes the replicated state to `body` on the node's event loop, where `body` must not block.
     ///
-    /// Until the member has joined, every read is linearizable, because it may not have replayed its own log yet.
+    /// Until `hasJoined` is set, every read is linearizable, because the member may still be replaying its log.
     func read(
         linearizable: Bool, then body: @escaping @Sendable (Result<ControlMachine, EtcdError>) -> Void
     ) {
@@ -102,7 +102,7 @@ final class LocalMember: Sendable {
         return try result.get()
     }
 
-    /// Returns the status of the node, and reports a failure as etcd does.
+    /// Returns the status of the Raft node. Errors are converted to `EtcdError`.
     func status() async throws(EtcdError) -> NodeStatus {
         do {
             return try await node.status
@@ -111,7 +111,7 @@ final class LocalMember: Sendable {
         }
     }
 
-    /// Reads the local state, which may still be empty. Use it for health and metrics, not for serving data.
+    /// Reads this member's state immediately, even during log replay. Use it for health and metrics, not for clients.
     func readLocally<Value: Sendable>(
         _ body: @escaping @Sendable (ControlMachine) -> Value
     ) async throws(EtcdError) -> Value {

@@ -5,7 +5,8 @@ import ApusRaft
 import Metrics
 import NIOCore
 
-/// Times writes until they are durable. The log is the only store here, so it feeds etcd's WAL and backend metrics.
+/// Wraps the Raft log's storage, and measures how long each write takes to become durable. etcd has separate metrics
+/// for its WAL and its database; this server has only the log, so it reports the same durations in both.
 final class MeasuredStorage: NodeStorage {
     private struct Pending {
         let sequence: UInt64

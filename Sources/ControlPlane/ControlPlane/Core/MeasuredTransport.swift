@@ -61,7 +61,8 @@ final class MeasuredTransport: NodeTransport {
             for message in messages {
                 peers[message.to]?.sent.increment(by: message.size)
                 guard case .heartbeat(_, let round) = message.body else { continue }
-                // Time one heartbeat at a time, so that a slow peer does not look fast. A new term may reset rounds.
+                // Keep timing an unacknowledged heartbeat, because restarting the timer would make a slow peer look
+                // fast. Replace it only if the round number has gone down, which can happen in a new term.
                 if let waiting = peers[message.to]?.heartbeat, waiting.round <= round { continue }
                 peers[message.to]?.heartbeat = (round, .now())
             }

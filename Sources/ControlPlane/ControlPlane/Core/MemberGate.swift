@@ -1,13 +1,13 @@
 import ApusEtcdAPI
 import ApusGRPC
 
-/// Rejects calls before they reach a service: most calls at a learner, and those that require a leader while there is none.
+/// Rejects calls that a Raft learner does not serve, and calls that require a leader while the cluster has none.
 struct MemberGate: GRPCServerMiddleware {
     let member: LocalMember
     let monitor: LeaderMonitor
     let methods: GRPCLocalServices
 
-    /// The methods that a learner serves. `Range` itself rejects linearizable reads.
+    /// The methods that a Raft learner serves. `Range` is for serializable reads only, which its handler enforces.
     private static let forLearners: Set<String> = [
         "\(EtcdService.kv)/Range", "\(EtcdService.maintenance)/Status", "\(EtcdService.maintenance)/Snapshot",
     ]
@@ -17,8 +17,8 @@ struct MemberGate: GRPCServerMiddleware {
             throw EtcdError.notSupportedForLearner.status
         }
         guard !monitor.hasLeader, head.wantsLeader else { return }
-        // etcd's client abandons a watch for good on `noLeader`, and clients of a stopping member reconnect just as it
-        // transfers leadership. So a new stream is rejected only after three election timeouts without a leader.
+        // Reject a stream only after three election timeouts without a leader. etcd's client never retries a watch that
+        // fails with `noLeader`, and clients often reconnect during the brief gap of a leadership transfer.
         if monitor.isLeaderLost || methods.isStream(head.path) != true { throw EtcdError.noLeader.status }
     }
 }

@@ -26,7 +26,7 @@ final class MemberObserver: NodeObserver {
         self.memberID = memberID
     }
 
-    /// Call once, before the node runs.
+    /// Gives the watch hub and the lease manager their reference to the node. Call it once, before the node runs.
     func attach(_ node: ReplicatedNode<ControlMachine>) {
         watches.node = node
         leases.node = node

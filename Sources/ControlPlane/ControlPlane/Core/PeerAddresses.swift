@@ -5,8 +5,8 @@ import Logging
 import NIOCore
 import NIOPosix
 
-/// Compares URLs as etcd does (`urlsEqual` in `pkg/netutil`): regardless of order, case and IPv6 notation, and with
-/// names equal to their addresses.
+/// Compares lists of peer URLs as etcd does (`urlsEqual` in `pkg/netutil`). It ignores order, case and differences in
+/// IPv6 notation, and treats a host name as equal to the IP addresses that it resolves to.
 struct PeerAddresses: Sendable {
     /// The resolver's error message.
     struct Unknown: Error, CustomStringConvertible {
@@ -27,7 +27,7 @@ struct PeerAddresses: Sendable {
         self.logger = logger
     }
 
-    /// Returns the index of the element of `lists` that equals `urls`. Names are resolved only if none matches as text.
+    /// Returns the index of the list in `lists` that is equivalent to `urls`. It uses DNS only if none matches as text.
     ///
     /// - Throws: `ControlPlaneError` `.badSettings` if a name is still unresolved at the deadline; `CancellationError`.
     func position(of urls: [String], in lists: [[String]]) async throws -> Int? {
@@ -108,7 +108,7 @@ extension ServiceURL {
     fileprivate var addresses: Set<String>? {
         if host.lowercased() == "localhost" { return ["127.0.0.1", "::1"] }
         guard let address = (try? SocketAddress(ipAddress: host, port: 0))?.ipAddress else { return nil }
-        // ::ffff:10.0.0.1 is 10.0.0.1.
+        // Convert an IPv4-mapped IPv6 address, such as ::ffff:10.0.0.1, to plain IPv4.
         return [address.hasPrefix("::ffff:") && address.contains(".") ? String(address.dropFirst(7)) : address]
     }
 

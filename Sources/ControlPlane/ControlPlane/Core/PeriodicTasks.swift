@@ -6,7 +6,7 @@ import NIOCore
 import ServiceLifecycle
 
 /// Runs periodic maintenance on the node's event loop: lease expiry and watch progress notifications. On shutdown, it
-/// ends the clients' streams so that they do not delay it.
+/// ends the clients' watch and keep-alive streams, which would otherwise keep the server from stopping.
 struct PeriodicTasks: Service {
     let member: LocalMember
     let watches: WatchHub

@@ -3,8 +3,8 @@ import Foundation
 import NIOCore
 
 extension ServiceURL {
-    /// Returns the host to bind, as Go would: `localhost` is 127.0.0.1 even if the system lists ::1 first, and 0.0.0.0
-    /// includes IPv6, unless one of `others` binds an IPv6 address on the same port.
+    /// Returns the address to bind, following etcd. `localhost` always becomes 127.0.0.1. 0.0.0.0 becomes the
+    /// dual-stack `::` where available, unless a URL in `others` already binds an IPv6 address on the same port.
     func listeningHost(beside others: [ServiceURL] = []) -> String {
         switch host.lowercased() {
         case "localhost": "127.0.0.1"

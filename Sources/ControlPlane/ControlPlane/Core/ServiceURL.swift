@@ -13,16 +13,16 @@ public struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
     }
 
     public let scheme: Scheme
-    /// A name or an address, an IPv6 one without its brackets; for a Unix socket the path.
+    /// The host name or IP address, without the brackets of an IPv6 address. For a Unix socket, it is the path.
     public let host: String
-    /// 0 to 65,535; 0 for a Unix socket.
+    /// The TCP port, from 0 to 65,535. It is 0 for a Unix socket.
     public let port: Int
     /// The original text, trimmed and with the scheme in lower case.
     public let description: String
 
     public var isUnix: Bool { scheme == .unix || scheme == .unixs }
 
-    /// `host:port`, an IPv6 address in brackets.
+    /// The URL's `host:port`, with an IPv6 address in brackets. For a Unix socket, it is the path.
     public var authority: String {
         isUnix ? host : HostPort(host: host, port: port).description
     }

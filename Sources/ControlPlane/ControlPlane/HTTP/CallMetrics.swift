@@ -2,8 +2,8 @@ import ApusGRPC
 import ApusPrimitives
 import Metrics
 
-/// etcd's `grpc_server_started_total` and `grpc_server_handled_total`. Unknown methods are not counted, because clients
-/// could create any number of series.
+/// Counts gRPC calls in etcd's metrics `grpc_server_started_total` and `grpc_server_handled_total`. Calls to unknown
+/// methods are not counted, because each name that a client invents would create a new time series.
 final class CallMetrics: GRPCServerMiddleware {
     private struct Series: Sendable {
         let labels: [(String, String)]

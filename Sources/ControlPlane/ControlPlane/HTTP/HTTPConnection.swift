@@ -27,7 +27,7 @@ final class HTTPConnection: ChannelDuplexHandler {
         }
     }
 
-    /// The limit for a request's target, and separately for its headers.
+    /// The maximum size of a request's URL, in bytes. The same limit applies separately to its headers.
     private static let maxHeadBytes = 80 << 10
 
     private let limits: HTTPFrontend.Limits
@@ -36,9 +36,9 @@ final class HTTPConnection: ChannelDuplexHandler {
     private var reader: RequestReader
     private var body = ByteBuffer()
     private var isReadHeld = false
-    /// The number of the current or last request.
+    /// Counts the requests on this connection, so that `didRespond` can ignore the task of an earlier request.
     private var number = 0
-    /// Whether the response's head keeps the connection alive.
+    /// Whether the headers of the current response allow the connection to stay open for another request.
     private var keepsOpen = true
     private var task: Task<Void, Never>?
     private var timer: Scheduled<Void>?
@@ -156,7 +156,7 @@ final class HTTPConnection: ChannelDuplexHandler {
             return context.write(data, promise: sent)
         }
         wait(limits.idle, context)
-        // Wait until the response is sent, or responses would pile up for a client that does not read.
+        // Start the next request only once this response is sent, or a client that never reads could exhaust memory.
         let sent = promise ?? context.eventLoop.makePromise()
         sent.futureResult.assumeIsolated().whenSuccess { [self] in
             state = .idle
@@ -169,7 +169,7 @@ final class HTTPConnection: ChannelDuplexHandler {
     private func didRespond(_ number: Int, _ succeeded: Bool, _ context: ChannelHandlerContext) {
         guard number == self.number else { return }
         task = nil
-        // Closing is the only way to signal an incomplete response.
+        // The handler returned without ending its response. Only closing the connection shows that to the client.
         if case .responding = state, context.channel.isActive { return context.close(promise: nil) }
         if !succeeded || isQuiescing { context.close(promise: nil) }
     }

@@ -13,7 +13,7 @@ struct HealthCounts: Sendable {
 }
 
 extension HTTPFrontend {
-    /// `/health` as etcd 3.5 has it: a JSON object whose `health` is a string, and 503 when it is "false".
+    /// Serves `/health` in etcd 3.5's format: JSON whose `health` is the string "true", or "false" with status 503.
     func health(_ request: HTTPRequest) async -> HTTPResponse {
         let reason = await unhealthyReason(
             excluding: request.queryValues("exclude"), serializable: request.queryValues("serializable").first == "true"

@@ -45,7 +45,7 @@ extension HTTPFrontend {
         text.gauge(
             "etcd_cluster_version", "Compatible etcd version of the cluster.", 1,
             [("cluster_version", String(EtcdVersion.cluster.dropLast(2)))])
-        // Omit the gauge if there is no quota, because alert rules divide by its value and compare with it.
+        // Without a quota, omit the gauge instead of reporting 0, which would trigger alerts on the used fraction.
         if let quota = member.settings.effectiveQuotaBytes {
             text.gauge("etcd_server_quota_backend_bytes", "Storage quota in bytes.", quota)
         }
@@ -60,7 +60,7 @@ extension HTTPFrontend {
             "Same as etcd_mvcc_db_total_size_in_bytes; the name in etcd 3.3.", view.storedBytes)
     }
 
-    /// Returns a consistent snapshot of the state's metrics. It must run on the node's event loop.
+    /// Returns the metrics of the store and its watches in Prometheus' text format. Call it on the node's event loop.
     private func exposition(of machine: ControlMachine) -> String {
         let store: KVStore = machine.store
         let isLearner: Bool = machine.cluster[member.id]?.isLearner == true

@@ -33,7 +33,7 @@ final class HTTPFrontend: Sendable {
         gateway = services.map {
             JSONGateway(services: GRPCLocalServices($0), messageBytes: messageBytes, memory: memory)
         }
-        // Allows for base64, which adds a third, and for the JSON syntax.
+        // A JSON body may be twice the size of a gRPC message: base64 adds a third, and field names add more.
         limits = Limits(bodyBytes: messageBytes * 2)
         origins = member.settings.corsOrigins
         hosts = member.settings.allowedHosts

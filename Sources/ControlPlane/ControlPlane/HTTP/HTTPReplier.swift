@@ -30,7 +30,7 @@ struct HTTPReplier: Sendable {
         channel.flush()
     }
 
-    /// Waits until the kernel has accepted the bytes, so that a slow reader pins at most one message.
+    /// Writes part of the body and waits until the socket accepts it, so a slow client cannot make messages pile up.
     func write(_ bytes: ByteBuffer) async throws {
         try await channel.writeAndFlush(HTTPServerResponsePart.body(.byteBuffer(bytes))).get()
     }
@@ -46,8 +46,8 @@ struct HTTPReplier: Sendable {
 }
 
 extension HTTPResponseHead {
-    /// Like Go, responds in the client's HTTP version. An HTTP/1.0 connection stays open only if `keepsOpen` is set and
-    /// the response has a Content-Length.
+    /// Creates a response head in the request's HTTP version, as Go's server does. An HTTP/1.0 connection stays open
+    /// only if `keepsOpen` is set and the response has a Content-Length.
     init(_ status: HTTPResponseStatus, _ headers: HTTPHeaders, answering request: HTTPRequestHead, keepsOpen: Bool) {
         let isOld = request.version == .http1_0
         self.init(version: isOld ? .http1_0 : .http1_1, status: status, headers: headers)
@@ -62,7 +62,7 @@ extension HTTPResponseHead {
 }
 
 extension HTTPRequestHead {
-    /// Whether the client wants keep-alive. NIO's `isKeepAlive` misses a "close" beside "keep-alive" (RFC 9112, 9.3).
+    /// Whether the client wants keep-alive. Unlike NIO's `isKeepAlive`, "close" overrides "keep-alive" (RFC 9112, 9.3).
     fileprivate var keepsConnection: Bool {
         let options = headers[canonicalForm: "connection"].map { $0.lowercased() }
         return !options.contains("close") && (version != .http1_0 || options.contains("keep-alive"))

@@ -11,7 +11,7 @@ struct HTTPRequest: Sendable {
     let isSecure: Bool
     let remote: SocketAddress?
     let local: SocketAddress?
-    /// The decoded path, without the query. As in Go, escaped slashes become slashes; no route has parameters.
+    /// The percent-decoded path, without the query. "%2F" becomes "/" too, which is safe as no route has parameters.
     let path: String
     /// The host without its port, from an absolute URL or else from the Host header.
     let host: String
@@ -38,7 +38,7 @@ struct HTTPRequest: Sendable {
 
     var method: HTTPMethod { head.method }
 
-    /// Returns the values of a query parameter, with "" for a bare name. Malformed escapes are skipped.
+    /// Returns the values of a query parameter. A parameter without "=" has the value "". Malformed values are skipped.
     func queryValues(_ name: String) -> [String] {
         query.split(separator: "&").compactMap { pair in
             let sides = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map {

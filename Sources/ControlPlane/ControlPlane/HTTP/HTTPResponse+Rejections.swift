@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 
 extension HTTPResponse {
-    /// Returns the response with which Go's server rejects an invalid head, or nil if the head is valid.
+    /// Returns a 400 response, worded as by Go's HTTP server, if the path or Host header is malformed; otherwise nil.
     init?(refusing head: HTTPRequestHead) {
         if head.uri.prefix(while: { $0 != "?" }).removingPercentEncoding == nil {
             self = .badRequest
@@ -15,7 +15,7 @@ extension HTTPResponse {
         }
     }
 
-    /// Returns the response that Go's HTTP server gives to this malformed request, or nil if Go cannot parse it at all.
+    /// Returns the error response for `fault`, worded as by Go's HTTP server, or nil if it has no specific response.
     init?(refusing fault: RequestFault) {
         switch fault {
         case .repeatedHost: self.init(badRequest: "too many Host headers")

@@ -9,7 +9,7 @@ struct JSONGatewayError {
     let code: GRPCCode
     let message: String
 
-    /// As in etcd, a malformed request to a streaming method has the code `unknown`.
+    /// Converts an error. As in etcd, invalid JSON gets the code `invalidArgument`, or `unknown` if `isStream` is set.
     init(_ error: any Error, isStream: Bool = false) {
         switch error {
         case let error as JSONValueScanner.SyntaxError:
@@ -45,7 +45,7 @@ struct JSONGatewayError {
             ByteBuffer(string: "{\"error\":\(text),\"code\":\(code.rawValue),\"message\":\(text)}"))
     }
 
-    /// The error as a line of a stream whose head was already sent.
+    /// The error as a line of JSON, for a streaming response whose HTTP status and headers were already sent.
     var line: String {
         "{\"error\":{\"grpc_code\":\(code.rawValue),\"http_code\":\(status.code),\"message\":\(JSONText.quoted(message))"
             + ",\"http_status\":\(JSONText.quoted(status.reasonPhrase))}}\n"

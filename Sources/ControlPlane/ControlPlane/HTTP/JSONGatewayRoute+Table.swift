@@ -1,7 +1,7 @@
 import ApusEtcdAPI
 
 extension JSONGatewayRoute {
-    /// The paths of etcd 3.5's gateway.
+    /// The JSON gateway's routes, keyed by URL path. The paths are the same as in etcd 3.5.
     static let byPath: [String: JSONGatewayRoute] = kv.merging(lease) { $1 }.merging(cluster) { $1 }.merging(auth) {
         $1
     }

@@ -33,7 +33,7 @@ struct JSONGatewayRoute: Sendable {
         }
     }
 
-    /// Converts one JSON value to protobuf. Nil is the empty message.
+    /// Converts a JSON request to binary protobuf. A missing value (nil) or JSON's `null` becomes the empty message.
     func decode(_ json: ArraySlice<UInt8>?) throws -> ByteBuffer {
         guard let json, !json.elementsEqual("null".utf8) else { return ByteBuffer() }
         guard json.first == UInt8(ascii: "{") else {

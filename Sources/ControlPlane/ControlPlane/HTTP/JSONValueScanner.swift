@@ -9,7 +9,7 @@ struct JSONValueScanner {
         static let end = SyntaxError(message: "unexpected EOF")
     }
 
-    /// The same nesting limit as Go's.
+    /// The maximum nesting depth of arrays and objects, the same as in Go's `encoding/json`.
     static let maximumDepth = 10_000
 
     private let bytes: [UInt8]
@@ -59,7 +59,7 @@ struct JSONValueScanner {
         return false
     }
 
-    /// Closes the containers that end after a value, and stops after the next comma.
+    /// Reads the closing brackets after a value. At a comma, it stops in front of the container's next value.
     private mutating func close(_ isObject: inout [Bool]) throws(SyntaxError) {
         while let inObject = isObject.last {
             skipSpace()

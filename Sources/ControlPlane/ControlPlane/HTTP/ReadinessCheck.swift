@@ -1,7 +1,7 @@
 import ApusEtcdAPI
 import ApusGRPC
 
-/// The checks of `/livez` and `/readyz`: those of etcd 3.5.11, and `writable`.
+/// The checks behind `/livez` and `/readyz`. All but `writable` also exist in etcd 3.5.11.
 enum ReadinessCheck: String, CaseIterable, Sendable {
     /// The CORRUPT alarm is not raised.
     case dataCorruption = "data_corruption"

@@ -3,12 +3,12 @@ import ApusKV
 
 /// Compacts the history in several commands, so that other requests, heartbeats and watches can run in between.
 struct Compactor: Sendable {
-    /// The maximum changes that one step discards, which takes about five milliseconds of each member's event loop.
+    /// The most old key versions that one compaction command discards. This many block the event loop for about 5 ms.
     private static let step = 2_000
 
     let member: LocalMember
 
-    /// `then` is called once, on any thread, with the result of the last step.
+    /// Compacts the history up to `revision`, and calls `then` once, on any thread, with the last command's result.
     func compact(
         at revision: Revision, _ caller: Caller?,
         then: @escaping @Sendable (Result<ControlOutcome, EtcdError>) -> Void

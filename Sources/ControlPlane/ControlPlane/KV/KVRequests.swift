@@ -6,8 +6,8 @@ import NIOCore
 import SwiftProtobuf
 
 extension BinaryDecodingOptions {
-    /// Raises swift-protobuf's depth limit of 100. Each nested transaction adds two levels and counts as an operation,
-    /// so the limit on operations bounds the depth.
+    /// Decoding options with a higher nesting limit than swift-protobuf's 100. Each nested transaction adds two levels,
+    /// and counts as one operation, so this limit fits the deepest transaction that the store accepts.
     static let transaction: BinaryDecodingOptions = {
         var options = BinaryDecodingOptions()
         options.messageDepthLimit = 2 * KVStore.maximumOperationsPerTransaction + 4
@@ -15,7 +15,7 @@ extension BinaryDecodingOptions {
     }()
 }
 
-/// Decodes the requests of the KV service, and validates them in etcd's order.
+/// Decodes and validates KV requests. The checks run in the same order as etcd's, so clients get the same errors.
 enum KVRequests {
     /// - Throws: `GRPCError`, `EtcdError`.
     static func txn(_ bytes: ByteBuffer) throws -> EtcdTxnRequest {
@@ -64,7 +64,7 @@ enum KVRequests {
             var keysOnly = false
             var countOnly = false
         }
-        // Sorting and filters are rare, so they fall back to the generated decoder.
+        // This fast path reads only the common fields. A request that sorts or filters uses the generated decoder.
         let read = bytes.readFields(into: Fields()) {
             fields, reader, field, wireType throws(ProtoReader.Unclear) in
             switch field {

@@ -5,7 +5,7 @@ import ApusPrimitives
 import NIOCore
 import SwiftProtobuf
 
-// A class, so that each pending callback retains only one reference.
+// Serves etcd's KV API. It is a class, so that a callback that captures `self` retains one object, not every field.
 final class KVService: Sendable {
     private let member: LocalMember
     private let quota: WriteQuota
@@ -116,7 +116,7 @@ final class KVService: Sendable {
             answer.attempt {
                 let machine = try machine.get()
                 try machine.auth.check(caller, .txn(request), on: machine.store)
-                // `txn` is mutating, but it leaves this copy unchanged.
+                // The copy is needed only because `txn` is a mutating method. A read-only transaction changes nothing.
                 var store = machine.store
                 let response = try store.txn(request, maximumOperations: .max)
                 try self.memory.check(response.bytes)
@@ -138,7 +138,8 @@ final class KVService: Sendable {
         }
     }
 
-    /// Checks `maxRequestBytes` as etcd does: against its log entry, which adds the request ID and the caller.
+    /// Rejects a request above `maxRequestBytes`. etcd applies that limit to its log entry, which adds a header with a
+    /// request ID and the caller, so this computes the size that etcd's entry would have.
     private func checkSize(_ bytes: Int, _ caller: Caller?) throws(EtcdError) {
         let maximum = member.settings.maxRequestBytes
         guard bytes + 64 > maximum else { return }
@@ -168,7 +169,7 @@ extension TxnResponse {
 }
 
 extension EtcdTxnRequest {
-    /// As in etcd, true if every operation is a serializable range.
+    /// Whether the transaction may skip the linearizable read: as in etcd, every operation is a serializable range.
     fileprivate var isSerializable: Bool {
         func agrees(_ operations: [EtcdRequestOp]) -> Bool {
             operations.allSatisfy { operation in

@@ -1,6 +1,6 @@
 import ApusEtcdAPI
 
-// The validation that etcd performs before authentication, in etcd's order.
+// Request validation that precedes authentication. The checks run in etcd's order, so clients get the same errors.
 
 extension EtcdRangeRequest {
     func check() throws(EtcdError) {
@@ -23,7 +23,7 @@ extension EtcdDeleteRangeRequest {
 }
 
 extension EtcdTxnRequest {
-    /// Validates a transaction. Its operations count against `maxOperations` for the transactions nested in it too.
+    /// Validates a transaction. A nested transaction may use only the part of `maxOperations` that its parent leaves.
     func check(maxOperations: Int) throws(EtcdError) {
         let operations = max(compare.count, success.count, failure.count)
         guard operations <= maxOperations else { throw .tooManyOperations }

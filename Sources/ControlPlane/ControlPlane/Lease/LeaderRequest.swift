@@ -3,7 +3,7 @@ import ApusGRPC
 import ApusKV
 import ApusPrimitives
 
-/// A request about leases from a member to the leader, which is not a command in the log.
+/// A lease request that a member sends directly to the leader, which runs the lease timers. It bypasses the Raft log.
 enum LeaderRequest: Hashable, Sendable {
     case keepAlive(LeaseID)
     case remaining(LeaseID)

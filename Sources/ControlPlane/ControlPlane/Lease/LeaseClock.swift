@@ -2,9 +2,9 @@ import ApusKV
 import ApusPrimitives
 import HeapModule
 
-/// The leader's lease deadlines, as a pure value that is given the time.
+/// Tracks when each lease expires, on the leader. It never reads a clock: callers pass in the current time.
 ///
-/// A renewal only updates the deadline. The heap entry is requeued lazily when its old time comes.
+/// A renewal does not touch the heap of deadlines. When the outdated entry comes due, `expired` reinserts it.
 struct LeaseClock: Sendable {
     private struct Moment: Comparable, Sendable {
         let time: MonotonicTime
@@ -17,7 +17,7 @@ struct LeaseClock: Sendable {
 
     private struct Entry: Sendable {
         var ends: MonotonicTime
-        /// The time under which this lease is stored in `queue`; never after `ends`.
+        /// The time of this lease's entry in the heap `queue`. A renewal moves `ends` later but leaves this unchanged.
         var queued: MonotonicTime
     }
 
@@ -25,7 +25,7 @@ struct LeaseClock: Sendable {
     private var queue = Heap<Moment>()
 
     var count: Int { entries.count }
-    /// The size of the heap, including stale entries.
+    /// The number of heap entries, including obsolete ones that ended or rescheduled leases left behind.
     var queued: Int { queue.count }
 
     mutating func start(_ lease: LeaseID, ttlSeconds: Int64, at now: MonotonicTime) {
@@ -36,7 +36,7 @@ struct LeaseClock: Sendable {
         }
         entries[lease] = Entry(ends: ends, queued: ends)
         queue.insert(Moment(time: ends, lease: lease))
-        // Rebuild the heap once stale entries outnumber the live ones.
+        // Ended leases leave obsolete entries in the heap. Rebuild it once they outnumber the live leases.
         if queue.count > 2 * entries.count + 1_024 {
             entries = entries.mapValues { Entry(ends: $0.ends, queued: $0.ends) }
             queue = Heap(entries.map { Moment(time: $0.value.ends, lease: $0.key) })
@@ -55,7 +55,8 @@ struct LeaseClock: Sendable {
         entries[lease]?.ends
     }
 
-    /// Returns up to `limit` expired leases, the earliest first. Each is returned once, until `retry` or `start`.
+    /// Returns up to `limit` expired leases, the earliest first. Later calls do not return the same lease again, unless
+    /// it is rescheduled with `retry` or `start`.
     mutating func expired(at now: MonotonicTime, limit: Int) -> [LeaseID] {
         var expired: [LeaseID] = []
         while expired.count < limit, let first = queue.min, first.time <= now {

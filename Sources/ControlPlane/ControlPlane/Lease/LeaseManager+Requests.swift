@@ -4,7 +4,7 @@ import ApusNode
 extension LeaseManager {
     /// Serves a member's lease request on the leader's event loop.
     ///
-    /// The response follows a linearizable read, so it never confirms a lease whose revocation any member acknowledged.
+    /// It replies after a linearizable read, so it never reports a lease as alive once its revocation was acknowledged.
     func handle(_ request: [UInt8], _ reply: @escaping @Sendable (Result<[UInt8], NodeError>) -> Void) {
         guard let node else { return reply(.failure(NodeError(.stopped, "the node has stopped"))) }
         guard let request = try? LeaderRequest(decoding: request) else {
@@ -24,7 +24,7 @@ extension LeaseManager {
             }
             reply(.success(response.encoded()))
         }
-        // The read may wait for this member's disk, and the lease must not expire meanwhile.
+        // Also renew the lease immediately, or it could expire while the linearizable read waits for a slow disk.
         if case .keepAlive(let id) = request {
             node.readLocally { machine in
                 if case .success(let machine) = machine { _ = try? self.keepAlive(id, machine.store) }

@@ -6,11 +6,11 @@ import ApusRaft
 import Logging
 import NIOCore
 
-/// Runs the lease timers while this member leads, and revokes expired leases by commands.
+/// Runs the lease timers while this member is the leader, and proposes a command to revoke each lease that expires.
 ///
-/// Every member has the table of leases, but only the leader runs timers. A new leader restarts every lease with its full TTL, since
-/// the elapsed time is unknown and a lease must never expire early. It does so once everything from before its term is applied;
-/// expirations proposed late by a former leader are ignored. Keep-alives only touch memory.
+/// Every member stores the leases, but only the leader runs timers, so keep-alives are not replicated. A new leader
+/// does not know how much time has elapsed, and a lease must never expire early. It therefore restarts every lease with
+/// its full TTL, once it has applied all entries of earlier terms. Late expirations from a former leader are ignored.
 // Safe: everything happens on the node's event loop.
 final class LeaseManager: @unchecked Sendable {
     /// Maximum number of leases revoked in a second.
@@ -20,7 +20,7 @@ final class LeaseManager: @unchecked Sendable {
 
     private let notices: LeaseNotices
     private let logger: Logger
-    /// Set once, before the node runs.
+    /// The Raft node to which revocations are proposed. It is set once, before the node runs.
     weak var node: ReplicatedNode<ControlMachine>?
 
     private var clock = LeaseClock()
@@ -28,7 +28,7 @@ final class LeaseManager: @unchecked Sendable {
     private var term = Term.zero
     /// Whether this member leads but has not restarted the lease timers yet.
     private var isNew = false
-    /// Leases whose revocation is proposed.
+    /// The expired leases whose revocation has been proposed but not applied yet.
     private var ending: Set<LeaseID> = []
 
     init(notices: LeaseNotices, logger: Logger) {
@@ -107,7 +107,7 @@ final class LeaseManager: @unchecked Sendable {
         return (ends - now()).nanoseconds / 1_000_000_000
     }
 
-    /// Sorts the leases by remaining time on the leader. Other members keep the order of their IDs.
+    /// Sorts the leases by remaining time. Only the leader has timers, so other members return `leases` unchanged.
     func sorted(_ leases: [Lease]) -> [Lease] {
         guard isCounting else { return leases }
         return leases.sorted { left, right in
@@ -128,7 +128,7 @@ final class LeaseManager: @unchecked Sendable {
         for id in clock.expired(at: now, limit: min(room, perTick)) {
             ending.insert(id)
             node.propose(ControlCommand.expire(id, term).encoded()) { [weak self] result in
-                // On success, `applied` handles the end of the lease.
+                // If the lease was revoked, there is nothing to do here: `applied` removes its timer.
                 if case .success(let outcome) = result, case .success = outcome.result { return }
                 self?.notEnded(id, result)
             }

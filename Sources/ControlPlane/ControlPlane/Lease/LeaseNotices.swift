@@ -1,9 +1,9 @@
 import ApusKV
 import ApusPrimitives
 
-/// Leases granted and ended by commands, for the lease timers; not part of the replicated state.
+/// Queues the lease grants and revocations that the state machine applies, for `LeaseManager` to update its timers.
 ///
-/// It is emptied after every batch of commands, so it holds no more than one batch.
+/// The queue is not part of the replicated state, and is emptied after every batch of applied commands.
 final class LeaseNotices: Sendable {
     enum Notice: Sendable {
         case granted(LeaseID, ttlSeconds: Int64)

@@ -117,7 +117,7 @@ struct LeaseService: Sendable {
         _ requests: GRPCMessages<ByteBuffer>, _ replies: GRPCMessageWriter<ByteBuffer>
     ) async throws {
         let outbox = StreamOutbox<ByteBuffer>(limitBytes: 1 << 20) {}
-        // A permit is held from the request until its response is sent.
+        // Limits the keep-alives in flight: each request takes a permit, which is released when its response is sent.
         let room = Semaphore(permits: Self.keepAlivesAtOnce)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
@@ -141,14 +141,14 @@ struct LeaseService: Sendable {
                 try await stopping.value
                 throw EtcdError.stopped
             }
-            // Wait for the sending and the receiving task.
+            // Wait for the sending and receiving tasks, then cancel the third, which only watches for shutdown.
             for _ in 0..<2 { try await group.next() }
             group.cancelAll()
         }
     }
 
     private func keepAlive(_ id: Int64, into outbox: StreamOutbox<ByteBuffer>) {
-        // Take the revision before the renewal, so that the lease is certain to be alive at that revision.
+        // Read the header's revision before renewing, so that a renewed lease is certain to exist at that revision.
         let header = member.wireHeader(member.view.revision)
         askLeader(.keepAlive(LeaseID(id))) { result in
             switch result {
@@ -181,7 +181,7 @@ struct LeaseService: Sendable {
             switch try? LeaderReply(decoding: bytes) {
             case .seconds(let seconds): then(.success(seconds))
             case .some(.none): then(.success(nil))
-            // Clients retry after "leader changed", but not after "not leader".
+            // Report `notLeader` as `leaderChanged`, because etcd's clients retry only the latter.
             case .failed(let error): then(.failure(error == .notLeader ? .leaderChanged : error))
             case nil: then(.failure(.timeout))
             }

@@ -8,19 +8,21 @@ enum ControlCommand: Sendable {
     case auth(AuthCommand, Caller?)
     case member(ClusterCommand)
     case alarm(AlarmCommand)
-    /// Revokes a lease that expired in the given term. It is ignored in later terms: a new leader restarts all leases.
+    /// Revokes a lease that the leader of the given Raft term found expired. The command is ignored if it enters the
+    /// log in another term, because a new leader restarts every lease with its full TTL.
     case expire(LeaseID, Term)
 }
 
-/// The user of a request. Checked again when the command is applied, as in etcd: permissions may have changed in between.
+/// The authenticated user of a request. A command carries its caller through the log, so that permissions are checked
+/// when the command is applied: they may have changed since it was proposed.
 struct Caller: Hashable, Sendable {
     var user: String
-    /// The auth revision at which the caller was authenticated. Checks on keys reject an outdated one.
+    /// The `AuthState.revision` when the user was authenticated. Key access is rejected if that has increased since.
     var authRevision: UInt64
 }
 
 extension ControlCommand {
-    /// The first byte of every encoded command. All members reject unknown versions in the same way.
+    /// The first byte of every encoded command. A command with any other version fails to decode.
     static let formatVersion: UInt8 = 1
 
     private enum Tag: UInt8 {

@@ -2,7 +2,8 @@ import ApusKV
 import ApusNode
 import ApusPrimitives
 
-// The format: a version; the auth, member and alarm state as one blob; the store's length-prefixed chunks; a zero.
+// A snapshot has a version number, one blob with the auth, member and alarm state, and the key-value store in
+// length-prefixed chunks. A length of zero marks the end.
 extension ControlMachine {
     private static let snapshotVersion: UInt64 = 1
 

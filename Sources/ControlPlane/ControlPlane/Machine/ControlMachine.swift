@@ -7,15 +7,15 @@ import ApusRaft
 
 /// The replicated state: keys, leases, users, roles, members and alarms.
 ///
-/// Leases end only by commands of the leader, so there is no clock here, and the times of `store`'s leases are unused.
+/// It has no clock, and ignores the lease expiry times in `store`: the leader proposes a command when a lease expires.
 struct ControlMachine: StateMachine {
     var store: KVStore
     var auth: AuthState
     var cluster: ClusterMembership
     var alarms = AlarmTable()
-    /// Notifies the lease timers; not part of the state.
+    /// Passes lease grants and revocations to `LeaseManager`'s timers. It is local to this member, not replicated.
     let leaseNotices = LeaseNotices()
-    /// Watches this member's quota; not part of the state.
+    /// Detects writes that exceed this member's storage quota. It is local to this member, not replicated.
     let quota: QuotaMonitor
 
     /// `minimumLeaseTTLSeconds` must be the same on every member.
@@ -78,7 +78,7 @@ struct ControlMachine: StateMachine {
         }
     }
 
-    /// Applies a key-value command. Transactions have no operation limit here, because the proposer has checked it.
+    /// Applies a key-value command. The limit on a transaction's operations was checked before it was proposed.
     private mutating func apply(_ command: Command) throws(KVError) -> CommandResponse {
         if case .txn(let request) = command { return .txn(try store.txn(request, maximumOperations: .max)) }
         return try store.apply(command, at: .zero)

@@ -19,7 +19,7 @@ extension EtcdAlarmMember {
 }
 
 extension AlarmTable.Alarm {
-    /// The text in etcd's status response: protobuf's compact text format, with its trailing space.
+    /// The alarm as etcd lists it in a status response: in protobuf's compact text format, with a trailing space.
     var text: String {
         (member == 0 ? "" : "memberID:\(member) ") + "alarm:\(kind == .noSpace ? "NOSPACE" : "CORRUPT") "
     }

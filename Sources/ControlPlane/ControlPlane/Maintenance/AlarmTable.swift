@@ -13,7 +13,7 @@ struct AlarmTable: Hashable, Sendable {
         }
     }
 
-    /// Sorted, without duplicates.
+    /// The active alarms, sorted and without duplicates.
     private(set) var alarms: [Alarm] = []
     /// The most recently requested corruption check.
     private(set) var hashCheck: HashCheck?
@@ -73,7 +73,7 @@ struct AlarmTable: Hashable, Sendable {
     }
 }
 
-/// The raw values are etcd's.
+/// The kind of an alarm. The raw values match etcd's `AlarmType`.
 enum AlarmKind: UInt8, Sendable, CaseIterable {
     /// The data have reached the quota.
     case noSpace = 1

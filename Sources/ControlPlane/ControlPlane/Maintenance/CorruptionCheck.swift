@@ -5,8 +5,8 @@ import ApusRaft
 import NIOPosix
 import ServiceLifecycle
 
-/// Finds members whose data differ: the leader chooses a revision, each member logs etcd's hash of its store at that revision, and
-/// all members come to the same result.
+/// Detects members whose data have diverged. The leader chooses a revision, and each member proposes the hash of its
+/// store at that revision to the Raft log. Applying these reports raises the CORRUPT alarm for members that differ.
 struct CorruptionCheck: Service {
     private static let interval = Duration.seconds(1)
 
@@ -33,7 +33,7 @@ struct CorruptionCheck: Service {
         _ = try await member.propose(.alarm(.compareHashes(at: revision)))
     }
 
-    /// Reports this member's hash if the current check still lacks it.
+    /// Proposes this member's hash, if the leader has requested hashes and this member has not reported yet.
     private func report() async throws(EtcdError) {
         let memberID = member.id
         let asked = try await member.read(linearizable: false) { machine -> (KVStore, Revision)? in

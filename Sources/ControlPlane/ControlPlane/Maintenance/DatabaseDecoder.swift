@@ -5,7 +5,7 @@ import ApusPrimitives
 import Foundation
 import SwiftProtobuf
 
-/// Decodes the state from a database file of etcd or of this server. Members are left out, since a restored cluster has new ones.
+/// Builds a `ControlMachine` from an etcd database file. It skips the member list, which a restore replaces.
 struct DatabaseDecoder {
     private var history: [KeyVersion] = []
     private var leases: [(id: LeaseID, ttlSeconds: Int64)] = []
@@ -27,7 +27,7 @@ struct DatabaseDecoder {
 
     private mutating func take(_ bucket: String, _ key: Data, _ value: Data) throws {
         switch bucket {
-        // etcd's `--bump-revision` leaves an empty record, and a compaction at its revision.
+        // Skip the empty placeholder record that etcd's `snapshot restore --bump-revision` writes.
         case "key" where value.isEmpty: break
         case "key": history.append(try Self.version(key, value))
         case "lease": leases.append(try Self.lease(value))
@@ -70,7 +70,8 @@ struct DatabaseDecoder {
             // Drop the tombstones that remain from before the compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // An unfinished compaction may have removed the last change, so advance the store to at least its revision.
+        // Finish a compaction that etcd had only scheduled. It may already have removed the newest record, so the
+        // store's revision may have to advance to the compaction's.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

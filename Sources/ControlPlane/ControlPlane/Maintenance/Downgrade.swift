@@ -5,7 +5,7 @@ import ApusGRPC
 enum Downgrade {
     private static let allowedTarget = "3.4.0"
 
-    /// Returns the target version, or nil for `cancel`. Validates in etcd's order.
+    /// Returns the request's target version, or nil for `cancel`. Throws for a malformed version or an unknown action.
     static func target(_ request: EtcdDowngradeRequest) throws(EtcdError) -> String? {
         switch request.action {
         case .validate, .enable: try target(request.version)
@@ -29,7 +29,7 @@ enum Downgrade {
         return "\(major).\(minor).0"
     }
 
-    /// `current` is the target of the downgrade in progress, if any.
+    /// Checks that a downgrade action is allowed. `current` is the target version of the downgrade in progress, if any.
     static func check(
         _ action: EtcdDowngradeRequest.DowngradeAction, to target: String?, _ current: String?
     ) throws(EtcdError) {

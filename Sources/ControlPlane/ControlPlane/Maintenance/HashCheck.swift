@@ -21,7 +21,8 @@ struct HashCheck: Hashable, Sendable {
         !reports.contains { $0.member == member }
     }
 
-    /// Adds a report. Returns the members whose hash differs from the most common hash (on a tie, the earliest).
+    /// Adds a member's report, and returns the members whose hash differs from the most common hash. If several hashes
+    /// are equally common, the one that was reported first counts as correct.
     mutating func add(_ report: Report) -> [UInt64] {
         guard isOpen(for: report.member) else { return [] }
         reports.append(report)

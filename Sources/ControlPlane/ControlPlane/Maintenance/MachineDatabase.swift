@@ -5,8 +5,8 @@ import ApusPrimitives
 import Foundation
 import SwiftProtobuf
 
-/// The state in the buckets of etcd's database (etcd 3.5, server/mvcc/buckets and
-/// server/etcdserver/api/membership/store.go), so that each server can restore the other's snapshots.
+/// Lays out the replicated state as the buckets of etcd's bbolt database, so that etcd can restore this server's
+/// snapshots. The layout follows etcd 3.5's server/mvcc/buckets and server/etcdserver/api/membership/store.go.
 struct MachineDatabase {
     typealias Entry = (key: [UInt8], value: [UInt8])
 
@@ -134,7 +134,7 @@ struct MachineDatabase {
     }
 }
 
-/// A member as etcd writes it.
+/// A cluster member in the JSON form that etcd stores in its database's `members` bucket.
 struct MemberJSON: Codable {
     var id: UInt64
     var peerURLs: [String]?

@@ -44,7 +44,7 @@ struct MaintenanceService: Sendable {
                 $0.alarms = alarms.map(EtcdAlarmMember.init)
             }
         }
-        // No token is needed, for the sake of health checks and leader discovery.
+        // `Status` needs no auth token, because health checks and clients that look for the leader call it.
         service.unary("Status") { (_: EtcdStatusRequest, _) in
             try await EtcdError.asStatus { try await status() }
         }

@@ -2,7 +2,8 @@ import ApusKV
 import ApusNode
 import ApusPrimitives
 
-/// Raises the alarm NOSPACE when an applied write exceeds this member's quota: a member with a larger quota may have accepted it.
+/// Raises the NOSPACE alarm when an applied write exceeds this member's storage quota. Checking before a write is
+/// proposed is not enough, because the member that proposed it may have a larger quota.
 final class QuotaMonitor: Sendable {
     private struct State {
         /// Whether a write that adds data was applied beyond the quota.
@@ -18,7 +19,8 @@ final class QuotaMonitor: Sendable {
         self.quotaBytes = quotaBytes
     }
 
-    /// Notes a write beyond the quota. Deletions do not count, so the alarm can be cleared while still over the quota.
+    /// Records whether an applied command added data while the store is over its quota. Deletions are ignored, so that
+    /// freeing space does not raise the alarm again.
     func applied(_ command: Command, _ store: KVStore) {
         guard let quotaBytes, store.storedBytes > quotaBytes, Quota.cost(of: command) > 0 else { return }
         state.withLock { $0.isPassed = true }

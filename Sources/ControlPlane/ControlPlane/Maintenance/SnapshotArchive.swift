@@ -9,7 +9,7 @@ import Foundation
 public enum SnapshotArchive {
     /// A summary of a snapshot.
     public struct Status: Hashable, Sendable {
-        /// CRC-32C over everything, as `etcdctl snapshot status` computes it.
+        /// The CRC-32C of all bucket names, keys and values, as `etcdctl snapshot status` computes it.
         public let hash: UInt32
         /// The revision of the last change of a key.
         public let revision: Int64
@@ -49,10 +49,10 @@ public enum SnapshotArchive {
     ///   - settings: Supplies the name, cluster token, initial cluster, peer URLs and data directory, which must be
     ///     empty.
     ///   - checkingHash: Rejects a file without the checksum that `snapshot save` appends, such as a copied database.
-    ///   - revisionBump: The number of revisions to skip, 0 or more and the same for all members. Unless it is 0, the
-    ///     history is compacted too, so clients with cached revisions must read again. Nil skips 1,000,000,000 if the
-    ///     file is a backup with keys under `apus/`, because fencing tokens and settings must not go back, and
-    ///     otherwise none, as etcd does.
+    ///   - revisionBump: How far to advance the store's revision: 0 or more, and the same for all members. A bump also
+    ///     compacts the history, so clients with cached revisions must read again. With nil, a `snapshot save` backup
+    ///     that has keys under `apus/` is advanced by 1,000,000,000, because Apus's fencing tokens and settings rely on
+    ///     revisions never decreasing. Any other file is not advanced, as in etcd.
     /// - Returns: The new revision, if it was bumped.
     /// - Throws: `SnapshotError`; `ControlPlaneError` for inconsistent settings; a disk error.
     @discardableResult
@@ -101,7 +101,8 @@ public enum SnapshotArchive {
         try await restore(path, into: settings, checkingHash: checkingHash, revisionBump: nil)
     }
 
-    /// Returns the database alone. A backup consists of whole pages and their SHA-256; the file of a stopped etcd has no checksum.
+    /// Reads a snapshot file and strips its checksum. `isBackup` is true for the output of `snapshot save`, which ends
+    /// in a SHA-256, and false for a database file copied from a stopped etcd, which does not.
     private static func contents(of path: String, checkingHash: Bool) throws -> (database: Data, isBackup: Bool) {
         let data = try Data(contentsOf: URL(filePath: path), options: .mappedIfSafe)
         guard data.count % 512 == SHA256.byteCount else {
@@ -117,6 +118,7 @@ public enum SnapshotArchive {
 }
 
 extension KVStore {
-    /// Whether the store has had keys under `apus/`. Deleted keys count too, because a released lock leaves no key.
+    /// Whether the history has any key under `apus/`, the prefix of Apus's own locks and settings. Deleted keys count
+    /// too, because a lock's key is deleted when the lock is released.
     fileprivate var hasPlatformKeys: Bool { history.contains { $0.kv.key.hasPrefix("apus/") } }
 }

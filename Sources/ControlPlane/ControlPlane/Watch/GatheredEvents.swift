@@ -1,7 +1,7 @@
 import ApusKV
 
-/// Accumulates the events of a watch's next response. Like etcd, it sends up to 1,000 past revisions in one response,
-/// but reads them in several steps so that other watches are not starved.
+/// Accumulates the events for the next response of a watch that is catching up. As in etcd, a response has up to 1,000
+/// revisions. They are read from the store in several steps, so that other watches are served in between.
 struct GatheredEvents {
     private static let maximumRevisions = 1_000
 
@@ -11,12 +11,13 @@ struct GatheredEvents {
 
     var isEmpty: Bool { batch == nil }
 
-    /// How many more revisions fit. This is also a safe limit on events, since each revision has at least one.
+    /// The number of revisions that still fit in the response. Callers also use it as the limit on events to read,
+    /// which is safe because every revision has at least one event.
     var room: Int { Self.maximumRevisions - revisions }
 
     func isFull(limitBytes: Int) -> Bool { room <= 0 || bytes >= limitBytes }
 
-    /// `more` must consist of whole revisions that follow the gathered ones.
+    /// Appends a batch of events. It must consist of whole revisions, all later than those already gathered.
     mutating func add(_ more: WatchBatch) {
         var last: Revision?
         for event in more.events {

@@ -1,18 +1,18 @@
 import ApusPrimitives
 
-/// The send queue of a stream, between a non-blocking event loop and the task that sends. With `offer`, elements bypass
-/// the task unless the stream is congested.
+/// The send queue of a stream: an event loop adds elements without blocking, and a task takes and sends them. While
+/// nothing is queued, `add` first tries to send directly through the optional `offer` closure.
 ///
-/// It accepts every element, so callers check `room` first and continue when `whenRoom` is called. Taken elements count
-/// until the next `take`, so a stream holds about `limitBytes` plus one message at most.
+/// `add` never rejects elements, so producers check `room` first and, if there is none, wait for `whenRoom`. Elements
+/// count against `limitBytes` until the sending task comes back for more, so memory use stays near that limit.
 final class StreamOutbox<Element: Sendable>: Sendable {
     private struct State {
         var elements: [Element] = []
         var bytes = 0
-        /// The bytes of the last `take`, which may not be sent yet.
+        /// The size of the elements that the last `take` returned, which the sending task may not have sent yet.
         var takenBytes = 0
         var end: Result<Void, any Error>?
-        /// Whether new elements must queue behind earlier ones for the task, instead of using `offer`.
+        /// Whether the sending task still has elements to send. If so, `add` must not overtake them by using `offer`.
         var isHeldBack = false
         /// Whether `room` reported a full queue, so that `whenRoom` must be called once there is room again.
         var owesRoom = false
@@ -58,7 +58,8 @@ final class StreamOutbox<Element: Sendable>: Sendable {
     private let offer: (@Sendable ([Element]) -> Bool)?
 
     /// - Parameters:
-    ///   - offer: Sends all elements immediately, or none. If it is given, only one thread may call `add`.
+    ///   - offer: Tries to send all the given elements immediately, and returns false if it sent none of them. If it is
+    ///     set, only one thread may call `add`.
     ///   - whenRoom: Called on any thread when there is room again after `room` reported none.
     init(
         limitBytes: Int, offer: (@Sendable ([Element]) -> Bool)? = nil, whenRoom: @escaping @Sendable () -> Void
@@ -85,7 +86,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         keep(elements, bytes: bytes)
     }
 
-    /// Adds elements that count as a full queue until they are sent, whatever their size.
+    /// Queues elements as if they took up all of `limitBytes`, so that `room` reports none until they are sent.
     func fill(_ elements: [Element]) { keep(elements, bytes: limitBytes) }
 
     private func keep(_ elements: [Element], bytes: Int) {

@@ -30,14 +30,15 @@ struct WatchEncoder {
         cachedBytes = 0
     }
 
-    /// Encodes a response. With `fragmentBytes`, it takes the events that fit, but at least one, and returns the rest.
+    /// Encodes one watch response. If `fragmentBytes` is set, the response has only the events that fit in that size
+    /// (but at least one), and the remaining events are returned in `rest`.
     mutating func events(
         _ events: ArraySlice<Event>, of watch: Int64, _ header: WireHeader, fragmentBytes: Int?
     ) -> (ByteBuffer, rest: ArraySlice<Event>) {
         if events.count == 1, let event = events.first { return (response(event, of: watch, header), []) }
         let head = ProtoSize.content(header.size) + ProtoSize.field(watch)
-        // Match etcd to the byte: a fragment of several events stays below the limit, and a response that fits is not
-        // split.
+        // Split at the same points as etcd: a response smaller than `fragmentBytes` is sent whole, and otherwise each
+        // fragment takes as many events as stay below that size.
         let limit = fragmentBytes.flatMap { limit in
             events.reduce(head) { $0 + ProtoSize.content($1.wireSize) } < limit ? nil : limit
         }

@@ -2,7 +2,7 @@ import ApusKV
 import NIOCore
 
 extension WatchHub {
-    /// Creates a stream for a remote client, and its outbox. `offer` is called on the event loop.
+    /// Creates a watch stream for a gRPC client, and its send queue. `offer` tries a direct send, on the event loop.
     func makeWireStream(
         offer: (@Sendable ([ByteBuffer]) -> Bool)? = nil
     ) -> (WatchStream, StreamOutbox<ByteBuffer>) {

@@ -14,13 +14,13 @@ import NIOCore
 /// the store's history, or are cancelled if that was compacted. No event is skipped silently.
 // Safe: the mutable state is confined to the event loop.
 final class WatchHub: @unchecked Sendable {
-    /// The upper and lower limits of one stream's buffer; see `shareBytes`.
+    /// The upper and lower bounds of `shareBytes`, the number of unsent response bytes that one stream may buffer.
     static let streamBytes = 1 << 20
     private static let leastStreamBytes = 16 << 10
     /// The approximate limit for the buffers of all streams together.
     private static let allStreamsBytes = 128 << 20
     static let maximumWatches = 1 << 20
-    /// The maximum pending progress requests of a stream. Further ones are coalesced.
+    /// The most progress requests that one stream can have pending. Further requests get no response of their own.
     private static let maximumOwedProgress = 1_024
     /// How long to serve watchers before yielding the event loop.
     private static let slice = TimeAmount.milliseconds(2)
@@ -29,7 +29,7 @@ final class WatchHub: @unchecked Sendable {
     private let identity: ClusterIdentity
     private let fragmentBytes: Int
     private let progressInterval: Duration
-    /// Set once, before the node runs.
+    /// The Raft node, from which `serveLater` reads the store. It is set once, before the node runs.
     weak var node: ReplicatedNode<ControlMachine>?
 
     private var set = WatcherSet(at: Revision(1))
@@ -52,7 +52,7 @@ final class WatchHub: @unchecked Sendable {
         progressInterval = max(settings.watchProgressInterval, .milliseconds(100))
     }
 
-    /// One stream's share of the total buffer limit.
+    /// The buffer limit of each stream, in bytes: an equal share of `allStreamsBytes`, within fixed bounds.
     private var shareBytes: Int {
         max(Self.leastStreamBytes, min(Self.streamBytes, Self.allStreamsBytes / max(1, streams.count)))
     }
@@ -116,7 +116,7 @@ final class WatchHub: @unchecked Sendable {
 
     // MARK: Requests
 
-    /// `rejection` is the error of the permission check, if it failed.
+    /// Creates a watch on `stream`. If the caller's permission check failed, `rejection` is the error to report.
     func create(
         _ request: EtcdWatchCreateRequest, on stream: WatchStream, _ store: KVStore, rejection: EtcdError?
     ) {
@@ -218,7 +218,7 @@ final class WatchHub: @unchecked Sendable {
         guard !isScheduled, let node else { return }
         isScheduled = true
         node.readLocally { [self] machine in
-            // The node is overloaded or has stopped, and this callback may be on any thread.
+            // The read failed because the node is overloaded or stopped. Retry later, back on the event loop.
             guard case .success(let machine) = machine else {
                 eventLoop.scheduleTask(in: .milliseconds(10)) { [self] in
                     isScheduled = false
@@ -263,13 +263,14 @@ final class WatchHub: @unchecked Sendable {
                 let bytes = sendResponse(next, on: stream)
                 guard WatchResponseBytes.isLarge(bytes, share: shareBytes) else { continue }
                 responseBytes.hold(bytes, for: stream)
-                // If the response is not sent yet, `hasRoom` releases the bytes later.
+                // The response now counts against the memory budget for large responses. If it has already been sent,
+                // release its bytes immediately. Otherwise `hasRoom(_:)` releases them once the client has read it.
                 if stream.hasNewRoom(shareBytes) { responseBytes.release(stream) }
             }
         }
     }
 
-    /// Sends a response, with its fragments back to back because clients concatenate them. Returns the bytes sent.
+    /// Sends a response and returns its size. Its fragments are sent consecutively, because clients join them in order.
     private func sendResponse(_ unsent: WatchStream.Unsent, on stream: WatchStream) -> Int {
         var rest = unsent.events
         var bytes = 0

@@ -1,5 +1,5 @@
-/// Limits the size of watch responses. etcd sends up to 1,000 past revisions in one response regardless of size, which
-/// clients can observe. This server does the same while unread large responses stay within a global budget.
+/// Limits the size of watch responses. etcd puts up to 1,000 past revisions in one response, however large that gets.
+/// This server batches in the same way until the large responses that clients have not read use up a memory budget.
 struct WatchResponseBytes {
     /// The size limit of a response once `maximumHeld` is used up. A single larger revision is still sent whole.
     private static let usual = 256 << 10

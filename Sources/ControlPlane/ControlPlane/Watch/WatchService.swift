@@ -44,7 +44,7 @@ struct WatchService: Sendable {
     /// Returns once the hub has processed the request, which applies backpressure to the client.
     private func handle(_ request: EtcdWatchRequest, on stream: WatchStream, _ head: GRPCRequestHead) async throws {
         guard let request = request.requestUnion else { return }
-        // Wait until a new token is known here. Any error is reported later, as the watch's cancel reason.
+        // Wait until this member has applied the token's login. `accessError` reports any authentication error below.
         if case .createRequest = request { _ = try? await member.knownCaller(head) }
         try await member.read(linearizable: false) { machine throws(EtcdError) in
             switch request {

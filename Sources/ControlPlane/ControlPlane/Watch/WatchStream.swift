@@ -25,17 +25,17 @@ final class WatchStream: @unchecked Sendable {
         }
     }
 
-    /// One watch. It keeps its ID when its history was compacted, until the caller cancels it, as in etcd.
+    /// One watch of a stream. As in etcd, a watch that a compaction has ended keeps its ID until the client cancels it.
     final class Watch {
         let id: Int64
         let start: Revision
         let wantsProgress: Bool
         let wantsFragments: Bool
-        /// Nil once the watch has ended.
+        /// The handle of this watch in the hub's `WatcherSet`, which supplies its events. Nil once the watch has ended.
         var watcher: WatcherID?
-        /// Empty unless the watcher is catching up.
+        /// The events collected for the next response while this watch catches up on past revisions.
         var gathered = GatheredEvents()
-        /// Whether nothing was sent since a progress notification was last due.
+        /// Whether the watch is idle, and so gets a progress notification: no event was sent in the current interval.
         var isProgressDue = true
 
         init(id: Int64, start: Revision, wantsProgress: Bool, wantsFragments: Bool, watcher: WatcherID?) {
@@ -55,10 +55,10 @@ final class WatchStream: @unchecked Sendable {
     }
 
     let sink: Sink
-    /// Responses that go into the outbox together.
+    /// The encoded responses that the next `deliver` moves to the outbox in one batch.
     private var ready: [ByteBuffer] = []
     private var readyBytes = 0
-    /// A cached lower bound on the outbox's room, in bytes.
+    /// A cached lower bound on the bytes that the outbox can still accept, which avoids locking it for every response.
     private var knownRoom = 0
     /// The bytes of unread large responses; see `WatchResponseBytes`.
     var heldBytes = 0

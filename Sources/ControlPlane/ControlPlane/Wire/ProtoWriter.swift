@@ -7,7 +7,7 @@ struct ProtoWriter {
     private var next: UnsafeMutablePointer<UInt8>
     private let end: UnsafeMutablePointer<UInt8>
 
-    /// Traps if `body` overruns a buffer of at least `capacity` bytes.
+    /// Allocates at least `capacity` bytes and returns what `body` writes into them. Traps if `body` writes more.
     static func buffer(capacity: Int, _ body: (inout ProtoWriter) -> Void) -> ByteBuffer {
         var buffer = ByteBuffer()
         buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: capacity) { write(into: $0, body) }
@@ -47,7 +47,7 @@ struct ProtoWriter {
         Varint.write(value) { byte($0) }
     }
 
-    /// Omits a zero, as proto3 does.
+    /// Writes a varint field with the given field number. A value of zero is omitted, as proto3 requires.
     mutating func field(_ number: UInt8, _ value: UInt64) {
         guard value != 0 else { return }
         byte(number << 3)
@@ -70,7 +70,7 @@ struct ProtoWriter {
         if !text.isEmpty { message(number, Array(text.utf8)) }
     }
 
-    /// Writes the field even if it is empty, as messages and repeated elements require.
+    /// Writes a length-delimited field even if `content` is empty, as nested messages and repeated elements require.
     mutating func message(_ number: UInt8, _ content: [UInt8]) {
         byte(number << 3 | 2)
         varint(UInt64(content.count))
@@ -106,7 +106,7 @@ struct WireHeader: Sendable {
     var revision: Int64
     var term: UInt64
 
-    /// The maximum size, including the tag and length.
+    /// The maximum encoded size of a header in bytes, including its protobuf tag and length.
     static let maximumSize = 2 + 4 * ProtoSize.maximumNumber
 
     var size: Int {
