@@ -14,13 +14,13 @@ final class Callee: Sendable {
     }
 
     let policy: ResiliencePolicy
-    /// Whether the service has its own settings instead of the client's defaults.
+    /// Whether this service has a policy configuration of its own, instead of the client's default configuration.
     let isDedicated: Bool
     private let service: String
     /// The call timeout. It is kept out of `policy` and applied by the client, because a request may override it.
     private let deadline: Locked<Duration?>
     private let successTimer: Timer
-    /// Up to two edges (success and failure) for each calling service in this process.
+    /// The timers of calls to this service. Each calling service in this process has one per outcome (ok or error).
     private let edges = Locked<[Edge]>([])
     private let partitions: Locked<[Int: Callee]> = Locked([:])
 

@@ -14,7 +14,6 @@ final class ClientCall: @unchecked Sendable {
     /// Sends the call to one instance.
     typealias Exchange = @Sendable (ClientEndpoints.Lease) async throws -> Reply
 
-    /// Determines how an instance is chosen.
     struct Routing {
         /// See `ServiceRequest.routingKey`.
         var key: String?
@@ -51,7 +50,7 @@ final class ClientCall: @unchecked Sendable {
     let name: String
     /// The path and query of a call by HTTP.
     let path: String?
-    /// The RPC protocol, or nil for HTTP. If it is set, the `Exchange` throws error responses as a `Problem`.
+    /// The RPC protocol, or nil for HTTP. With an RPC protocol, an error response arrives as a thrown `Problem`.
     let wire: RPCWire?
     let isRepeatable: Bool
     let routing: Routing

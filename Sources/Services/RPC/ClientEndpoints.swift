@@ -27,7 +27,7 @@ struct ClientEndpoints {
         var local: LocalEndpoint? { target.local }
     }
 
-    /// Holds a service's `EndpointTable`. A `Lease` refers to this object, so that finishing a call needs no lookup.
+    /// Holds a service's `EndpointTable` by reference, so that `finish` reaches it from a `Lease` without a lookup.
     // Safe: only `ClientEndpoints` uses the table, under the client's lock.
     fileprivate final class Balancer: @unchecked Sendable {
         var table: EndpointTable
@@ -40,16 +40,16 @@ struct ClientEndpoints {
         /// The latest list of instances. `balancer.table` is updated only when this list changes.
         var instances: [ServiceInstance] = []
         var targets: [Target] = []
-        /// The indices in `targets` of the instances in this process; empty if they are not to be preferred.
+        /// The indices in `targets` of the in-process instances that calls should prefer; empty if none is preferred.
         var preferred: [Int] = []
-        /// The state of each partition, by partition number.
+        /// The separate instances and endpoint table of each partition (shard) of the service, by partition number.
         var partitions: [Int: Service] = [:]
 
         init(table: EndpointTable) { balancer = Balancer(table) }
     }
 
     private let configuration: EndpointTable.Configuration
-    /// Only services that have had an instance get an entry.
+    /// The load-balancing state of each service, by name. An entry is created when the service first has an instance.
     private var services: [String: Service] = [:]
     private var random: SeededRandom
 
@@ -100,7 +100,7 @@ struct ClientEndpoints {
         update(instances, of: partition).flatMap { $0.balancer.table.alternative(to: tried, at: now) } != nil
     }
 
-    /// Records the outcome of a call that is still running. `finish` must follow.
+    /// Records the outcome of a call that is still running. The caller must still end the lease with `finish`.
     mutating func record(_ lease: Lease, _ outcome: EndpointTable.Outcome, at now: MonotonicTime) {
         lease.target.balancer.table.record(lease.endpoint, outcome, at: now)
     }
@@ -130,13 +130,14 @@ struct ClientEndpoints {
             service.preferred = preferred(among: service.targets)
             service.balancer.table.update(instances.map { EndpointTable.Endpoint($0) })
         }
-        // Assign even an equal array, because arrays that share storage compare in constant time.
+        // Store `instances` even if it is equal to the old array. The two arrays then share storage, which makes the
+        // comparison above take constant time on the next call.
         service.instances = instances
         return service
     }
 
-    /// Returns the indices of the in-process instances to prefer. The result is empty if the balancing strategy or
-    /// unequal weights (as in a canary rollout) dictate the distribution.
+    /// Returns the indices of the in-process targets, which calls should prefer. Returns none if that would override
+    /// a balancing strategy other than `leastRequest`, or the unequal weights of a canary rollout.
     private func preferred(among targets: [Target]) -> [Int] {
         let weight = targets[0].instance.weight
         guard configuration.balancing == .leastRequest, targets.allSatisfy({ $0.instance.weight == weight }) else {

@@ -3,7 +3,7 @@ import Logging
 
 /// The resilience policies of a `ServiceClient`, one for each service that it calls.
 struct ClientPolicies {
-    /// The maximum number of policies. Further services share one, so that arbitrary names cannot exhaust memory.
+    /// The maximum number of per-service policies, which bounds memory. All further services share the `others` policy.
     static let maxServices = 1_024
 
     private var configuration: ResiliencePolicy.Configuration
@@ -25,13 +25,14 @@ struct ClientPolicies {
         return callee
     }
 
-    /// Replaces the default settings. Returns the `Callee`s that use them, which must be updated outside the lock.
+    /// Replaces the default policy. Returns the `Callee`s that use it, for the caller to update after unlocking.
     mutating func update(_ configuration: ResiliencePolicy.Configuration) -> [Callee] {
         self.configuration = configuration
         return callees.values.filter { !$0.isDedicated } + (others.map { [$0] } ?? [])
     }
 
-    /// Gives a service its own settings. If it already has its own, returns its `Callee` to update outside the lock.
+    /// Gives `service` a policy configuration of its own. Returns nil if that creates a new `Callee`. If the service
+    /// already has a dedicated `Callee`, returns it unchanged, for the caller to update after unlocking.
     mutating func dedicate(
         _ configuration: ResiliencePolicy.Configuration, to service: String, on time: TimeSource, _ logger: Logger
     ) -> Callee? {

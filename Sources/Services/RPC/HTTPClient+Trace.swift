@@ -3,7 +3,8 @@ package import AsyncHTTPClient
 import NIOHTTP1
 
 extension HTTPClient {
-    /// Adds the task's trace headers, unless the client's `ApusTracer` adds them, since duplicate headers are invalid.
+    /// Makes `request` carry the current trace. If this client has an `ApusTracer`, the tracer adds the headers itself,
+    /// so an existing `traceparent` header is removed instead: a request with two of them is invalid.
     package func passTraceOn(in request: inout HTTPClientRequest) {
         guard !(tracer is ApusTracer) else { return request.headers.remove(name: TraceContext.parentHeader) }
         let span = TraceContext.outgoing ?? .root()

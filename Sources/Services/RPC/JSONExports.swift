@@ -1,4 +1,4 @@
-// JSON and `Problem` are part of this module's API too. The export makes the members of these types visible.
+// Re-export ApusJSON, so that code that imports only this module can use the members of the types aliased below.
 @_exported public import ApusJSON
 
 public typealias JSONCoding = ApusJSON.JSONCoding

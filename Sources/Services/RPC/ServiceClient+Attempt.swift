@@ -13,7 +13,7 @@ import NIOPosix
 /// The outcome of sending a call to one instance.
 enum Attempt {
     final class Failure: Error {
-        /// The instance's response. After the last attempt, the caller gets it, or gets `problem` if it is nil.
+        /// The instance's error response, if any. If no retry follows, the caller gets it, or else `problem` is thrown.
         let response: ServiceResponse?
         let problem: Problem
         let reason: String
@@ -204,7 +204,8 @@ extension ServiceClient {
 
 extension ServiceResponse {
     fileprivate init(_ problem: Problem, from instance: String, by wire: RPCWire) {
-        // A 501 is inconclusive, so that calling a method that an older server lacks does not open its circuit breaker.
+        // `isInconclusive` keeps an error from counting against the instance. It is set for net/rpc, whose errors have
+        // no real status, and for a 501, which only means that an older server lacks the method.
         self.init(
             status: problem.status,
             headers: [("content-type", Problem.contentType)] + problem.headers.map { ($0.key, $0.value) },

@@ -81,8 +81,8 @@ extension ServiceClient {
         return failure?.problem.retryAfter.map { .retryAfter($0) } ?? .retry
     }
 
-    /// Classifies an error for the service's breaker. It is ignored if no instance started the call, the response was
-    /// too long, or another instance will be tried. A call counts as at most one failure.
+    /// Classifies a failed attempt for the service-wide circuit breaker. The attempt does not count if no instance
+    /// started it, its response was too long, or a retry goes to another instance. Each call counts at most once.
     private func outcome(of error: any Error, of call: ClientCall, _ callee: Callee) -> CircuitBreaker.Outcome {
         guard let failure = error as? Attempt.Failure else { return Self.isTimeout(error) ? .failure : .ignored }
         if failure.problem.isBeforeWork { return .ignored }
@@ -96,7 +96,7 @@ extension ServiceClient {
         (error as? ResilienceError)?.code == .attemptTimedOut
     }
 
-    /// Leases an untried instance, or starts over once all have been tried.
+    /// Chooses an instance that this call has not tried. If it has tried all of them, any instance may be chosen again.
     @inline(never)
     private func lease(for call: ClientCall) throws -> ClientEndpoints.Lease {
         if let lease = try pick(for: call) { return lease }

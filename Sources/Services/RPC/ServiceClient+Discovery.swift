@@ -3,7 +3,8 @@ import ApusResilience
 import Synchronization
 
 extension ServiceClient {
-    /// How long a call without a deadline waits for the `ServiceDirectory`, which may never have been started.
+    /// The longest wait for the first registry read if a call has no deadline. Otherwise the call would hang forever
+    /// if the `ServiceDirectory` was never started.
     private static let maxDirectoryWait: Duration = .seconds(10)
 
     /// Waits for the directory's first read of the registry, unless an instance of the service is known.

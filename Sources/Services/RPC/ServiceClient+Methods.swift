@@ -2,8 +2,8 @@ import ApusPlacement
 
 /// Calls that send and expect JSON.
 ///
-/// A `Problem` with a status of 500 or more names the failed service in `failedService`. If that service sent it and a
-/// handler rethrows it, the handler's response carries `ServiceResponse.failedServiceHeader`.
+/// When a call throws a 5xx `Problem`, its `failedService` names the service that failed. If the problem was a response
+/// and a handler rethrows it, the handler's own response names that service in `ServiceResponse.failedServiceHeader`.
 extension ServiceClient {
     /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func get<Result: Decodable>(

@@ -21,8 +21,8 @@ extension ServiceClient {
     /// Whether the client or any known service is partitioned, so that calls must go through `choosePartition`.
     var mayCallPartitions: Bool { settings.partition != nil || directory.hasPartitions }
 
-    /// Returns the `ServiceResponse.failedServiceHeader` value for a failure in another partition. It differs from the
-    /// service's name, so that callers do not blame the instance of the same service that only relays the failure.
+    /// Returns the name to report as the failed service when another partition of `service` has failed. With the plain
+    /// service name, callers would count the failure against the healthy instance that only passed it on.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
     /// Sets `call.partition` and returns the `Callee` for that partition. Waits while no instance serves the partition.
@@ -44,7 +44,7 @@ extension ServiceClient {
         do {
             try await wait(for: call, timeout: nil) { try hasOwner(call) }
         } catch is Problem {
-            // Ignore the error. The next attempt finds no instance, and reports whether an earlier one may have run.
+            // The wait failed. Let the retry go on: it finds no instance and throws the previous attempt's error.
         }
     }
 
@@ -80,7 +80,8 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// Returns the partition that owns a hash slot. For the client's own slots, `settings.partition` is authoritative.
+    /// Returns the partition that owns a hash slot, or nil if unknown. For the slots of the client's own partition, it
+    /// trusts `settings.partition` over the registry, which may be out of date.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)

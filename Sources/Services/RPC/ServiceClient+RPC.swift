@@ -23,7 +23,7 @@ extension ServiceClient {
         return try await callEncoded(method, input, of: service, by: wire, key: key)
     }
 
-    /// Makes a call by a protocol that always goes through a socket.
+    /// Makes a call by any protocol but `.frames`. These protocols use a socket even for an instance in this process.
     @inline(never)
     private func callEncoded<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, of service: String, by wire: RPCWire, key: String?

@@ -18,7 +18,8 @@ extension ServiceClient {
         receiving: (RPCValues<Output>) async throws -> Result
     ) async throws -> Result {
         if let token = tokenToForward {
-            // `sending` and `receiving` may use other clients, which must not get the forwarded token.
+            // Set the forwarded token only for this call. `sending` and `receiving` get the previous credentials back,
+            // so that calls which they make with other clients do not carry the token.
             let outer = CallCredentials.current
             return try await CallCredentials.$current.withValue(.outgoing(token)) {
                 try await self.call(method, of: service, by: wire, key: key) { sender in
@@ -37,7 +38,8 @@ extension ServiceClient {
         var last: Problem?
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
-            // Record now, because a long stream says nothing about health and must not hold a breaker's probe permit.
+            // Record a neutral outcome before the stream starts. If this call is the probe of a half-open circuit
+            // breaker, a long-lived stream would otherwise block further probes until it ends.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
             defer { finish(lease, outcome) }
             do {

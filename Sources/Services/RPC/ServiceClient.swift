@@ -30,7 +30,7 @@ public final class ServiceClient: Sendable {
     let connections: WireConnections
     let partitionCalls: PartitionCallCounters?
     let meshClients = MeshHTTPClients()
-    /// Set once the directory is known to have read the registry, so that later calls need not take its lock.
+    /// Set once `directory` has loaded the service registry, so that later calls can skip `waitForDirectory`.
     let isDirectoryRead: Atomic<Bool> = Atomic(false)
 
     /// - Parameter http: the HTTP client, which should not follow redirects and is not used for instances in the mesh.
@@ -126,8 +126,8 @@ public final class ServiceClient: Sendable {
 
     /// Records a call that got no response, and returns the error for its caller.
     ///
-    /// This function is not inlined, like the others that handle errors, because errors and `Problem`s are large values
-    /// that would enlarge the async frames that every call allocates.
+    /// It is not inlined, because errors and `Problem`s are large values. Inlined, they would enlarge the async frame
+    /// that every call allocates, even a successful one.
     @inline(never)
     private func failure(of call: ClientCall, _ callee: Callee, _ error: any Error, after took: Duration) -> any Error {
         guard (error as? ResilienceError)?.code == .deadlineExceeded else {

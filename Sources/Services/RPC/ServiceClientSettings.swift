@@ -33,8 +33,8 @@ public struct ServiceClientSettings: Sendable {
     /// A missed deadline counts against an instance only if it had at least this long to respond, so that callers with
     /// little time left do not open its breaker.
     public var blameAfter = Duration.milliseconds(500)
-    /// The partition that the client belongs to. Without a `PartitionRoute.current`, calls to a partitioned service go
-    /// only to this partition and epoch; with nil, they go to partition 1.
+    /// The partition that this client belongs to, if any. A call to a partitioned service that sets no
+    /// `PartitionRoute.current` goes to this partition's instances of the same epoch, or to partition 1 if this is nil.
     public var partition: PartitionAnnouncement?
     /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?

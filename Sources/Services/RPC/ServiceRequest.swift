@@ -68,7 +68,8 @@ public struct ServiceRequest: Sendable {
             }
     }
 
-    /// The path with illegal characters escaped. If any remained, the HTTP client would double-escape the whole path.
+    /// `path` with the characters that a URL cannot contain percent-encoded. If one of them were left, the HTTP client
+    /// would encode the whole path again, including its existing escapes.
     package var target: String {
         var target = ""
         var rest = path.utf8[...]
@@ -96,7 +97,7 @@ public struct ServiceRequest: Sendable {
         }
     }
 
-    /// Letters, digits and `-._~` never need an escape.
+    /// Appends `byte` to `text`, percent-encoded unless `asItIs` is true or it is a letter, a digit or one of `-._~`.
     private static func append(_ byte: UInt8, to text: inout String, asItIs: Bool) {
         switch byte {
         case _ where asItIs, 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F, 0x7E:

@@ -7,7 +7,7 @@ public struct ServiceResponse: Sendable {
     public let body: [UInt8]
     /// The ID of the instance that responded.
     public let instance: String
-    /// The status does not show whether the instance is at fault, so it does not count against the instance.
+    /// True if an error status may not be the instance's fault (a 501, or any net/rpc error), so breakers ignore it.
     var isInconclusive = false
 
     /// The header that marks a 503 for a request that the instance has not started, so that a retry is always safe.

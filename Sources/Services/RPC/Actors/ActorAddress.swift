@@ -11,6 +11,6 @@ public struct ActorAddress: Hashable, Codable, Sendable, CustomStringConvertible
 
     public var description: String { "\(service)/\(type)/\(key)" }
 
-    /// The key on the hash ring, normalized so that equal strings have equal bytes.
+    /// The key that is hashed to choose the actor's instance. It is in Unicode NFC, so equal strings hash alike.
     var routingKey: String { "\(type)/\(key)".nfc }
 }

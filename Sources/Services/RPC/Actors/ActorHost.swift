@@ -25,9 +25,10 @@ public final class ActorHost: Service {
     private struct Activation {
         let actor = Signal<any DistributedActor>()
         var calls = 0
-        /// No call has begun or ended since the last sweep.
+        /// Set by each `dropIdle` sweep and cleared when a call ends. The next sweep drops the actor if it is set.
         var isIdle = false
-        /// Another instance now owns the key. The actor is dropped after its last call, and is not recreated earlier.
+        /// Set when the actor has moved to another instance. New calls are rejected, and the actor is dropped as soon
+        /// as its running calls have ended.
         var isRetired = false
     }
 
@@ -94,7 +95,8 @@ public final class ActorHost: Service {
         let (address, kind) = (call.address, try kind(for: call))
         let (signal, isFirst) = try enter(address)
         defer { leave(address, signal) }
-        // Checking after `enter` ensures that this guard or `run` notices if the actor moves to another instance.
+        // Check ownership only after `enter` has added the actor to `activations`. If the actor moves to another
+        // instance after this check, `run` then finds it there and retires it.
         guard owns(address) else {
             let problem = Self.rejection("\(address) does not live on \(instance).", policy: "actor-placement")
             retire(address)
@@ -156,7 +158,7 @@ public final class ActorHost: Service {
                 try await ServiceActorSystem.$activating.withValue(address) { try await kind.make(address.key) })
         } catch {
             drop(address) { $0.actor === signal }
-            // The waiting calls have not started, so their clients can retry.
+            // Other calls that wait for this actor have not run yet, so reject them with an error that allows a retry.
             signal.fail(Self.rejection("\(address) could not be activated.", policy: "actor-activation"))
             throw error
         }

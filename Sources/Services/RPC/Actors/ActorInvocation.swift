@@ -29,7 +29,8 @@ public struct ActorInvocation: DistributedTargetInvocationEncoder, DistributedTa
         arguments.append(try ExactJSON.encode(argument.value))
     }
 
-    /// - Throws: always, because a host must not instantiate types from names that it receives.
+    /// - Throws: always. Generic calls are unsupported, because the host would have to instantiate whatever type
+    ///   a remote caller names.
     public mutating func recordGenericSubstitution<Value>(_ type: Value.Type) throws {
         throw Problem.badRequest("Generic distributed actors and methods are not supported.")
     }
@@ -56,7 +57,7 @@ public struct ActorInvocation: DistributedTargetInvocationEncoder, DistributedTa
     public mutating func decodeErrorType() throws -> (any Any.Type)? { nil }
 }
 
-/// Takes the outcome of a distributed method from Swift's runtime.
+/// Receives the result or the error of a distributed method from Swift's runtime, and stores it for `ActorHost`.
 public struct ActorOutcome: DistributedTargetInvocationResultHandler, Sendable {
     public typealias SerializationRequirement = any Codable
 

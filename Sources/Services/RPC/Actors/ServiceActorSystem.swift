@@ -21,11 +21,11 @@ public final class ServiceActorSystem: DistributedActorSystem {
     public typealias ResultHandler = ActorOutcome
     public typealias SerializationRequirement = any Codable
 
-    /// The address of the actor that a host is creating.
+    /// The address of the actor that an `ActorHost` is creating in this task. `assignID` gives it to the new actor.
     @TaskLocal static var activating: ActorAddress?
 
     let client: ServiceClient
-    /// The error types that cross the network, by qualified name.
+    /// The error types that an actor can throw to a remote caller, keyed by their module-qualified names.
     let errors: [String: any (Error & Codable).Type]
 
     /// - Parameters:
@@ -79,7 +79,7 @@ public final class ServiceActorSystem: DistributedActorSystem {
 
     // MARK: For Swift's runtime
 
-    /// Returns nil even for a local actor, so that each call looks up the current owner.
+    /// Always returns nil, so that Swift makes a remote proxy and each call looks up the actor's current instance.
     public func resolve<Actor: DistributedActor>(id: ActorAddress, as type: Actor.Type) throws -> Actor?
     where Actor.ID == ActorAddress { nil }
 

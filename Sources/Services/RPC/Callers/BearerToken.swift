@@ -17,7 +17,8 @@ struct BearerToken: Equatable, Sendable, CustomStringConvertible, CustomReflecta
 
     /// Reads the token from a call's `Authorization` fields. Returns nil if there is no field with the Bearer scheme.
     ///
-    /// - Throws: 400 for a malformed token, or for several fields, since a proxy may have checked a different field.
+    /// - Throws: 400 for a malformed token. Also 400 for more than one field, because a proxy in front of this service
+    ///   may have verified a different field than the one that would be used here.
     init?(fields: [String]) throws(Problem) {
         guard let field = fields.first else { return nil }
         guard fields.count == 1 else {

@@ -17,7 +17,7 @@ public struct Caller: Sendable, Hashable, CustomStringConvertible {
     public let scopes: [String]?
     /// The other claims of the token, such as a tenant or a role.
     public let claims: [String: String]
-    /// The token that the host has verified, kept for `ServiceClientSettings.forwardsCaller`.
+    /// The verified token of this caller. A client with `ServiceClientSettings.forwardsCaller` sends it downstream.
     var token: BearerToken?
 
     /// Creates an authenticated caller whose subject is `user`.

@@ -5,7 +5,7 @@ import ApusResilience
 
 /// Delays a batch, so that calls that arrive together end up in the same one.
 package protocol BatchHolding: Sendable {
-    /// Stops scheduling batches until `release` is called, which must happen without a suspension in between.
+    /// Stops scheduling batches. The caller must call `release` afterwards, with no `await` between the two calls.
     func hold()
     func release()
 }
@@ -67,7 +67,7 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     package func release() {
         state.withLock { state in
             state.holds -= 1
-            // Schedule even if other holds remain, because overlapping holds could delay the batch indefinitely.
+            // Start the open batch even if `holds` is not zero yet, or overlapping `hold` calls could delay it forever.
             if let batch = state.open { schedule(batch) }
         }
     }
@@ -95,7 +95,7 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
         task?.cancel()
     }
 
-    /// The task is detached, so that the handler does not see the context of the first caller.
+    /// Starts the task that runs `batch`. It is detached, so that it inherits no task-locals from one of the callers.
     private func schedule(_ batch: Batch) {
         if batch.task == nil { batch.task = Task.detached { await self.run(batch) } }
     }
@@ -120,7 +120,8 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     private func results(for calls: [RPCCall<Input>]) async throws -> [Result<Output, any Error>] {
         let deadlines = calls.compactMap(\.deadline)
         let latest = deadlines.count == calls.count ? deadlines.max() : nil
-        // A batch of several calls joins none of their traces, but its telemetry still names the service that runs it.
+        // A batch of several calls belongs to no single trace, so its handler runs without one. `SharedOrigin` is set
+        // anyway, so that the handler's telemetry is attributed to the right service.
         let trace = calls.count == 1 ? calls[0].trace : nil
         return try await Deadline.$current.withValue(latest) {
             try await RequestPriority.$current.withValue(calls.map(\.priority).max() ?? .normal) {

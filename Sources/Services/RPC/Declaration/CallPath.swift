@@ -4,7 +4,7 @@ package struct CallPath: Sendable {
     /// A function that throws if the access rules deny a call with these paths.
     package typealias Check = @Sendable ([CallPath]) async throws -> Void
 
-    /// Wraps the check, because optimized Swift 6.3 code crashes when it binds this function type as a task-local.
+    /// Boxes a `Check` for the task-local below. Optimized Swift 6.3 code crashes if it holds the closure directly.
     private struct Binding: Sendable {
         let check: Check
     }
@@ -20,7 +20,7 @@ package struct CallPath: Sendable {
     /// True for the method's REST path, and false for a path derived from the method's name.
     package let isREST: Bool
 
-    /// Runs a handler with the incoming call's access rules cleared, so that they do not restrict its in-process calls.
+    /// Runs a handler without the access rules of its incoming call, which must not apply to the calls that it makes.
     static func unchecked<Value>(_ body: () async throws -> Value) async rethrows -> Value {
         try await $binding.withValue(nil) { try await GatewayRules.$current.withValue(nil) { try await body() } }
     }
@@ -42,7 +42,7 @@ extension RPCSignature {
     ///
     /// - Parameter input: supplies the parameters of the REST path; nil if the path has none.
     func paths(for input: (any Encodable)?) -> [CallPath] {
-        // If no REST request can be built from the input, access rules are matched against the path template.
+        // `target` is nil if `input` is nil or is not a valid REST request. The path template is used in that case.
         let target = input.flatMap { try? RESTCall.request(self, $0).path.prefix { $0 != "?" } }.map(String.init)
         let (rest, name) = (target ?? route.path, "/\(service)/\(method)")
         var paths = [CallPath(method: route.method, path: rest, isREST: true)]
@@ -52,7 +52,8 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// This service, restricted to calls from other services: a gateway's rules for `/internal` apply to its methods.
+    /// A copy of this service whose methods count as paths under `/internal`, so that a gateway that denies those paths
+    /// also denies these methods to outside clients.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

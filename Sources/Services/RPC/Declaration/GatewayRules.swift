@@ -3,8 +3,8 @@ import ApusPatterns
 
 /// The rules by which a gateway allows or denies paths for one request. The gateway sends them in a header.
 ///
-/// The service host applies them to non-REST calls, because only the host knows each method's REST path. A call must
-/// satisfy every value of the header, so a value that the client adds can only restrict the call further.
+/// The service host checks non-REST calls against them, because only the host knows the REST path of each method.
+/// A call must pass every value of the header, so a client that adds a value of its own cannot gain access.
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 
@@ -68,7 +68,8 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // A rule for "/" must not match "/Service/Method", because another rule may allow the method's REST path.
+            // A rule for the path "/" applies only to REST paths. If it also matched the path "/Service/Method",
+            // it could deny a call whose REST path a more specific rule allows.
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

@@ -2,7 +2,7 @@ import NIOCore
 
 /// An encoded value of a call. Each protocol supplies its own encoding.
 protocol RPCPayload: Sendable {
-    /// The size of the encoded input. The default is 0, for a payload that no client sends.
+    /// The size of the encoded input, which is checked against a method's size limit. The default implementation is 0.
     var byteCount: Int { get }
     /// - Throws: a `Problem` that names the field that could not be decoded.
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value

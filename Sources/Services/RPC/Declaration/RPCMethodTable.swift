@@ -11,8 +11,8 @@ struct RPCMethodTable: Sendable {
 
     subscript(name: String) -> RPCHandler? { handlers[name] }
 
-    /// - Throws: 501 for an unknown method, because a caller would mistake 404 for the method's response; 400 if
-    ///   `withStreams` differs from whether the method streams.
+    /// - Throws: 501 for an unknown method (a 404 would look like a "not found" from the method's handler). Throws 400
+    ///   for a streaming call (`withStreams`) of a unary method, or a unary call of a streaming method.
     func find(_ name: String, withStreams: Bool) throws(Problem) -> RPCHandler {
         guard let handler = handlers[name] else {
             throw Problem(

@@ -8,7 +8,7 @@ public protocol RPCMiddleware: Sendable {
     ) async throws -> Answer
 }
 
-/// A middleware for one method. It is not generic and the call does not escape, which saves allocations.
+/// Like `RPCMiddleware`, but for one method. It allocates less, since `run` is not generic and `call` does not escape.
 package protocol MethodMiddleware: AnyObject, Sendable {
     /// See `RPCMiddleware.run`. A streaming call returns an empty buffer.
     func run(_ call: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer

@@ -87,12 +87,13 @@ public struct RPCService: Sendable {
 }
 
 extension RPCMethod {
-    /// Runs a call if the access check `check` allows it. Not inlined, so that unchecked calls have a smaller frame.
+    /// Runs `handler` if the access check allows it. Not inlined, to keep the async frame of unchecked calls small.
     @inline(never)
     fileprivate func respond(
         _ payload: any RPCPayload, checkedBy check: CallPath.Check, _ handler: (Input) async throws -> Output
     ) async throws -> ByteBuffer {
-        // Check before decoding where possible, so that errors do not reveal the input type of a hidden method.
+        // Check access before decoding, so that a decoding error cannot reveal the input type of a forbidden method. If
+        // the REST path has parameters (`hasMembers`), the check needs the decoded input and has to come second.
         let hasMembers = !signature.route.members.isEmpty
         if !hasMembers { try await check(signature.paths(for: nil)) }
         let input = try payload.decode(Input.self)

@@ -3,21 +3,22 @@ import NIOCore
 /// A frame of the protocol between Apus services. docs/internals/frames.md has the format.
 struct Frame: Equatable, Sendable {
     enum Kind: UInt8, CaseIterable, Sendable {
-        /// The server's first frame: `call` is the limit of calls in flight. Its payload is the size of the
-        /// longest envelope (4 bytes), feature bits (1 byte) and the fingerprints of the methods (8 bytes each);
-        /// earlier releases send less.
+        /// The server's first frame. Its `call` field holds the limit of calls in flight instead of a call ID. The
+        /// payload is the maximum `FrameEnvelope` size (4 bytes), feature bits (1 byte) and a schema hash for each
+        /// method (8 bytes each). Servers of earlier releases omit the later parts.
         case hello = 1
-        /// Begins a call: a `FrameCallHead`, then the input.
+        /// Begins a unary call. The payload is a `FrameCallHead` followed by the input.
         case call
-        /// Begins a streaming call: a `FrameCallHead`, then `FrameValue.byNameFlag` if the peers' schemas differ.
+        /// Begins a streaming call. The payload is a `FrameCallHead`. If the client's and the server's schemas differ,
+        /// the byte `FrameValue.byNameFlag` follows, which makes both sides encode values by field name.
         case open
         /// One value of a stream.
         case value
         /// The client sends no more values.
         case end
-        /// Grants flow-control credit in bytes. The server accepts an `open` by granting zero credit.
+        /// Lets the peer send more bytes on a stream. The server also acknowledges an `open` frame with a credit of 0.
         case credit
-        /// The client gave up; the server still ends the call.
+        /// The client cancels a call. The server still sends a final `result` or `failure` frame for that call.
         case cancel
         /// Ends a call successfully. The payload is the output, or is empty for a streaming call.
         case result
@@ -25,17 +26,17 @@ struct Frame: Equatable, Sendable {
         case failure
         /// Announces that the server has not started, and will not start, any call with an ID above `call`.
         case goAway
-        /// Begins several calls of one method, numbered from `call` on: a `FrameEnvelope`.
+        /// Begins several calls of one method. The payload is a `FrameEnvelope`, and call IDs count up from `call`.
         case envelope
     }
 
-    /// The client's first bytes. No other protocol on the port begins with a zero.
+    /// The bytes that a client sends first. The leading zero tells this protocol from the others that share the port.
     static let preface = Array("\0APUS/1\n".utf8)
     /// The header size: 4 bytes for the payload length, 1 for the kind and 8 for the call ID.
     static let headerBytes = 13
-    /// The `hello` feature bit of a server that accepts bearer tokens in call heads.
+    /// The feature bit in a `hello` frame that says that the server accepts a bearer token in a `FrameCallHead`.
     static let tokensFeature: UInt8 = 1
-    /// The `hello` feature bit of a server that sends its schema hashes and can decode values by field name.
+    /// The feature bit in a `hello` frame that says that the server lists its schema hashes and decodes by field name.
     static let schemasFeature: UInt8 = 2
 
     let kind: Kind

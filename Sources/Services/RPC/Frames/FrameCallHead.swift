@@ -6,11 +6,11 @@ import NIOCore
 
 /// The method, deadline, priority, trace and bearer token of a call.
 struct FrameCallHead: Equatable, Sendable {
-    /// The bit of the priority byte that is set if a token follows.
+    /// In an encoded head, this bit is set in the priority byte if a bearer token follows that byte.
     private static let tokenFlag: UInt8 = 0x80
 
     let method: String
-    /// Zero means no deadline.
+    /// The time left until the caller's deadline, or 0 if the call has no deadline.
     private let timeoutMilliseconds: UInt32
     private let priority: RequestPriority
     private let trace: TraceContext?
@@ -58,7 +58,7 @@ struct FrameCallHead: Equatable, Sendable {
             traceState: state.isEmpty ? nil : TraceState(headers: [state]))
     }
 
-    /// Reads the timeout, priority and token, which end a head both inside and outside a `FrameEnvelope`.
+    /// Reads the last three fields of a head: the timeout in milliseconds, the priority and the optional bearer token.
     private static func tail(reading bytes: inout ByteBuffer) throws(Problem) -> (UInt32, RequestPriority, BearerToken?)
     {
         guard let (timeout, level) = bytes.readMultipleIntegers(as: (UInt32, UInt8).self) else {
@@ -81,7 +81,7 @@ struct FrameCallHead: Equatable, Sendable {
         return head
     }
 
-    /// The payload of the frame that begins the call.
+    /// Returns the payload of the frame that begins a call: this head, followed by the encoded input `value`.
     func encoded(before value: ByteBuffer = ByteBuffer()) -> ByteBuffer {
         var bytes = ByteBufferAllocator().buffer(capacity: 128 + value.readableBytes)
         bytes.writeFrameText(method)

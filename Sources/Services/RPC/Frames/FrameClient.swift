@@ -130,7 +130,8 @@ public final class FrameClient: Sendable {
         carriesContext ? FrameCallHead(method, on: .continuous) : FrameCallHead(withoutContext: method)
     }
 
-    /// Sends `input`. If the server's `hello` frame lists different schemas, sends the result of `byName` instead.
+    /// Starts a call with `input`, which is encoded by field number. If the server turns out to have different schemas
+    /// for the method, starts the call with the input that `byName` encodes by field name instead.
     private func begin(
         _ kind: Frame.Kind, _ head: FrameCallHead, _ input: ByteBuffer, of schemas: SchemaFingerprint,
         mayShareFrame: Bool, byName: () throws -> ByteBuffer

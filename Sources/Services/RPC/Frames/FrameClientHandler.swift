@@ -17,7 +17,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         let kind: Frame.Kind
         let head: FrameCallHead
         let input: ByteBuffer
-        /// The hash of the method and its schemas; nil if values are encoded by field name.
+        /// The hash of the method's name and schemas, which the server must share; nil if values are encoded by name.
         let fingerprint: UInt64?
         /// Whether the call may share a `FrameEnvelope` with other calls of the same method.
         let mayShareFrame: Bool
@@ -46,7 +46,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
 
     enum Post: Sendable {
         case begin(Call)
-        /// The caller has stopped waiting.
+        /// Cancels a call whose caller no longer waits for it.
         case abandon(Call)
         case frame(Frame)
     }
@@ -81,7 +81,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
 
     // MARK: The connection
 
-    /// The channel is already connected when the handler is added.
+    /// Starts the timeout for the server's `hello` frame. The channel is already connected when this handler is added.
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
         greeting = context.eventLoop.scheduleTask(in: TimeAmount(settings.connectTimeout)) {
@@ -120,7 +120,8 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         for post in inbox.takeAll() {
             switch post {
             case .begin(let call):
-                // Unless `waiting` is full, calls start only after this loop, so that they can share a frame.
+                // Queue the calls and start them together after this loop, so that several can share one frame. Start
+                // them early only if the queue is full, to make room for this call.
                 if waiting.count >= max(1, settings.maxCalls) { beginCalls() }
                 if let rejection {
                     call.fail(rejection)
@@ -171,7 +172,6 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
 
     private func head(of call: Call) -> FrameCallHead { acceptsTokens ? call.head : call.head.withoutToken }
 
-    /// Assigns the next call ID to `call`, adds the call to `running`, and returns the ID.
     @discardableResult
     private func start(_ call: Call) -> UInt64 {
         lastCall += 1
@@ -180,7 +180,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         return lastCall
     }
 
-    /// Packs `first` and waiting calls of the same method into one envelope, as far as `credit` and its size allow.
+    /// Packs `first` and queued calls of the same method into one envelope, up to the in-flight and size limits.
     ///
     /// - Returns: nil if no other call can join `first`.
     private func envelope(beginningWith first: Call) -> FrameEnvelope? {

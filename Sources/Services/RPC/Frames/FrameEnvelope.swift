@@ -2,10 +2,10 @@ import NIOCore
 
 /// The payload of a frame that begins several calls of one method; docs/internals/frames.md has the format.
 ///
-/// A server's `hello` frame has the maximum envelope size. Older servers send no size, and get no envelopes.
+/// A server announces its maximum envelope size in its `hello` frame. Clients send no envelopes to servers that do not.
 struct FrameEnvelope {
     static let maxCalls = 256
-    /// The maximum payload size. Larger inputs gain nothing from sharing a frame, and would delay its other calls.
+    /// The maximum payload size. A larger input gains nothing from an envelope, and would delay the other calls in it.
     static let maxBytes = 64 * 1024
 
     private(set) var payload = ByteBuffer()

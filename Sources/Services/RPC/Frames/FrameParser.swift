@@ -13,7 +13,6 @@ struct FrameParser {
     private var input = ByteBuffer()
     private var toSkip = 0
 
-    /// - Parameter maxBytes: the maximum size of a payload.
     init(maxBytes: Int, expectsPreface: Bool) {
         self.maxBytes = maxBytes
         preface = expectsPreface ? Frame.preface[...] : []

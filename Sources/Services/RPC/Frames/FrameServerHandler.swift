@@ -24,10 +24,11 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         case over
     }
 
-    /// How long the server waits for the client to close. Closing with unread input would discard the last responses.
+    /// How long the socket stays open after the server has closed its sending side. Closing at once with unread input
+    /// would reset the TCP connection, and the client could lose the last responses.
     private static let linger = TimeAmount.milliseconds(500)
 
-    /// Output is written in chunks, so that a slow reader's progress resets the stall timer.
+    /// The size of each write. Small writes let a slow client show progress before `stalledOutputTimeout` expires.
     private static let chunkBytes = 256 * 1024
 
     private let server: FrameServer
@@ -160,13 +161,14 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private func beginEnvelope(_ frame: Frame) throws(Problem) {
         let calls = try FrameEnvelope.calls(in: frame.payload)
         let found = Result { () throws(Problem) in try server.methods.find(calls[0].head.method, withStreams: false) }
-        // With a batch handler, the calls run on the event loop until they are queued, so that they form one batch.
+        // If the method has a batch handler, hold its queue and start the calls inline on the event loop. All calls of
+        // the envelope then reach the queue before it is released, and form one batch.
         let queue = try? found.get().batchQueue
         queue?.hold()
         defer { queue?.release() }
         let onEventLoop = server.settings.handlersOnEventLoop || queue != nil
         for (offset, call) in calls.enumerated() {
-            // An ID that wraps around is rejected as out of order.
+            // `&+` avoids a trap on overflow. If the call ID wraps around, `admits` rejects it as out of order.
             let number = frame.call &+ UInt64(offset)
             guard try admits(number) else { return }
             do throws(Problem) {

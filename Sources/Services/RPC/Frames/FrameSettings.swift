@@ -5,13 +5,13 @@ package import NIOCore
 public struct FrameSettings: Sendable {
     /// The maximum payload of a received frame, in bytes. A longer one fails only its own call.
     public var maxMessageBytes = 4 * 1024 * 1024
-    /// A server's limit of calls in flight, at least 1. A client queues as many more, and rejects the rest.
+    /// A server's limit of calls in flight, at least 1. On a client, the limit of queued calls; more are rejected.
     public var maxCalls = 1024
     /// The maximum output that a server buffers for a slow client, in bytes. Beyond it, calls fail with 503.
     public var maxHeldBytes = 64 * 1024 * 1024
     /// A server closes the connection if the client reads nothing of its pending output for this long.
     public var stalledOutputTimeout = Duration.seconds(60)
-    /// A server closes a connection without calls after at least this long, and at most twice as long.
+    /// A server closes a connection that has had no calls for this long. It may take up to twice as long to notice.
     public var idleTimeout = Duration.seconds(60)
     /// The maximum number of open connections on a server. Further ones are closed immediately.
     public var maxConnections = 10_000
@@ -24,7 +24,7 @@ public struct FrameSettings: Sendable {
     var mesh: MutualTLS.Dialing?
     /// The certificate that both ends must have; nil for plaintext.
     public var certificate: SharedCertificate?
-    /// Adds a client's handlers between the socket and the frames, such as TLS. It runs on the event loop.
+    /// Adds channel handlers, such as TLS, in front of a client's frame handler. It is called on the event loop.
     package var prepareChannel: (@Sendable (any Channel) throws -> Void)?
     /// Whether calls carry a deadline, priority, trace and token. It is false for unauthenticated connections, on which
     /// a client does not send these values and a server ignores them.

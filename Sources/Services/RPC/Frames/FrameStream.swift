@@ -4,9 +4,10 @@ import NIOCore
 
 /// One end of a streaming call. Sending a value uses flow-control credit, which the peer returns as it reads values.
 final class FrameStream: RPCStreamPayload {
-    /// The initial flow-control credit of each direction, in bytes. One value may exceed the remaining credit.
+    /// The initial flow-control credit of each direction, in bytes. While any credit is left, a sender may send a value
+    /// of any size, so the credit can become negative.
     static let window = 256 * 1024
-    /// The minimum credit that a value uses, in bytes, so that `window` also bounds the number of values.
+    /// A smaller value is still charged this many bytes of credit, so that `window` also limits the number of values.
     static let minCost = 1024
 
     /// The call has ended, so nothing more can be sent.
@@ -58,7 +59,8 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // Post under the lock, so that a value that exceeds the credit cannot overtake another task's value.
+                // Post under the lock, so that values are sent in the order in which they were charged. Otherwise the
+                // value that uses up the credit could arrive first, and the peer would reject the value after it.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }

@@ -4,7 +4,8 @@ import NIOCore
 
 /// A value in a frame: a format byte, then raw bytes, protobuf, or JSON if protobuf cannot represent the type.
 ///
-/// If a caller's schemas differ from the server's, it sets `byNameFlag` in the format byte, and both sides use JSON.
+/// Protobuf field numbers are only safe if client and server have the same schemas. If they differ, the client sets
+/// `byNameFlag` in the format byte, and both sides use JSON, which identifies fields by name.
 struct FrameValue: RPCPayload {
     private enum Format: UInt8 {
         case bytes, protobuf, json

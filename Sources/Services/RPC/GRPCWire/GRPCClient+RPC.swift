@@ -38,7 +38,7 @@ extension GRPCClient {
                                 RPCSender { try await call.requests.send(try Self.streamMessage($0, input)) })
                             call.finishSending()
                         } catch is GRPCError {
-                            // Ignore the error, because `receiving` gets the server's more informative status.
+                            // Sending failed because the call has ended. `receiving` reports the server's status.
                         } catch {
                             failure.withLock { $0 = error }
                             call.cancel()
@@ -90,7 +90,8 @@ extension GRPCCallOptions {
         return options
     }
 
-    /// By default, a call that is not idempotent is retried only if the server never saw it.
+    /// Returns these options with retries off if the method is not idempotent, unless they set a retry policy. The call
+    /// is then sent again only if the server never saw it.
     fileprivate func repeating(_ signature: RPCSignature) -> GRPCCallOptions {
         var options = self
         if retry == nil, signature.effect == .other { options.retry = GRPCRetryPolicy.none }

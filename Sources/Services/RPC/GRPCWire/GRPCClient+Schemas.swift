@@ -4,15 +4,16 @@ import ApusResilience
 import NIOCore
 
 extension GRPCClient {
-    /// How long requests include field names after a server reports a schema mismatch.
+    /// After a server reports that its schema differs from ours, requests also carry a JSON copy for this long.
     private static let mismatchLifetime: Duration = .seconds(60)
-    /// Stream messages above this size omit the field names, so that they stay within the server's size limit.
+    /// A stream message above this size gets no JSON copy (`NamedField`), which could exceed the server's size limit.
     private static let maxNamedStreamBytes: Int = 64 * 1024
-    /// The time until which requests include field names, by the hash of the input schema. It is not kept per server,
-    /// because every server can read a message with field names.
+    /// The time until which requests also carry a JSON copy with field names, keyed by the hash of the input schema.
+    /// All servers share an entry, because a server that does not need the copy ignores it.
     private static let mismatches: Locked<[UInt64: MonotonicTime]> = Locked([:])
 
-    /// Calls with field numbers only, and retries with field names if the server reports a schema mismatch.
+    /// Makes a unary call in plain protobuf. If the server reports that its schema differs, repeats the call with a
+    /// JSON copy of the input, which the server can decode by field name.
     ///
     /// - Throws: the errors of `unary(raw:_:options:)`; `EncodingError`.
     func reply<Input, Output>(
@@ -32,7 +33,8 @@ extension GRPCClient {
         return try await unary(raw: method.signature.path, named, options: options)
     }
 
-    /// Encodes a value with both field names and field numbers, because a stream cannot be retried.
+    /// Encodes a stream message as a JSON copy followed by protobuf. The copy is sent up front, because a stream cannot
+    /// be repeated after the server reports that its schema differs.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let positions: ByteBuffer = try coding.encode(value)
         guard case .shaped = coding, positions.readableBytes <= maxNamedStreamBytes else { return positions }

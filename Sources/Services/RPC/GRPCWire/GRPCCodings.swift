@@ -3,7 +3,8 @@ import NIOCore
 
 /// Decodes a method's requests and encodes its replies: by field number, or by name if the caller's schemas differ.
 struct GRPCCodings: Sendable {
-    /// The metadata key of the caller's schema hashes. It is also set on the error that asks for field names.
+    /// The metadata key under which a client sends its schema hashes. A server sets the same key on its error to ask
+    /// the client to repeat the request with field names.
     static let metadataName: String = "apus-schema"
 
     private let input: MessageCoding

@@ -2,7 +2,7 @@ import NIOCore
 import SwiftProtobuf
 
 /// Encodes one type as protobuf, either from its inferred schema or with its code generated from a `.proto`.
-// Safe: the pointee is immutable.
+// Safe: the `ProtobufField` that `shaped` points to is never changed or freed.
 enum MessageCoding: @unchecked Sendable {
     case shaped(ProtobufField.Pointer)
     case generated

@@ -1,15 +1,17 @@
 import Foundation
 import NIOCore
 
-/// A field at the start of a gRPC message that holds the value as JSON, for a reader with another schema.
+/// An extra first field of a gRPC message that holds the whole value as JSON. A peer whose field numbers differ from
+/// ours decodes this copy by field name.
 ///
-/// Its number is reserved in protobuf, so other programs and earlier releases skip it and read the regular fields.
+/// The field's number is in protobuf's reserved range, so other programs and earlier releases skip the field.
 enum NamedField: UInt32 {
-    /// The tags of fields 19,000 (request) and 19,001 (reply). They differ because a server may echo unknown fields.
+    /// The encoded protobuf tags of field 19,000 (requests) and field 19,001 (replies). The two differ so that a
+    /// request's JSON, if a server echoes it as an unknown field, is not mistaken for the reply.
     case request = 0xC2_A309
     case reply = 0xCA_A309
 
-    /// The size in bytes to which the varint that holds the field's length is padded.
+    /// The size of the field's length prefix in bytes. The prefix is a varint that is always padded to this size.
     private static let lengthBytes: Int = 4
     private static let tagBytes: Int = 3
 

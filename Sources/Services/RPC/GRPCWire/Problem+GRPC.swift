@@ -28,7 +28,7 @@ extension GRPCError {
         for (name, value) in problem.headers.sorted(by: { $0.key < $1.key }) { metadata.add(value, for: name) }
     }
 
-    /// The problem that a caller throws for this status.
+    /// This gRPC error as the `Problem` that the client throws to its caller.
     package var receivedProblem: Problem { Problem(self).received }
 
     /// Converts an error that an RPC handler has thrown.

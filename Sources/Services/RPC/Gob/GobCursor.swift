@@ -31,7 +31,7 @@ struct GobCursor {
         return value
     }
 
-    /// Reads a signed integer. The lowest bit is set if the other bits are complemented.
+    /// Reads a signed integer. Gob stores the sign in the lowest bit, and complements the other bits if it is negative.
     mutating func int() throws(GobMalformed) -> Int64 {
         let value = try uint()
         return value & 1 == 0 ? Int64(value >> 1) : ~Int64(value >> 1)
@@ -44,12 +44,11 @@ struct GobCursor {
         return Int(id)
     }
 
-    /// Gob reverses the bytes of a double, so that whole numbers are short.
+    /// Reads a double. Gob sends its bits byte-reversed as an unsigned integer, which keeps round numbers short.
     mutating func double() throws(GobMalformed) -> Double {
         Double(bitPattern: try uint().byteSwapped)
     }
 
-    /// Reads length-prefixed bytes.
     mutating func counted() throws(GobMalformed) -> UnsafeRawBufferPointer {
         let count = try uint()
         guard count <= UInt64(remaining) else {
@@ -59,7 +58,7 @@ struct GobCursor {
         return UnsafeRawBufferPointer(rebasing: bytes[position..<position + Int(count)])
     }
 
-    /// Reads an element count. Each element takes at least one byte, which bounds the count.
+    /// Reads an element count. Throws if it exceeds the remaining bytes, since each element takes at least one byte.
     mutating func count() throws(GobMalformed) -> Int {
         let count = try uint()
         guard count <= UInt64(remaining) else {

@@ -30,7 +30,7 @@ private struct GobFields<Key: CodingKey>: KeyedDecodingContainerProtocol {
 
     func contains(_ key: Key) -> Bool { (try? reader.find(key.stringValue, level)) != nil }
 
-    /// An omitted field is nil, and so is an interface without a value.
+    /// Returns true if the field was omitted, or if it is a Go interface that holds nil (its type name is empty).
     func decodeNil(forKey key: Key) throws -> Bool {
         guard let id = try reader.find(key.stringValue, level) else { return true }
         guard id == GobTypes.interface else { return false }

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// Describes how gob encodes a Swift type: its type IDs, their definitions, and its fields in wire order.
 ///
-/// Type IDs are process-wide, as in Go, so that a value can be encoded before its stream is known.
+/// Type IDs are unique in the process, as in Go, so a value can be encoded without knowing which stream will carry it.
 struct GobPlan: Sendable {
     enum Kind: Hashable, Sendable {
         case bool, int, uint, float, bytes, string, time, interface, structure
@@ -27,7 +27,7 @@ struct GobPlan: Sendable {
         let isOptional: Bool
     }
 
-    /// The first node is the root type.
+    /// One node for each type that occurs in the encoded type. `nodes[0]` is the encoded type itself.
     fileprivate(set) var nodes: [Node] = []
     fileprivate(set) var fields: [Field] = []
     /// The encoded gob messages that define the plan's types.
@@ -149,7 +149,8 @@ private struct GobPlanBuilder {
         return node
     }
 
-    /// Writes the message that defines a type: its kind, its `CommonType`, and its component types.
+    /// Appends the gob message that defines the type at `node` to `plan.definitions`. `kind` is a field index in gob's
+    /// `wireType` struct, `parts` are the nodes of the key and element types, and `rest` is an encoded field list.
     private mutating func define(_ node: Int, _ kind: Int, _ name: String, _ parts: [Int], _ rest: [UInt8] = []) {
         var message: [UInt8] = []
         message.gob(int: Int64(-plan.nodes[node].id))

@@ -1,5 +1,5 @@
 extension GobReader {
-    /// Moves the cursor to a field's value and returns its type ID, or nil if the field is omitted.
+    /// Moves the cursor to the field `name` of the structure in `frames[level]`. Returns its type ID, or nil if absent.
     func find(_ name: String, _ level: Int) throws -> Int? {
         guard let structure = frames[level].structure,
             let field = structure.index(of: name, expected: frames[level].expected)

@@ -3,18 +3,18 @@
 /// Omitted fields are zero, as in Go, and fields that the type does not ask for are skipped. A type that asks for its
 /// fields in wire order is read in one pass.
 ///
-/// A reader serves one decoding at a time, so it disables exclusivity checks, which cost a third of the time.
+/// Only one decoding uses a reader at a time, so Swift's exclusivity checks are off. They took a third of the run time.
 final class GobReader {
-    /// Lists and dictionaries may allocate `memoryFactor` bytes per input byte, plus `freeMemory`. An all-zero
-    /// structure takes one byte in gob, but may take hundreds in memory.
+    /// The memory budget for decoded lists and dictionaries is `memoryFactor` bytes per input byte, plus `freeMemory`.
+    /// A budget is needed because an all-zero structure takes one byte of input, but may take hundreds in memory.
     static let memoryFactor = 16
     static let freeMemory = 1 << 20
 
     @exclusivity(unchecked) var cursor: GobCursor
     let types: GobTypes
-    /// One frame for each `init(from:)` in progress.
+    /// The stack of values being decoded, with one entry for each nested `init(from:)` call in progress.
     @exclusivity(unchecked) var frames: [Frame] = []
-    /// The byte offsets of the fields seen so far, for all entries of `frames`.
+    /// The index and byte offset of each field seen so far in the structures that are being decoded, outermost first.
     @exclusivity(unchecked) var positions: [(field: Int, position: Int)] = []
     @exclusivity(unchecked) var depth = 0
     private var memory: Int
@@ -25,10 +25,10 @@ final class GobReader {
         let start: Int
         let structure: GobStructure?
         let firstPosition: Int
-        /// The last field seen, and whether its value is still unread.
+        /// The index of the last field that the scan has reached. `isUnread` is true until its value has been decoded.
         var last = -1
         var isUnread = false
-        /// The position to resume at, or the end of the value if `isDone`.
+        /// The byte offset at which the scan for fields resumes. If `isDone`, it is the offset of the end of the value.
         var next: Int
         var isDone = false
         /// The index of the field that is requested next if the Swift type decodes its fields in wire order.
@@ -49,7 +49,7 @@ final class GobReader {
         _ type: Value.Type, id: Int, from bytes: UnsafeRawBufferPointer, _ types: GobTypes
     ) throws -> Value {
         let reader = GobReader(bytes, types)
-        // A type that retains its decoder must not be able to read the buffer afterwards.
+        // `bytes` is valid only during this call. Clear the cursor in case a `Decodable` type has kept the decoder.
         defer { reader.cursor = GobCursor(UnsafeRawBufferPointer(start: nil, count: 0)) }
         try GobScanner.begin(id, &reader.cursor, types)
         let value = try reader.value(type, of: id)
@@ -131,7 +131,7 @@ final class GobReader {
         depth += 1
     }
 
-    /// Moves the cursor to the end of a value, however much of it was read.
+    /// Moves the cursor to the end of the value in `frames[level]`, and skips whatever `init(from:)` did not read.
     private func finish(_ level: Int) throws {
         if frames[level].structure != nil {
             while try advance(level) {}

@@ -1,12 +1,13 @@
 import Foundation
 
-/// Foundation types without a Go counterpart are encoded as strings, as in JSON.
+/// `Data` is encoded as Go's `[]byte`.
 extension Data: GobScalar {
     static func read(_ reader: GobReader, _ id: Int) throws -> Data { Data(try reader.bytes(id, for: Self.self)) }
     static func zero() -> Data { Data() }
 }
 
-/// Go's `time.Time`: version, seconds since the year 1, nanoseconds, minutes east of Greenwich (-1 for UTC).
+/// A `Date` is encoded as Go's `time.Time`: a version byte, seconds since the year 1, nanoseconds, and the time zone's
+/// offset in minutes (-1 for UTC).
 extension Date: GobScalar {
     /// The number of seconds from the year 1 to Foundation's reference date, 2001.
     private static let offsetSeconds: Int64 = 63_113_904_000
@@ -46,6 +47,7 @@ extension Date: GobScalar {
     }
 }
 
+/// A `URL` is encoded as a string, as in JSON. So are `UUID` and `Decimal`, because gob has none of these types.
 extension URL: GobScalar {
     static func read(_ reader: GobReader, _ id: Int) throws -> URL {
         guard let url = URL(string: try String.read(reader, id)) else { throw DecodingError.invalid("not a URL.") }

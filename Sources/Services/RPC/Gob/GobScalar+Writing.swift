@@ -1,6 +1,7 @@
 import Foundation
 
-/// Each write checks the field's kind, so a type that encodes differently than it decodes cannot corrupt the stream.
+/// The gob schema is inferred from a type's `init(from:)`, and its `encode(to:)` may disagree. So each `write` checks
+/// that the value is of the `kind` that the schema declares, and throws instead of corrupting the stream.
 extension GobScalar {
     func misfit(_ writer: GobWriter, _ kind: GobPlan.Kind) -> EncodingError {
         writer.error(self, "\(Self.self) where the type decodes \(kind)")

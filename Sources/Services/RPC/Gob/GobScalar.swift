@@ -98,7 +98,7 @@ extension String: GobScalar {
 }
 
 extension GobReader {
-    /// Reads the output of a Go type with its own encoder, which may be text.
+    /// Reads the bytes of a Go type that marshals itself (such as with `MarshalText`), for decoding as a `String`.
     fileprivate func text(_ id: Int) throws -> UnsafeRawBufferPointer {
         guard case .opaque = try types.type(id) else { throw DecodingError.misfit(String.self) }
         return try cursor.counted()

@@ -1,5 +1,5 @@
-/// Skips over a value, and registers the types that it defines inline. Such a value continues in the next message, so
-/// the scanner can be resumed.
+/// Skips over a gob value without decoding it, and registers the types defined inside it. A definition inside a value
+/// ends the current gob message, so `run` can stop there and be called again when the next message has arrived.
 struct GobScanner {
     /// The maximum nesting of structures, lists, maps and interfaces.
     static let maxDepth = 100
@@ -24,7 +24,7 @@ struct GobScanner {
     static func whole(_ id: Int) -> GobScanner { GobScanner(.whole(id)) }
     static func value(_ id: Int) -> GobScanner { GobScanner(.value(id)) }
 
-    /// - Parameter isNew: whether to register definitions; false if the stream has already done so.
+    /// - Parameter isNew: true to add inline type definitions to `types`; false if an earlier scan has added them.
     /// - Returns: false if the value continues in the next message.
     mutating func run(
         _ cursor: inout GobCursor, _ types: inout GobTypes, isNew: Bool

@@ -22,7 +22,7 @@ struct GobInput {
     private var buffer = ByteBuffer()
     /// An incomplete value that defines types inline, and therefore spans several messages.
     private var open: (value: GobValue, scanner: GobScanner, position: Int)?
-    /// Caches whether a type's values may contain definitions. Each new top-level definition clears it.
+    /// The cached results of `GobTypes.containsInterface`, by type ID. It is cleared when a message defines a new type.
     private var withInterfaces: [Int: Bool] = [:]
 
     init(maxBytes: Int) { self.maxBytes = maxBytes }
@@ -90,7 +90,7 @@ struct GobInput {
     /// Resumes scanning the incomplete value in `open`, and returns the value once it is complete.
     private mutating func resume() throws(GobMalformed) -> GobValue? {
         var (value, scanner, position) = open!
-        // Move the type table out, because a copy-on-write would copy all earlier definitions for each new one.
+        // Swap `self.types` out while the scanner adds to it, or each new definition would copy the whole table.
         var types = GobTypes()
         swap(&types, &self.types)
         let result = value.bytes.withCursor { (cursor) throws(GobMalformed) in
@@ -132,7 +132,7 @@ struct GobInput {
 }
 
 extension ByteBuffer {
-    /// Returns a `Result`, because `withUnsafeReadableBytes` does not support typed throws.
+    /// Runs `body` on the readable bytes. It returns a `Result` because `withUnsafeReadableBytes` has no typed throws.
     func withCursor<Result>(
         _ body: (inout GobCursor) throws(GobMalformed) -> Result
     ) -> Swift.Result<Result, GobMalformed> {
@@ -150,7 +150,7 @@ extension ByteBuffer {
 /// Writes an outgoing gob stream, and defines each type before its first value.
 struct GobOutput {
     private var defined: Set<Int> = []
-    /// The types that contain an interface, whose values may hold any registered type.
+    /// The IDs of the types that contain a Go interface. Before such a value, all registered types must be defined.
     private var withInterfaces: Set<Int> = []
     /// The number of types in `GoInterface.registry` that this stream has already defined.
     private var registered = 0

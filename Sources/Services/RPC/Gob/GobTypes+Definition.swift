@@ -26,7 +26,7 @@ extension GobTypes {
         return type
     }
 
-    /// Skips the `CommonType` and reads the integers after it: element type IDs, or an array's length.
+    /// Skips a definition's name and ID (gob's `CommonType`), and reads the `count` type IDs or lengths that follow.
     private static func numbers(_ cursor: inout GobCursor, _ count: Int) throws(GobMalformed) -> [Int] {
         var numbers = [Int](repeating: 0, count: count)
         var field = -1
@@ -49,7 +49,7 @@ extension GobTypes {
         return fields
     }
 
-    /// Reads a name and a type ID, which is the layout of both a `CommonType` and a field.
+    /// Reads a struct of a name and a type ID. Gob uses it for a type's header (`CommonType`) and for a struct's field.
     private static func named(_ cursor: inout GobCursor) throws(GobMalformed) -> (name: String, type: Int) {
         var result = (name: "", type: 0)
         var field = -1

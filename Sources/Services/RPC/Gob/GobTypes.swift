@@ -42,7 +42,7 @@ struct GobTypes: Sendable {
     /// The limits on the number of types that a stream defines, and on the total size of their definitions.
     static let maxCount = 4096
     static let maxBytes = 1 << 20
-    /// The limit of the search in `containsInterface`, which a peer can trigger with every small message.
+    /// The most types that `containsInterface` visits. It bounds the CPU time that a peer's small message can cost.
     private static let maxSearchedTypes = 256
 
     static let (bool, int, uint, float, bytes, string, complex, interface) = (1, 2, 3, 4, 5, 6, 7, 8)
@@ -74,7 +74,7 @@ struct GobTypes: Sendable {
     }
 
     /// Returns whether a value of this type may contain an interface, and therefore inline type definitions.
-    /// The result is also true for a type of more than `maxSearchedTypes` parts, which only costs a scan of its values.
+    /// After visiting `maxSearchedTypes` types it gives up and returns true, which only costs the caller an extra scan.
     func containsInterface(_ id: Int) -> Bool {
         var seen: Set<Int> = []
         var open = [id]

@@ -2,13 +2,13 @@ import ApusPrimitives
 
 /// Encodes one value as the content of a gob message: its type ID, then its bytes.
 ///
-/// Like `GobReader`, it serves one encoding at a time and disables exclusivity checks.
+/// Only one encoding uses a writer at a time, so Swift's exclusivity checks are turned off for speed.
 final class GobWriter {
     @exclusivity(unchecked) var bytes: [UInt8] = []
     let plan: GobPlan
     /// The state of the innermost `encode(to:)` in progress.
     @exclusivity(unchecked) private var frame: Frame
-    /// The fields written so far, for all unfinished structures.
+    /// The index and offsets in `bytes` of each field written to a still unfinished structure, for `sortFields`.
     @exclusivity(unchecked) private var spans: [(field: Int, start: Int, value: Int)] = []
     @exclusivity(unchecked) private var depth = 0
 
@@ -17,10 +17,10 @@ final class GobWriter {
         let fields: Range<Int>
         let firstSpan: Int
         var last = -1
-        /// The field that comes next if the type encodes its fields in the order in which it decodes them.
+        /// The index of the field that should be written next. It is tried first, which avoids a search by name.
         var expected = 0
         var isOrdered = true
-        /// Whether the type has encoded itself as a single value.
+        /// Whether `encode(to:)` has written the value through a single-value container instead of as fields.
         var isWritten = false
     }
 
@@ -110,7 +110,6 @@ final class GobWriter {
 
     // MARK: For the encoding containers
 
-    /// Writes the content of a single-value container.
     func single<Value: Encodable>(_ value: Value) throws {
         try write(value, frame.node)
         frame.isWritten = true

@@ -7,7 +7,7 @@ enum JSONRPCCall {
 
     static func request(_ signature: RPCSignature, _ input: some Encodable) throws -> ServiceRequest {
         var params = try JSONFragment(encoding: input)
-        // A `JSONValue` is always one parameter, even if it is an object or an array.
+        // JSON-RPC needs an object or array as `params`, so wrap other values in an array. Always wrap a `JSONValue`.
         if !params.isObject && !params.isArray || input is JSONValue { params = .array([params]) }
         let text = JSONFragment.object([
             (name: "id", value: JSONFragment(accepted: Array(id.utf8)[...])),

@@ -69,7 +69,7 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     package func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         switch event {
         case ChannelEvent.inputClosed:
-            // Complete requests may still be buffered.
+            // The client has stopped sending, but do not close yet: the buffer may still hold complete requests.
             isInputClosed = true
             proceed(context)
         case is ChannelShouldQuiesceEvent:

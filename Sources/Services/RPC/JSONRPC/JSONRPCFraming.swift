@@ -6,8 +6,8 @@ import NIOCore
 struct JSONRPCFraming {
     enum Failure: Error, Equatable {
         case tooLong(limit: Int)
-        /// The input begins neither an object nor an array. It is not skipped, because another protocol could smuggle
-        /// calls in, such as an HTTP request from a misdirected browser.
+        /// The next text does not begin with `{` or `[`. Skipping to the next bracket would be unsafe: a web page could
+        /// make a browser send an HTTP request to this port, and its body would then run as a call.
         case notJSONRPC
     }
 

@@ -20,8 +20,8 @@ struct JSONRPCMethod: Sendable {
         return try await call(payload)
     }
 
-    /// Maps positional parameters to the input's fields in order, or to the input itself if it has no fields. Clients
-    /// may omit empty parameters.
+    /// Converts JSON-RPC `params` to the method's input. For a struct, positional parameters fill its fields in order.
+    /// A scalar input is the array's only element. Missing `params` count as an empty object or array.
     private func input(_ params: JSONFragment?) throws -> JSONPayload {
         switch schema {
         case .structure(let structure):

@@ -11,7 +11,7 @@ struct JSONRPCRequest {
     let method: String
     /// An object or an array.
     let params: JSONFragment?
-    /// The request's non-standard "authorization" member, which replaces the HTTP header over plain TCP.
+    /// The request's non-standard "authorization" member. It carries the token over plain TCP, which has no headers.
     private(set) var authorization: [String] = []
 
     init(_ text: JSONFragment) throws(InvalidCall) {

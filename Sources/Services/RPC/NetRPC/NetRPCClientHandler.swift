@@ -26,7 +26,6 @@ final class NetRPCPendingCall: Sendable {
         }
     }
 
-    /// Completes the call with `result`, unless the call has already finished.
     func finish(_ result: Result<any RPCPayload, any Error>) {
         let continuation = state.withLock { state in
             defer { state = (nil, true) }
@@ -53,7 +52,7 @@ final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private var inbox: LoopInbox<Post>!
     private var context: ChannelHandlerContext?
     private var calls: [UInt64: NetRPCPendingCall] = [:]
-    /// The time of the next deadline check. No call has an earlier deadline.
+    /// The time of the timer that next checks for expired calls. No pending call has an earlier deadline.
     private var wakes = MonotonicTime.distantFuture
     /// The reason why the connection no longer accepts calls.
     private var failure: Problem?
@@ -157,7 +156,7 @@ final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
         do {
             try state.receive(unwrapInboundIn(data))
             while let (sequence, result) = try state.next() {
-                // A cancelled or expired call has already been removed.
+                // The lookup finds nothing for a call that was cancelled or has timed out, so its response is dropped.
                 calls.removeValue(forKey: sequence)?.finish(result.mapError(\.problem))
             }
         } catch {

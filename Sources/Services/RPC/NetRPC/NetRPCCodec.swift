@@ -4,7 +4,7 @@ import NIOCore
 enum NetRPCCodec {
     case gob(NetRPCGob)
     case json(NetRPCJSON)
-    /// A placeholder while the codec is mutated, which avoids a copy-on-write of its buffer.
+    /// Stored in `self` while a method mutates the codec, so that the codec's buffer has one owner and is not copied.
     case busy
 
     mutating func append(_ bytes: ByteBuffer) {
@@ -38,7 +38,7 @@ enum NetRPCCodec {
         }
     }
 
-    /// Writes a gob request or response. Does nothing for JSON, whose messages are written without state.
+    /// Writes a gob request or response. It does nothing for JSON, whose messages `NetRPCJSON` builds statically.
     mutating func write(_ header: NetRPCHeader, _ body: ByteBuffer?, to output: inout ByteBuffer) {
         guard case .gob(var gob) = self else { return }
         self = .busy

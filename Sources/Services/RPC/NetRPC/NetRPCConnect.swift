@@ -49,7 +49,7 @@ enum NetRPCConnect {
         return rest
     }
 
-    /// Splits `bytes` into the HTTP head and the bytes after it. Go ends lines without a carriage return.
+    /// Splits `bytes` after the blank line that ends an HTTP head. Lines may end in a bare LF, because Go sends that.
     private static func split(_ bytes: ByteBuffer) -> (head: Substring, rest: ByteBuffer)? {
         let view = bytes.readableBytesView.prefix(maxHeadBytes)
         var isEmptyLine = false

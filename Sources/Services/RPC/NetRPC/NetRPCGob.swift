@@ -17,7 +17,7 @@ struct NetRPCGob {
 
     mutating func append(_ bytes: ByteBuffer) { input.append(bytes) }
 
-    /// After this throws, the connection is unusable.
+    /// Returns the next header and its body, or nil if more bytes are needed. An error makes the connection unusable.
     mutating func next() throws(GobMalformed) -> (NetRPCHeader, GobValue)? {
         while let value = try input.next() {
             if let header {

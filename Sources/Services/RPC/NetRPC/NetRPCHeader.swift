@@ -6,7 +6,7 @@ struct NetRPCHeader: Equatable {
     var sequence: UInt64 = 0
     /// A response's error message; empty if the call succeeded.
     var error = ""
-    /// The `Authorization` field of a request, an extension that Go and earlier releases skip.
+    /// A request's `Authorization` value. This field is an Apus extension, which Go and earlier releases ignore.
     var authorization: String?
 
     /// The gob type IDs of the request and response headers, and the first ID that arguments and results may use.
@@ -16,7 +16,7 @@ struct NetRPCHeader: Equatable {
     private static let requestDefinition = definition(requestID, "Request", [("ServiceMethod", text), number])
     private static let responseDefinition = definition(
         responseID, "Response", [("ServiceMethod", text), number, ("Error", text)])
-    /// The type ID of a request header with a token. It reuses `responseID`, because a client never sends responses.
+    /// The gob type ID of a request header with a token. `responseID` is free for this, as clients send no responses.
     private static let authorizedRequestID: Int = responseID
     static let authorizedRequestDefinition: [UInt8] = definition(
         authorizedRequestID, "Request", [("ServiceMethod", text), number, ("Authorization", text)])
@@ -81,7 +81,7 @@ enum GobPlainField: Equatable {
 }
 
 extension GobValue {
-    /// Reads the named string and unsigned fields of a structure. It avoids `Decodable`, since it runs for every call.
+    /// Reads the string and unsigned fields called `names` from a structure. This is faster than using `Decodable`.
     func fields(_ names: [String]) throws(GobMalformed) -> [GobPlainField?] {
         guard case .structure(let structure) = try types.type(id) else {
             throw GobMalformed("the header is not a struct")

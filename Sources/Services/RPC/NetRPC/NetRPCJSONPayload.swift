@@ -16,7 +16,7 @@ struct NetRPCJSONPayload: RPCPayload {
 
     func encode(_ value: some Encodable) throws -> ByteBuffer { try Self.encode(value) }
 
-    /// Keeps the Swift field names, because Go matches them case-insensitively.
+    /// Encodes `value` as JSON. Field names are not capitalized for Go, whose decoder matches them case-insensitively.
     static func encode(_ value: some Encodable) throws -> ByteBuffer {
         if let text = JSONCoding.encodeIfUsual(value, dates: dates) { return ByteBuffer(bytes: text) }
         let encoder = JSONCoding.encoder()
@@ -24,7 +24,7 @@ struct NetRPCJSONPayload: RPCPayload {
         return ByteBuffer(bytes: try encoder.encode(value))
     }
 
-    /// Go's times have fractions of a second.
+    /// The date format: ISO 8601 with fractional seconds, which Go's `time.Time` also has in JSON.
     private static let dates = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
 }
 

@@ -12,7 +12,7 @@ struct NetRPCMethods: Sendable {
     /// - Throws: `NetRPCError` with Go's message for an unknown method, and also for a streaming method.
     func find(_ name: String) throws(NetRPCError) -> @Sendable (any RPCPayload) async throws -> ByteBuffer {
         guard let method = methods[name] else {
-            // Search scalars, because stepping backward through the characters of a run of flag emoji is quadratic.
+            // Search `unicodeScalars`: a backward search by `Character` takes quadratic time on a run of flag emoji.
             let service = name.unicodeScalars.lastIndex(of: ".").map { String(name[..<$0]) }
             throw .missing(name, hasService: service.map(services.contains) ?? false)
         }

@@ -60,7 +60,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         tasks = [:]
     }
 
-    /// On shutdown, calls that have started may finish.
+    /// On graceful shutdown, stops reading new calls and lets the running calls finish.
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if event is ChannelShouldQuiesceEvent {
             state.endInput()

@@ -17,7 +17,6 @@ struct NetRPCServerState {
         let payload: any RPCPayload
         /// Set if the request was invalid.
         var error: NetRPCError?
-        /// The `Authorization` fields of the request.
         var authorization: [String] = []
     }
 
@@ -30,7 +29,6 @@ struct NetRPCServerState {
     private(set) var callsInFlight = 0
     /// No more calls are read, after invalid input, a rejected CONNECT or a shutdown.
     private var isClosed = false
-    /// The reason why the input was invalid.
     private(set) var failure: String?
 
     init(settings: NetRPCSettings) { self.settings = settings }
@@ -105,7 +103,7 @@ struct NetRPCServerState {
     private mutating func open() {
         guard let first = opening.getInteger(at: opening.readerIndex, as: UInt8.self) else { return }
         let second = opening.getInteger(at: opening.readerIndex + 1, as: UInt8.self)
-        // A gob stream begins with a length and a negative type ID, which does not encode as printable ASCII.
+        // Only gob has a byte above printable ASCII in its first two, which hold a length and a negative type ID.
         if first >= 0x80 || second.map({ $0 >= 0x7F }) == true {
             begin(.gob(NetRPCGob(isServer: true, maxBytes: settings.maxMessageBytes)))
         } else if second == nil {

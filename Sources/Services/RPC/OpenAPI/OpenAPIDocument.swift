@@ -87,7 +87,8 @@ package enum OpenAPIDocument {
     {
         let media: JSONValue
         switch body.kind {
-        // Apple's generator skips an alternative of the type `null`, and its decoder of `anyOf` rejects a null.
+        // Describe an optional response as `oneOf` with an enum of null. Apple's swift-openapi-generator ignores the
+        // usual `type: null`, and the code that it generates for `anyOf` fails to decode a null.
         case .json(let type, true) where isResponse:
             media = ["schema": ["oneOf": [schemas.schema(type), ["enum": .array([.null])]]]]
         case .json(let type, _): media = ["schema": schemas.schema(type)]

@@ -2,7 +2,7 @@
 struct OpenAPISchemas {
     private(set) var components: [String: JSONValue] = [:]
     private var keys: [TypeSchema: String] = [:]
-    /// The component names in use. "problem" is reserved for `Problem`, the rest for openapi-python-client's classes.
+    /// The component names in use. It starts with `Problem` and the class names that openapi-python-client reserves.
     private var names: UniqueNames = UniqueNames(taken: ["problem", "client", "file", "response", "unset"])
     /// The enclosing structures, for resolving recursive references.
     var around: [TypeSchema.Structure] = []
@@ -42,12 +42,12 @@ struct OpenAPISchemas {
 
     func reference(to key: String) -> JSONValue { ["$ref": .string("#/components/schemas/\(key)")] }
 
-    /// Returns a reference to a schema, which `define` describes at its first use.
+    /// Returns a `$ref` to the component for `schema`. On first use, it calls `define` to build that component.
     private mutating func component(_ schema: TypeSchema, _ name: String, define: (inout Self) -> JSONValue)
         -> JSONValue
     {
         if let key = keys[schema] { return reference(to: key) }
-        // Types in different modules may have the same name.
+        // `names.take` appends a number if the name is in use, since types in different modules may share a name.
         let key: String = names.take(name.unicodeScalars.map { $0.isASCII ? String($0) : "_" }.joined())
         keys[schema] = key
         let definition: JSONValue = define(&self)
@@ -84,7 +84,7 @@ struct OpenAPISchemas {
     }
 }
 
-/// Appends a number to a name that differs from an earlier one only in case or punctuation, which generators ignore.
+/// Makes names unique by appending a number. Like code generators, it ignores case and punctuation when comparing.
 struct UniqueNames {
     var taken: Set<String> = []
 

@@ -7,7 +7,7 @@ public struct RouteBody: Sendable {
     }
 
     private static let binary: String = "application/octet-stream"
-    /// Apple's generator recognizes a file by `contentMediaType`, and openapi-python-client by `format`.
+    /// The schema of a file. Apple's generator needs `contentMediaType`, and openapi-python-client needs `format`.
     private static let file: JSONValue = ["type": "string", "format": "binary", "contentMediaType": .string(binary)]
 
     let contentTypes: [String]

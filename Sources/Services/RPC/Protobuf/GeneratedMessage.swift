@@ -1,7 +1,7 @@
 import Foundation
 public import SwiftProtobuf
 
-/// Marks a coder based on `TypeSchema`, which codes a protoc-generated message as bytes. Other coders use its JSON.
+/// Marks the coders that treat a protoc-generated message as its serialized bytes. Other coders get its JSON form.
 protocol SchemaCoder {}
 extension ProtobufEncoder: SchemaCoder {}
 extension ProtobufDecoder: SchemaCoder {}

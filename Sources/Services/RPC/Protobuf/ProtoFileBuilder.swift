@@ -85,7 +85,8 @@ struct ProtoFileBuilder {
     // MARK: Messages
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
-        // The key covers only the direct fields, so that a recursive type has the same key wherever it is reached from.
+        // Identify a message by its name and its own fields, without expanding nested messages. A recursive type then
+        // has the same key in `known` wherever the recursion was entered, and is declared only once.
         let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.layout).joined(separator: ",")
         if let name = known[key] { return name }
         let name = name(for: shape.pointee.name)
@@ -174,7 +175,7 @@ struct ProtoFileBuilder {
         if let name = known[key] { return name }
         let name = name(for: enumeration.name, suffix: "Enum")
         known[key] = name
-        // Protobuf enum values share one scope with those of all other enums, so they need a prefix.
+        // In protobuf, the values of all enums in a package share one namespace, so prefix each with its enum's name.
         let prefix = ProtoText.upperSnake(name)
         var values = zip(numbers, enumeration.names).map { (number: $0, name: "\(prefix)_\(ProtoText.upperSnake($1))") }
         if !numbers.contains(0) { values.append((0, "\(prefix)_UNSPECIFIED")) }

@@ -33,7 +33,7 @@ extension RPCService {
     fileprivate var package: String { name.lastIndex(of: ".").map { String(name[..<$0]) } ?? "" }
 }
 
-/// The file descriptor of google.protobuf.Timestamp. Descriptor pools reject it unless it equals protoc's descriptor.
+/// The descriptor of google.protobuf.Timestamp. It must match protoc's, or a client that has both reports a conflict.
 enum ProtoTimestamp {
     static let name = ".google.protobuf.Timestamp"
     static let file = Google_Protobuf_FileDescriptorProto.with { file in

@@ -46,7 +46,7 @@ enum ProtoText {
                 text += type(of: field)
             }
             text += " \(field.name) = \(field.number)"
-            // Keep the Swift name in JSON.
+            // Add `json_name` if protoc's default JSON name for this field would differ from the Swift name.
             if field.jsonName != camel(field.name) { text += " [json_name = \(quoted(field.jsonName))]" }
             text += ";\n"
         }

@@ -135,7 +135,7 @@ private struct ProtobufSingleReader: SingleValueDecodingContainer {
     func decodeNil() -> Bool { slot.count == 0 }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        // The type only wraps a message whose fields have already been scanned, so reuse this decoder.
+        // A single-value wrapper around a message: its fields are already scanned, so reuse this decoder for them.
         if decoder.field.pointee.form == .message { return try Value(from: decoder) }
         return try decoder.reader.value(type, decoder.field, slot)
     }

@@ -127,7 +127,7 @@ private struct ProtobufSingleWriter: SingleValueEncodingContainer {
     }
 
     func encode<Value: Encodable>(_ value: Value) throws {
-        // The type only wraps a message that the writer has already opened, so do not open a second message.
+        // For a single-value wrapper around a message, the writer has already begun the message. Do not nest another.
         if field.pointee.form == .message {
             try value.encode(to: ProtobufEncoder(writer: writer, field: field))
         } else {

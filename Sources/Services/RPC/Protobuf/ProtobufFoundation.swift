@@ -115,12 +115,12 @@ extension UUID: ProtobufText {
     init?(protobufText text: String) { self.init(uuidString: text) }
 }
 
-/// A missing decimal is zero, like any other number.
+/// A `Decimal` is encoded as a string. A missing or empty string decodes as zero, like other missing numbers.
 extension Decimal: ProtobufText {
     var protobufText: String { description }
 
     init?(protobufText text: String) {
-        // Foundation would accept a valid prefix and ignore the rest.
+        // Check the characters first, because `Decimal(string:)` would parse "12abc" as 12.
         let isNumber = text.utf8.allSatisfy { (0x30...0x39).contains($0) || "+-.eE".utf8.contains($0) }
         guard isNumber else { return nil }
         self.init(string: text.isEmpty ? "0" : text, locale: Locale(identifier: "en_US_POSIX"))

@@ -1,13 +1,14 @@
 import Synchronization
 
-/// Maps coding keys to fields. Synthesized keys are one-byte enums that can index a table; others are found by name.
+/// Maps the coding keys of a message to field indices. A synthesized `CodingKeys` enum is one byte in memory, so that
+/// byte can index a lookup table. Keys of other types have to be searched by name.
 final class ProtobufKeys: Sendable {
     private struct Table {
         let type: ObjectIdentifier
         let fieldIndices: UnsafeMutablePointer<Int16>
     }
 
-    /// The address of the table for the first key type used, or 0. The table is immutable and is never freed.
+    /// The address of the `Table`, or 0 until it is built. It serves only the first key type used, and is never freed.
     private let table = Atomic<UInt>(0)
 
     /// Returns a table from a key's byte value to its field index, or nil if the keys have to be found by name.

@@ -1,7 +1,7 @@
 import Foundation
 
-/// Types with a special protobuf encoding. They are compared by identity, because a protocol cast costs more than
-/// encoding the value.
+/// Reads and writes the standard types that have a built-in protobuf encoding, such as `String` and `Date`. It finds
+/// them by comparing types with `==`, because a cast to `ProtobufScalar` would take longer than the encoding itself.
 enum ProtobufKnown {
     /// - Parameter other: reads a value of any other type.
     static func read<Value>(

@@ -9,7 +9,8 @@ final class ProtobufReader {
         var allowance: Int
     }
 
-    /// The minimum memory budget for list elements, in bytes. An empty element may decode to a large value.
+    /// The minimum memory budget for decoded list elements, in bytes. There is a budget because an element that is
+    /// empty on the wire can decode to a large Swift value.
     static let minimumAllowance = 64 << 20
     /// The memory budget for list elements is at least this multiple of the message's length.
     static let allowanceFactor = 16
@@ -40,7 +41,7 @@ final class ProtobufReader {
         }
         let reader = ProtobufReader(bytes.count)
         let own = reader.push(ProtobufSlot(bits: 1))
-        // A type that retains its decoder must not be able to read the buffer afterwards.
+        // The slots point into `bytes`, which is valid only in this call. Drop them in case a type kept the decoder.
         defer { reader.memory.pointee.used = 0 }
         try reader.scan(bytes, field.pointee.message!)
         return try reader.fields(type, field, own)
@@ -165,7 +166,7 @@ final class ProtobufReader {
             try scan(try scanner.next()!.slot.bytes, shape)
             return try body(own)
         }
-        // Protobuf merges repeated occurrences of a message as if they were concatenated.
+        // The message field occurs more than once. Protobuf merges the occurrences, so concatenate their contents.
         try charge(Int(slot.length))
         let joined = UnsafeMutableRawPointer.allocate(byteCount: Int(slot.length), alignment: 1)
         defer { joined.deallocate() }
@@ -180,7 +181,8 @@ final class ProtobufReader {
         return try body(own)
     }
 
-    /// Checks one part of a repeated message alone, so that the next part cannot complete a truncated field.
+    /// Checks that one occurrence of a message field is well-formed by itself. Once the occurrences are concatenated,
+    /// a truncated field could go unnoticed, because the bytes of the next occurrence would complete it.
     private func check(_ part: UnsafeRawBufferPointer, _ shape: ProtobufShape.Pointer) throws {
         var scanner = ProtobufScanner(part)
         do {

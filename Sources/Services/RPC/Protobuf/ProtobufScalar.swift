@@ -8,7 +8,7 @@ protocol ProtobufScalar: Codable {
 }
 
 extension ProtobufField {
-    /// The error for a type that differs from its schema, because it encodes and decodes different values.
+    /// Returns the error for a value whose Swift `type` does not match the type that the schema has for this field.
     func misfit(_ type: any Any.Type) -> DecodingError {
         .typeMismatch(type, .init(codingPath: [], debugDescription: "\(name) is \(schema.word), not \(type)"))
     }
@@ -26,7 +26,7 @@ extension ProtobufScalar where Self: FixedWidthInteger {
     @inline(__always)
     static func read(_ slot: ProtobufSlot, _ field: ProtobufField.Pointer) throws -> Self {
         guard field.pointee.form == .varint else { throw field.pointee.misfit(Self.self) }
-        // Like other implementations, ignore the upper half of a 32-bit number.
+        // A varint has 64 bits. For a 32-bit type, drop the upper bits, as other protobuf implementations do.
         if Self.bitWidth >= 32 { return Self(truncatingIfNeeded: slot.bits) }
         let value =
             isSigned
@@ -110,7 +110,8 @@ extension String: ProtobufScalar {
         let bytes = slot.bytes
         guard let start = bytes.baseAddress, !bytes.isEmpty else { return "" }
         var text = String(decoding: bytes, as: UTF8.self)
-        // Decoding repairs invalid UTF-8, which changes the bytes. Comparing is faster than the validating initializer.
+        // `String(decoding:)` replaces invalid UTF-8, so the input was valid only if the result has the same bytes.
+        // This comparison is faster than `String(validating:)`.
         let isSame = text.withUTF8 { $0.count == bytes.count && memcmp($0.baseAddress!, start, $0.count) == 0 }
         guard isSame else {
             throw DecodingError.invalid("the text is not UTF-8.")

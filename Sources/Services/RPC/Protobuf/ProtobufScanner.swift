@@ -137,7 +137,6 @@ struct ProtobufScanner {
         return UInt32(littleEndian: at.loadUnaligned(as: UInt32.self))
     }
 
-    /// The next value of a packed list.
     mutating func packed(_ wire: UInt8, _ number: Int) throws -> ProtobufSlot { try value(wire, number) }
 
     private static func malformed(_ number: Int?, _ reason: String) -> any Error {

@@ -3,11 +3,11 @@ struct ProtobufShape {
     typealias Pointer = UnsafePointer<ProtobufShape>
 
     let name: String
-    /// Whether this message only wraps a type that is not a structure, in its single field `value`.
+    /// Whether this is a wrapper message with the one field `value`, for a non-struct type such as `Int`.
     let isBox: Bool
     let fields: UnsafeBufferPointer<ProtobufField>
     let keys = ProtobufKeys()
-    /// Maps field numbers below `dense.count` to indices; -1 for an unused number.
+    /// The index in `fields` for each field number, or -1 if it is unused. Numbers above `maximumDense` are searched.
     private let dense: UnsafeMutableBufferPointer<Int16>
 
     static let maximumDense = 1024
@@ -41,7 +41,7 @@ struct ProtobufField {
     enum Form: UInt8 {
         case varint, fixed32, fixed64, text, bytes, date, message, map, repeated
 
-        /// Whether repeated occurrences are merged instead of replaced.
+        /// Whether the field is a message on the wire. If such a field occurs twice, both occurrences count.
         var isMessage: Bool { self == .message || self == .date || self == .map }
     }
 

@@ -28,7 +28,7 @@ struct ProtobufShapes {
             ProtobufField(
                 name: shape.pointee.name, number: 0, form: .message, tag: 0, writesZero: true, isOptional: false,
                 schema: schema, message: shape, element: nil, packed: nil))
-        // If two threads race, keep the first result, because others may already point to it.
+        // If another thread has cached this type meanwhile, use its result, because its callers may already hold it.
         return known.withLock {
             let kept = $0[id] ?? Known(root: root)
             $0[id] = kept

@@ -6,7 +6,7 @@ final class ProtobufWriter {
         var start: UnsafeMutableRawPointer
         var count = 0
         var capacity: Int
-        /// A value turned out to be nil after its field had begun.
+        /// Set if the value of the open message field encoded itself as nil. `close` then removes the field again.
         var sawNil = false
         var depth = 0
     }
@@ -71,7 +71,6 @@ final class ProtobufWriter {
         memory.pointee.count += size
     }
 
-    /// Writes length-prefixed bytes.
     @inline(__always)
     func block(_ bytes: UnsafeRawBufferPointer) {
         varint(UInt64(bytes.count))

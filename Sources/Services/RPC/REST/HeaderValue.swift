@@ -2,8 +2,8 @@ import Foundation
 
 /// A header value with parameters, such as `Content-Type` or `Content-Disposition` (RFC 9110, section 5.6.6).
 ///
-/// Not every client escapes a file name. So a quote ends a value only before a semicolon or the end of the header, and
-/// a backslash escapes only a quote or a backslash.
+/// Parsing is lenient, because some clients do not escape file names: a quote closes a value only if a semicolon or the
+/// end of the header follows it, and a backslash is an escape only before a quote or another backslash.
 package struct HeaderValue {
     /// The text before the parameters, in lower case.
     package let essence: String

@@ -102,7 +102,7 @@ package struct MultipartParser {
             while index < end, let base = bytes.baseAddress, let found = memchr(base + index, 0x0D, end - index) {
                 index = base.distance(to: UnsafeRawPointer(found)) + 1
                 guard memcmp(found, pattern, pattern.count) == 0 else { continue }
-                // A line that only begins with the boundary is content.
+                // It is a boundary only if "--" or white space follows. Otherwise it is content that looks like one.
                 let rest: Slice<UnsafeRawBufferPointer> = bytes.dropFirst(index - 1 + pattern.count)
                 if isHead || rest.starts(with: "--".utf8) || " \t\r".utf8.contains(rest.first ?? 0) { return index - 1 }
             }

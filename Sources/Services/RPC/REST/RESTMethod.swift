@@ -5,8 +5,8 @@ package import NIOCore
 /// Adapts a method to REST, where its input comes from the path, the query and the body.
 package struct RESTMethod: Sendable {
     let handler: RPCHandler
-    /// The path template, with the parameter names of the first method at this path, because `/a/{x}` and `/a/{y}` are
-    /// the same path for routers and OpenAPI.
+    /// The path template. Routers and OpenAPI treat `/a/{x}` and `/a/{y}` as one path, so methods whose paths differ
+    /// only in their parameter names all use the template of the first such method.
     package private(set) var path: String
     package private(set) var pathNames: [String]
     private let call: @Sendable (any RPCPayload) async throws -> ByteBuffer
@@ -121,7 +121,7 @@ package struct RESTMethod: Sendable {
             values[name, default: []].append(value)
         }
         var members = try names.map { (name: $0, value: try value($0, values[$0]!, as: field($0))) }
-        // An empty list does not appear in a query at all.
+        // A client sends an empty list by omitting its query parameter, so fill in `[]` for missing required lists.
         if case .structure(let structure)? = schema {
             for field in structure.fields
             where !field.isOptional && RESTValue.element(of: field.schema) != nil && values[field.name] == nil

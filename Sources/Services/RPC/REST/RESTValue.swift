@@ -17,12 +17,13 @@ enum RESTValue {
         return element
     }
 
-    /// Returns whether an empty parameter counts as a value or list element of this schema, instead of as absent.
+    /// Returns whether an empty query parameter (`?a=`) is a value of this schema. Otherwise it counts as absent.
     static func canBeEmpty(_ schema: TypeSchema?) -> Bool {
         [.string, .bytes, nil].contains(element(of: schema) ?? schema)
     }
 
-    /// Text that does not match the schema becomes a JSON string, so that decoding fails with the field's name.
+    /// Converts a path or query value to JSON. Text that does not fit `schema` becomes a JSON string, so that the
+    /// decoder rejects it later with an error that names the field.
     static func json(_ text: String, as schema: TypeSchema?) -> JSONFragment {
         let type = if case .enumeration(let enumeration)? = schema { enumeration.rawValue } else { schema }
         switch type {
@@ -39,7 +40,7 @@ enum RESTValue {
         return fits ? json : JSONFragment(string: text)
     }
 
-    /// The inverse of `json`. A string in a `JSONValue` keeps its quotes, or "1" would become a number.
+    /// Converts JSON to a path or query value. A `JSONValue` string keeps its quotes, or "1" would return as a number.
     static func text(_ json: JSONFragment, as schema: TypeSchema?) -> String {
         schema == .json ? json.source : json.string ?? json.source
     }

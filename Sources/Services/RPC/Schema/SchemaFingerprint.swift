@@ -10,7 +10,7 @@ struct SchemaFingerprint: Equatable, Sendable {
         let output: ObjectIdentifier
     }
 
-    /// The fixed hash of every message that was generated from a `.proto`, whose author keeps the field numbers stable.
+    /// The hash of every protoc-generated message. It is constant, since `.proto` field numbers do not change.
     static let generated: UInt64 = 0
     private static let known: Locked<[Types: SchemaFingerprint]> = Locked([:])
 
@@ -25,7 +25,7 @@ struct SchemaFingerprint: Equatable, Sendable {
         return fingerprint
     }
 
-    /// Returns one hash for these schemas and the name of their method: FNV-1a, which needs no allocation.
+    /// Combines both schema hashes and the method's name into one hash. It uses FNV-1a, which does not allocate.
     func combined(with method: String) -> UInt64 {
         method.utf8.reduce(input &* 31 &+ output) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
     }
@@ -48,7 +48,7 @@ extension RPCHandler {
 }
 
 extension TypeSchema {
-    /// Describes everything that affects how a value is decoded.
+    /// Returns the text that is hashed for this schema. It lists everything that affects how a value is decoded.
     ///
     /// - Parameter around: the names of the enclosing structures.
     fileprivate func layout(within around: [String]) -> String {

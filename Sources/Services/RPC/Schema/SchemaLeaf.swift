@@ -7,9 +7,10 @@ protocol SchemaLeaf: Decodable {
 }
 
 extension TypeSchema {
-    /// Returns nil for a type that is not a leaf.
+    /// Returns the schema and a placeholder value of a primitive type, such as `Int` or `Date`; nil for other types.
     package static func leaf(_ type: any Any.Type) -> (schema: TypeSchema, empty: any Decodable)? {
-        // With a conformance in this module, the API check would report the members of `JSONValue` as removed.
+        // `JSONValue` is a special case instead of a `SchemaLeaf`. With that conformance in this module, the check for
+        // breaking API changes would wrongly report the members of `JSONValue` as removed.
         if type == JSONValue.self { return (.json, JSONValue.null) }
         return (type as? any SchemaLeaf.Type).map { ($0.leafSchema, $0.empty) }
     }

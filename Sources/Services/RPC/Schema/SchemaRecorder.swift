@@ -6,9 +6,9 @@ final class SchemaRecorder {
     /// The enclosing types, for detecting recursion.
     private let around: [ObjectIdentifier]
     private var fields: [TypeSchema.Field] = []
-    /// Set by a type that decodes a single value, an array or a dictionary by itself.
+    /// The schema of a type that decodes from a single-value or unkeyed container; nil for a type with keyed fields.
     private var schema: TypeSchema?
-    /// The last key passed to `decodeNil`, which the default `decodeIfPresent` calls before it decodes a value.
+    /// The last key passed to `decodeNil`. If the type then decodes that key, the field is recorded as optional.
     fileprivate var mayBeNil: String?
 
     private init(_ type: any Any.Type, within around: [ObjectIdentifier]) {
@@ -23,7 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether to list the cases of enums that are not `CaseIterable`. Protobuf leaves it off to keep its field types.
+    /// Whether schemas also list the cases of enums that are not `CaseIterable`. It stays false for protobuf, where
+    /// newly listed cases would change the type of existing `.proto` fields from an integer to an enum.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` decodes only value types; false if that cannot be determined.
@@ -49,7 +50,7 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // Decoding stopped early, so the remaining fields are unknown. Assume that one of them is a class.
+            // Decoding failed, so later fields were not seen. Any of them may be a class, so `hasOnlyValues` must fail.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
@@ -63,7 +64,7 @@ final class SchemaRecorder {
 
     private var result: TypeSchema { schema ?? .structure(.init(name: name, fields: fields)) }
 
-    /// Handles a `RawRepresentable` type without decoding it, because it may reject an empty raw value.
+    /// Returns the schema and a placeholder of a `RawRepresentable` type, which might reject an empty value if decoded.
     private static func enumeration<Value: RawRepresentable>(
         _ type: Value.Type, _ around: [ObjectIdentifier]
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?)? {
@@ -144,7 +145,7 @@ extension SchemaRecorder: Decoder {
         KeyedDecodingContainer(Fields(recorder: self))
     }
 
-    /// The element types cannot be inferred without valid input.
+    /// Records a list of arbitrary JSON values and throws, since the element types cannot be known without real input.
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
         schema = .array(.json)
         throw DecodingError.misfit([Never].self)

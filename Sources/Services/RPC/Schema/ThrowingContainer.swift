@@ -1,4 +1,5 @@
-/// A container that throws on every write, for types that encode a list or nested container by hand and have no schema.
+/// An encoding container that throws on every write. The gob and protobuf encoders return it when `encode(to:)` asks
+/// for an unkeyed or nested container, because no schema can be inferred for such a type.
 struct ThrowingContainer: UnkeyedEncodingContainer {
     let encoder: any Encoder
     var codingPath: [any CodingKey] { [] }

@@ -32,7 +32,7 @@ package enum TypeMetadata {
         let inject: InjectTag = witnesses.load(fromByteOffset: 104, as: InjectTag.self)
         let memory: UnsafeMutablePointer<Value> = .allocate(capacity: 1)
         defer { memory.deallocate() }
-        // A case that is unavailable has no name.
+        // Skip the cases that are marked unavailable, for which the runtime stores no name.
         return caseNames(of: type).enumerated().filter { !$0.element.isEmpty }.map { tag, name in
             inject(UnsafeMutableRawPointer(memory), UInt32(tag), metadata(of: type))
             return (name, memory.move())

@@ -27,9 +27,9 @@ public indirect enum TypeSchema: Hashable, Sendable {
 
     public struct Enumeration: Hashable, Sendable {
         public let name: String
-        /// `.string` or `.integer`.
+        /// The schema of the raw values: `.string` or `.integer`.
         public let rawValue: TypeSchema
-        /// The raw values, as text; empty if the type does not list them (`CaseIterable`).
+        /// The raw values of the cases, as text; empty if the enum is not `CaseIterable`.
         public let cases: [String]
         /// The Swift names of the cases, in the order of `cases`.
         public var names: [String] = []

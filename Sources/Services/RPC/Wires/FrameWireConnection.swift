@@ -37,7 +37,7 @@ final class FrameWireConnection: WireConnection {
         try await withClient { try await $0.stream(FrameCallHead(method.signature.name, on: time), sending, receiving) }
     }
 
-    /// Runs `body` with the current connection, and again with a new one if it closed before the call started.
+    /// Runs `body` with the current client. If that connection closed before the call started, reconnects and retries.
     private func withClient<Result>(_ body: (FrameClient) async throws -> Result) async throws -> Result {
         let old = current.withLock { $0 }
         if let old, old.takesCalls {

@@ -21,7 +21,7 @@ struct GRPCWireConnection: WireConnection {
         settings.maxReceiveBytes = maxReplyBytes
         settings.mesh = mesh
         settings.maxIdle = WireConnections.maxIdle
-        // Keep the backoff short, because the endpoint table decides when an instance is tried again.
+        // Keep the reconnect backoff short. The client's circuit breakers already keep calls from a failing instance.
         settings.backoff = ConnectionBackoff(
             initial: .milliseconds(50), maximum: .milliseconds(500), minimumConnectTimeout: .seconds(1))
         address = ServiceClient.authority(host, port)

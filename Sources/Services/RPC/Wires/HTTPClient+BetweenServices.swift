@@ -12,7 +12,8 @@ extension HTTPClient.Configuration {
         configuration.timeout.connect = .seconds(1)
         // Shorter than the servers' idle timeout, so that a request is not sent on a connection that is closing.
         configuration.connectionPool.idleTimeout = .seconds(20)
-        // Above the default bulkhead's limit, so that calls queue in the bulkhead, which has metrics.
+        // Allow more connections than the default bulkhead allows calls. Excess calls then wait in the bulkhead, where
+        // metrics show them, instead of in the connection pool.
         configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 512
         return configuration
     }

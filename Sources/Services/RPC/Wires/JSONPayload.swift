@@ -6,9 +6,9 @@ struct JSONPayload: RPCPayload {
     /// The field name that errors report if the input is a single value, such as the path parameter "id".
     var name: String?
     var isStrict: Bool = true
-    /// The query parameters that were empty. They count as absent if their type rejects "", as `UUID` does.
+    /// The names of the empty query parameters. If one fails to decode (as a `UUID`, say), it is treated as absent.
     var emptyMembers: Set<String> = []
-    /// The size of the input. It stays 0 for REST, where the host limits the body.
+    /// The size of the input, for the method's size limit. It is 0 for REST, because the host limits the HTTP body.
     var byteCount: Int = 0
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {

@@ -31,7 +31,7 @@ package final class LocalEndpoint: Sendable {
     /// Stops accepting calls. Clients then fall back to the host's port.
     package func close() {
         Self.all.withLock { $0[token] = nil }
-        // The handlers are released outside the lock.
+        // Keep the handlers alive until `update` has unlocked, so that their deinitializers do not run under the lock.
         withExtendedLifetime(state.withLock { $0.methods }) { update { $0.methods = nil } }
     }
 
@@ -92,7 +92,7 @@ private final class LocalMethods: Sendable {
     private static let skipped: any Error = Problem(status: 500, detail: "A middleware did not run the call.")
 
     private let methods: RPCMethodTable
-    /// The methods that need no encoding. They are searched by type first, which is cheaper than hashing a name.
+    /// The methods whose values are passed without encoding. A linear search by type is faster than hashing a name.
     private let direct: [Direct]
 
     init(_ services: [RPCService]) {
@@ -121,7 +121,8 @@ private final class LocalMethods: Sendable {
         return values
     }
 
-    /// Runs a call as if over a socket: the handler gets the outgoing token, but no `Caller` and no `PartitionRoute`.
+    /// Runs a call with the task-locals of a remote call: the handler receives the caller's bearer token, but does not
+    /// inherit `Caller.current` or `PartitionRoute.current`.
     @inline(never)
     func runIsolated<Output>(
         _ name: String, _ input: some Encodable, returning output: Output.Type
@@ -143,7 +144,8 @@ private final class LocalMethods: Sendable {
     }
 }
 
-/// Passes a call's values without encoding. `decode` returns the input until the handler has stored its output.
+/// The payload of an in-process call, which holds the values without encoding them. The handler gets the input from
+/// `decode` and stores its output with `encode`. After that, `decode` returns the output to the caller.
 // Safe: the handler and the caller use it one after the other, and their types have been checked to match.
 private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable {
     private let input: Input
@@ -156,7 +158,7 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
         hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
     }
 
-    /// Returns the output. It is not inlined, so that decoding the input avoids a runtime lookup of `Output?`'s layout.
+    /// Returns the output. Inlined into `decode`, it would add a runtime metadata lookup to decoding the input too.
     @inline(never)
     private func decodeOutput<Value>() -> Value {
         unsafeBitCast(output!, to: Value.self)

@@ -2,14 +2,15 @@ import ApusHTTP
 import ApusPrimitives
 import AsyncHTTPClient
 
-/// One HTTP client for each peer identity, because a client pools by address and another workload may reuse an address.
+/// Keeps a separate HTTP client for each peer identity in the service mesh. A client pools connections by address, so a
+/// shared client could send a request over a connection to another workload that had the same address.
 final class MeshHTTPClients: Sendable {
     static let maxIdentities = 1_024
 
     private let clients = Locked<[String: HTTPClient]>([:])
 
     deinit {
-        // No call is in flight, because calls retain the `ServiceClient`.
+        // Shutting down is safe: a call in flight would keep the `ServiceClient`, and so this object, alive.
         for client in clients.withLock({ Array($0.values) }) {
             client.shutdown { _ in withExtendedLifetime(client) {} }
         }
@@ -24,7 +25,8 @@ final class MeshHTTPClients: Sendable {
                     "One client calls at most \(Self.maxIdentities) identities.", policy: "connections")
             }
             let client = HTTPClient.make(from: .betweenServices) { configuration in
-                // AsyncHTTPClient's TLS verifies only host names. This is its only hook before the first request.
+                // AsyncHTTPClient's own TLS can verify only host names, not mesh identities. So add mutual TLS in this
+                // debug hook, the only one that runs on a new connection before its first request.
                 configuration.http1_1ConnectionDebugInitializer = { mesh.secure($0) }
             }
             clients[mesh.identity] = client

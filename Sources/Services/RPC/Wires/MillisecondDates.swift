@@ -1,6 +1,6 @@
 import Foundation
 
-/// Encodes JSON responses with milliseconds in their dates. Stored or compared JSON keeps using `JSONCoding`.
+/// Encodes JSON responses with millisecond precision in dates. JSON that is stored or compared does not use this.
 package enum MillisecondDates {
     @TaskLocal package static var isOn: Bool = false
 
@@ -9,7 +9,7 @@ package enum MillisecondDates {
         guard isOn else { return nil }
         let encoder: JSONEncoder = JSONCoding.encoder()
         let style = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
-        // The style truncates, and the nearest `Double` to a whole millisecond is often just below it.
+        // Add 10 µs, because formatting truncates: a `Double` meant as .123 s may be .122999…, and would print as .122.
         encoder.dateEncodingStrategy = .custom { try $0.addingTimeInterval(0.000_01).formatted(style).encode(to: $1) }
         return Array(try encoder.encode(value))
     }

@@ -22,7 +22,7 @@ final class NetRPCWireConnection: WireConnection {
         -> any RPCPayload
     {
         let address = ServiceClient.authority(host, port)
-        // If the server has closed the connection since the last call, nothing was sent, so reconnect once.
+        // Try twice. If the server has closed the cached connection, nothing is sent and the second try reconnects.
         for isLast in [false, true] {
             let task = opened()
             let client: NetRPCClient

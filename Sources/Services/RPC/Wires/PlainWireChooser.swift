@@ -47,7 +47,7 @@ package final class PlainWireChooser: ChannelInboundHandler, RemovableChannelHan
     /// Returns nil if it needs more bytes.
     private func wire(of bytes: inout ByteBuffer) -> PlainWire? {
         if received.peekInteger(as: UInt8.self) == Frame.preface[0] { return .frames }
-        // Gob begins with a length, which may look like a bracket, followed by a non-ASCII byte.
+        // Detect gob by its non-ASCII second byte. Its first byte is a length, which could be mistaken for `{` or `[`.
         if let second = received.getInteger(at: received.readerIndex + 1, as: UInt8.self), second >= 0x80 {
             return .netRPC
         }
@@ -63,7 +63,7 @@ package final class PlainWireChooser: ChannelInboundHandler, RemovableChannelHan
     }
 
     package func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        // No call has started yet, so there is nothing to wait for.
+        // On graceful shutdown, close a connection whose protocol is not known yet, because it has no calls to finish.
         if event is ChannelShouldQuiesceEvent, !isChosen { return context.close(promise: nil) }
         context.fireUserInboundEventTriggered(event)
     }

@@ -2,7 +2,7 @@ import ApusGRPC
 import ApusResilience
 
 extension Problem {
-    /// Converts an error that the caller may see. Returns nil for one that should only be logged.
+    /// Converts a handler's error to the problem for its caller. Returns nil if the caller must not see the error.
     init?(answering error: any Error) {
         switch error {
         case let problem as Problem: self = problem
@@ -26,7 +26,7 @@ extension Problem {
         return problem.markedAsNotSent
     }
 
-    /// A copy with `wasNotSent` set. Circuit breakers still count such a problem, unless `isBeforeWork` is set too.
+    /// A copy marked as a call that was never sent. Unlike `isBeforeWork`, the mark does not stop breakers counting it.
     var markedAsNotSent: Problem {
         var problem = self
         problem.wasNotSent = true
@@ -36,7 +36,8 @@ extension Problem {
 
 /// A `Problem` together with its HTTP headers, which the JSON of a `Problem` leaves out.
 struct WholeProblem: Codable {
-    /// The `errorType` of a `Problem` in an actor's reply. Older peers compare it, so it keeps the old module name.
+    /// The `ActorCall.Reply.errorType` that marks a `Problem`. Older peers expect this exact text, so it must keep the
+    /// name of the module that `Problem` used to be in.
     static let typeName: String = "ApusRPC.Problem"
 
     private let problem: Problem

@@ -1,14 +1,14 @@
 import ApusChannels
 package import NIOCore
 
-/// Carries the calls and requests of every `ServiceClient` in a simulation. A broken connection is an `IOError`.
+/// The network that every `ServiceClient` uses instead of sockets in a simulation. Lost connections throw `IOError`.
 package protocol SimulatedNetwork: AnyObject, Sendable {
     /// Runs `serve` in the process that listens on `port`, and returns its result.
     func call(
         _ method: RPCSignature, at port: Int, _ serve: @escaping @Sendable (FrameServer) async throws -> ByteBuffer
     ) async throws -> ByteBuffer
 
-    /// Sends a request whose headers are complete.
+    /// Delivers an HTTP request to `port`. The client has already added its trace, deadline and token headers.
     func send(_ request: ServiceRequest, to port: Int) async throws -> ServiceResponse
 }
 

@@ -31,7 +31,7 @@ struct WireFailure: Error {
             problem: .badGateway(detail), reason: "\(address): \(detail)", isSafe: false, outcome: .success)
     }
 
-    /// The call was not sent, so it does not count against the instance.
+    /// Returns the failure for a call that the client did not send. It does not count against the instance's health.
     static func notSent(_ detail: String, policy: String) -> WireFailure {
         WireFailure(
             problem: .notSent(detail, policy: policy, retryAfter: nil), reason: detail, isSafe: true, outcome: .ignored)
