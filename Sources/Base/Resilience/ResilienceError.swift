@@ -49,7 +49,7 @@ extension ResilienceError: CustomStringConvertible {
     public var description: String {
         var text = "\(policy): \(message) (\(code.rawValue))"
         if let retryAfter { text += ", retry in \(DurationText.rounded(retryAfter))" }
-        // Omit a cancellation, because it is the effect of a timeout and not its cause.
+        // Omit a `CancellationError`, which only shows that the timeout cancelled the work and explains nothing.
         if let cause, !(cause is CancellationError) { text += ", cause: \(ErrorText.describe(cause))" }
         return text
     }

@@ -47,7 +47,7 @@ extension GRPCMetadata {
 
     /// Adds a received field, and returns false for invalid Base64. Binary values may be joined by commas.
     ///
-    /// Fields that HTTP allows but gRPC does not are dropped, so that a handler can echo all of its metadata.
+    /// Fields that are valid in HTTP but not in gRPC are dropped, so a handler can echo the metadata it receives.
     mutating func receive(name: String, value: String) -> Bool {
         guard !Self.isReserved(name), name.utf8.allSatisfy(Self.isNameByte) else { return true }
         guard name.hasSuffix("-bin") else {

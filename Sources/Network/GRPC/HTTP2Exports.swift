@@ -1,4 +1,4 @@
-// The HTTP/2 codec is part of this module's API too. The export makes the members of these types visible.
+// This module's API uses the HTTP/2 types below. The re-export lets callers use them without importing ApusHTTP.
 @_exported public import ApusHTTP
 
 public typealias HTTP2CloseReason = ApusHTTP.HTTP2CloseReason

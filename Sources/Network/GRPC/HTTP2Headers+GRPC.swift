@@ -7,7 +7,7 @@ extension HTTP2Headers {
     mutating func append(_ metadata: GRPCMetadata) {
         for entry in metadata.entries {
             switch entry.value {
-            // A peer would reject the whole call for leading or trailing spaces (RFC 9113, section 8.2.1).
+            // Trim the value, because a peer rejects a call if it starts or ends with a space (RFC 9113, 8.2.1).
             case .text(let text): append(name: entry.name, value: String(text[...].trimmingBlanks()))
             case .binary(let bytes):
                 append(name: entry.name, value: Base64.standard.encode(bytes))
@@ -67,7 +67,7 @@ extension HTTP2Headers {
         return nil
     }
 
-    /// The fields that gRPC and HTTP/2 do not reserve.
+    /// The call's custom metadata: all header fields except those that gRPC and HTTP/2 reserve for themselves.
     var metadata: GRPCMetadata {
         var metadata = GRPCMetadata()
         for index in 0..<count {

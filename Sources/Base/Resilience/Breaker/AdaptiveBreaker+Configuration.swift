@@ -1,16 +1,16 @@
 extension AdaptiveBreaker {
     /// The throttling settings. The initializer clamps a value that is out of range, and decoding rejects it.
     public struct Configuration: Hashable, Sendable {
-        /// The period over which requests and accepts are counted: 1 s to an hour.
+        /// The period over which calls, and the successes among them, are counted: 1 s to an hour.
         public let window: Duration
-        /// The number of requests allowed for each accepted one: 1.01 to 100. A higher value detects recovery sooner,
-        /// and a lower one protects the callee more.
+        /// The breaker starts rejecting once there are more than `k` calls for each successful call: 1.01 to 100. A
+        /// higher value detects recovery sooner, and a lower value protects the callee more.
         public let k: Double
         /// Nothing is rejected until the window holds this many requests: 1 to 65,536.
         public let minimumCalls: Int
         /// At least one call is admitted in each such interval, regardless of failures: 1 ms to an hour.
         public let probeInterval: Duration
-        /// How long calls must succeed before the earlier counts are discarded: 1 ms to an hour.
+        /// How long calls must keep succeeding before the breaker forgets earlier failures: 1 ms to an hour.
         public let recovery: Duration
 
         static let windows: ClosedRange<Duration> = .seconds(1) ... .seconds(3_600)

@@ -3,7 +3,7 @@ public import ApusPrimitives
 extension Locked where State == AdaptiveBreaker {
     /// Calls `body` if the breaker permits it, and records the outcome, as `Locked<CircuitBreaker>.run` does.
     ///
-    /// - Parameter outcome: classifies an error, as for `CircuitBreaker`.
+    /// - Parameter outcome: decides whether an error of `body` counts as a failure, as a success, or not at all.
     /// - Throws: a `ResilienceError` with the code `.throttled` if the call is rejected, or the error of `body`.
     public func run<Value>(
         on time: TimeSource = .continuous, outcome: (any Error) -> AdaptiveBreaker.Outcome = { _ in .failure },

@@ -43,7 +43,7 @@ public struct AdaptiveBreaker: Sendable {
 
     static let buckets = 20
 
-    /// Names the breaker in its errors.
+    /// The name that identifies this breaker in the errors that it throws.
     public let name: String
     public private(set) var configuration: Configuration
     private var window: TimeWindow<Counts>
@@ -98,7 +98,7 @@ public struct AdaptiveBreaker: Sendable {
             window.removeAll()
         case .failure:
             window.add(Counts(requests: 1), at: now)
-            // A call sent before the first success does not interrupt the recovery.
+            // Only a call that started after `healthySince` shows that the callee is failing again.
             if let since = healthySince, permit.started >= since { healthySince = nil }
         }
     }

@@ -25,7 +25,7 @@ extension CircuitBreaker {
             }
         }
 
-        /// The upper bound for `minimumCalls`.
+        /// The largest valid `Configuration.minimumCalls`. A `.calls` window can never count more calls than its size.
         var largestMinimum: Int {
             if case .calls(let size) = self { size } else { Self.sizes.upperBound }
         }

@@ -1,5 +1,5 @@
 extension CircuitBreaker {
-    /// Outcomes that a breaker has seen.
+    /// The number of calls that a breaker has recorded, and how many of them failed or were slow.
     public struct Counts: Hashable, Sendable, AdditiveArithmetic {
         public var calls: Int
         /// The calls that failed.

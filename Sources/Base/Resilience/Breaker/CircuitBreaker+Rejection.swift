@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The errors for rejected calls, which give the observed numbers and the time to retry.
+/// Builds the errors for rejected calls. They say why the breaker is not closed and, if known, when to retry.
 extension CircuitBreaker {
     func rejection(_ verdict: Verdict, wait: Duration) -> ResilienceError {
         let counts = verdict.counts

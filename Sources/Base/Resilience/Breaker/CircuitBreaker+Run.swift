@@ -28,7 +28,8 @@ extension Locked where State == CircuitBreaker {
 }
 
 extension CircuitBreaker.Outcome {
-    /// Classifies an error with `outcome`, except that a cancellation is ignored, or is a failure after the deadline.
+    /// Classifies an error with `outcome`, unless it is a `CancellationError`. A cancellation is `.failure` if
+    /// `Deadline.current` has passed, because the callee was too slow, and is otherwise `.ignored`.
     public init(of error: any Error, at now: MonotonicTime, _ outcome: (any Error) -> Self) {
         if error is CancellationError {
             self = Deadline.current?.hasPassed(at: now) == true ? .failure : .ignored

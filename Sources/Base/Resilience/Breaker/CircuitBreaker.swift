@@ -25,14 +25,15 @@ public struct CircuitBreaker: Sendable {
     public enum Outcome: Hashable, Sendable {
         case success
         case failure
-        /// The call says nothing about the callee, as when it was cancelled. If it was a probe, its slot is freed.
+        /// The call says nothing about the callee's health, for example because it was cancelled. If it was a trial
+        /// call of a half-open breaker, another call may take its place.
         case ignored
     }
 
-    /// Permission for one call. It is tied to the current state, so that a late outcome can be ignored.
+    /// Permission for one call. Its outcome is ignored if the breaker has changed state since it issued the permit.
     public struct Permit: Hashable, Sendable {
         let generation: UInt64
-        /// The probe's ID; nil while the breaker is closed.
+        /// The ID of the trial call (probe) if the breaker was half-open; nil for a call through a closed breaker.
         let probe: UInt64?
         let started: MonotonicTime
 
@@ -59,17 +60,17 @@ public struct CircuitBreaker: Sendable {
     }
 
     private enum Phase: Sendable {
-        /// → `open` on a recorded outcome.
+        /// Calls are admitted. The phase becomes `open` when the rate of failed or slow calls reaches its threshold.
         case closed
-        /// → `halfOpen` on an `acquire` after `openFor` has passed.
+        /// Calls are rejected. The first `acquire` after `openFor` has passed changes the phase to `halfOpen`.
         case open(since: MonotonicTime, Verdict)
-        /// → `closed` or `open` on a recorded outcome.
+        /// A few trial calls are admitted. Their outcomes change the phase to `closed` or back to `open`.
         case halfOpen(Probes)
         /// Manual overrides, which end only with `forceOpen`, `forceClosed` or `reset`.
         case forcedOpen, forcedClosed
     }
 
-    /// Names the breaker in its errors, for example after the endpoint that it protects.
+    /// The name that identifies this breaker in its errors, such as the name of the endpoint that it protects.
     public let name: String
     public private(set) var configuration: Configuration
 
@@ -97,7 +98,7 @@ public struct CircuitBreaker: Sendable {
         }
     }
 
-    /// Returns whether `acquire` would succeed, without taking a probe slot. Balancers use it to choose an endpoint.
+    /// Returns whether `acquire` would succeed, but changes nothing. Load balancers use it to choose an endpoint.
     public func admits(at now: MonotonicTime) -> Bool {
         switch phase {
         case .closed, .forcedClosed: true
@@ -158,7 +159,7 @@ public struct CircuitBreaker: Sendable {
     /// Changes the settings. The outcomes that fit the new window, the time of opening and the probes are kept. New
     /// thresholds apply from the next outcome.
     ///
-    /// - Returns: the state change, if the probes that have ended already reach the new `halfOpenProbes`.
+    /// - Returns: the state change, if the breaker is half-open and `halfOpenProbes` trial calls have already ended.
     @discardableResult
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) -> Transition? {
         if configuration.window != self.configuration.window {
@@ -223,7 +224,7 @@ public struct CircuitBreaker: Sendable {
 }
 
 extension CircuitBreaker.Configuration {
-    /// Returns the reason to open if `counts`, out of `all` calls, reaches a threshold.
+    /// Returns why the breaker should open if the share of failed or slow calls, out of `all`, reaches its threshold.
     func verdict(on counts: CircuitBreaker.Counts, of all: Int) -> CircuitBreaker.Verdict? {
         if Double(counts.failures) / Double(all) >= failureRateThreshold {
             return CircuitBreaker.Verdict(counts: counts, threshold: failureRateThreshold)

@@ -1,8 +1,8 @@
 import ApusPrimitives
 
-/// The sliding window of a closed breaker, by count or by time.
+/// The recent outcomes of a closed breaker's calls: either a fixed number of calls, or the calls of a period.
 struct OutcomeWindow: Sendable {
-    // Exactly one of `byCalls` and `byTime` is set. An enum would copy its payload on each mutation.
+    // Exactly one of `byCalls` and `byTime` is set. As an enum's payload, the window would be copied on each mutation.
     private var byCalls: CallWindow?
     private var byTime: TimeWindow<CircuitBreaker.Counts>?
 
@@ -13,7 +13,7 @@ struct OutcomeWindow: Sendable {
         }
     }
 
-    /// The counts as of the last outcome.
+    /// The counts when the last outcome was added. Unlike `counts(at:)`, it includes calls that have expired since.
     var counts: CircuitBreaker.Counts { byCalls?.counts ?? byTime?.total ?? .zero }
 
     func counts(at now: MonotonicTime) -> CircuitBreaker.Counts {
@@ -30,8 +30,9 @@ struct OutcomeWindow: Sendable {
         byTime?.removeAll()
     }
 
-    /// Moves the outcomes that fit to another window. Calls from a count window are dated `now`, and the failures of a
-    /// time bucket are spread evenly over its calls.
+    /// Returns a window of the given kind and size, with the recorded outcomes that fit in it. `byCalls` stores no
+    /// times, so its calls are treated as having ended at `now`. `byTime` stores no order, so the failures in each of
+    /// its buckets are spread evenly over that bucket's calls.
     func converted(to window: CircuitBreaker.Window, at now: MonotonicTime) -> OutcomeWindow {
         var other = OutcomeWindow(window)
         switch window {

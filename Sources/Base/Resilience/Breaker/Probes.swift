@@ -14,14 +14,15 @@ struct Probes: Sendable {
 
     /// The number of probe outcomes that the breaker needs to decide whether to close.
     var limit: Int
-    /// A probe that runs this long loses its slot, so that a leaked permit cannot keep the breaker half-open. Its
-    /// outcome still counts, because the breaker of a callee that is always this slow would otherwise never close.
+    /// How long a probe (trial call) may run before another call can replace it, so that a probe that never reports
+    /// cannot keep the breaker half-open. A replaced probe's outcome still counts if it arrives later, because the
+    /// breaker could otherwise never close for a callee that always takes longer than this.
     var timeout: Duration
     /// The counts of the probes that have reported an outcome.
     private(set) var ended = CircuitBreaker.Counts.zero
     /// The running probes, oldest first. Their number can exceed `limit` only after `limit` was lowered.
     private var started: [Probe] = []
-    /// The probes that lost their slot and may still report. Beyond `maxOverdue`, the oldest are forgotten.
+    /// The IDs of probes that exceeded `timeout` and were replaced, but may still report; at most `maxOverdue`.
     private var overdue: [UInt64] = []
     private static let maxOverdue = 1_000
     private var lastID: UInt64 = 0
@@ -40,13 +41,13 @@ struct Probes: Sendable {
         !isFull || timeUntilSlot(at: now) == .zero
     }
 
-    /// Returns the time until the oldest probe loses its slot; never negative.
+    /// Returns the time until the oldest running probe exceeds `timeout` and can be replaced; never negative.
     func timeUntilSlot(at now: MonotonicTime) -> Duration {
         guard let oldest = started.first else { return .zero }
         return max(oldest.started + timeout - now, .zero)
     }
 
-    /// Returns the ID of a new probe, or nil if there is no free slot.
+    /// Starts a probe and returns its ID. Returns nil if `limit` probes have started and none can be replaced yet.
     mutating func start(at now: MonotonicTime) -> UInt64? {
         if isFull {
             guard timeUntilSlot(at: now) == .zero else { return nil }
@@ -74,7 +75,8 @@ struct Probes: Sendable {
         return true
     }
 
-    /// Decides whether the callee has recovered, as soon as the missing outcomes cannot change the result.
+    /// Decides whether the callee has recovered. The result is `.undecided` only while the outcomes of the remaining
+    /// probes could still change it.
     func finding(_ settings: CircuitBreaker.Configuration) -> Finding {
         // If `limit` was lowered, more than `limit` probes may have ended.
         let all = max(limit, ended.calls)

@@ -6,7 +6,7 @@ struct TimeWindow<Count: AdditiveArithmetic & Sendable>: Sendable {
     /// The length of a bucket in nanoseconds; buckets begin at its multiples.
     let step: Int64
     private var buckets: [Count]
-    /// The number of the current bucket; nil before the first use.
+    /// The sequence number of the newest bucket, which is its start time divided by `step`; nil before the first use.
     private var newest: Int64?
     /// The sum of all buckets, as of the last mutation.
     private(set) var total = Count.zero
@@ -71,7 +71,7 @@ struct TimeWindow<Count: AdditiveArithmetic & Sendable>: Sendable {
         }
     }
 
-    /// Moves the contents to new buckets. Each count is dated at the end of its old bucket, so none expires early.
+    /// Returns a copy with another length. Counts are re-added at the end of their old bucket, so none expires early.
     func resized(to length: Duration, buckets count: Int, at now: MonotonicTime) -> TimeWindow {
         var other = TimeWindow(length, buckets: count)
         for (last, count) in contents(at: now) { other.add(count, at: last) }

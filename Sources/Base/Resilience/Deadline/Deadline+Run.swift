@@ -37,7 +37,7 @@ extension Deadline {
         let value: Value
         do {
             if isEnforced {
-                // `Deadline.current` expires first and already cancels this task, so no new task is needed.
+                // An enclosing deadline expires no later and will cancel this task, so `body` needs no task of its own.
                 value = try await body()
             } else {
                 value = try await deadline.keep(on: time, body)
@@ -52,7 +52,7 @@ extension Deadline {
 
     /// Runs `body` as `run(on:_:)` does, but in the current task, which saves creating another one.
     ///
-    /// The owner of the task must cancel it when this deadline passes, and `current` must not be earlier.
+    /// The task's owner must cancel it when this deadline passes. `Deadline.current` must not be an earlier deadline.
     @inlinable
     package func runInCurrentTask<Value>(on time: TimeSource, _ body: () async throws -> Value) async throws -> Value {
         try check(at: time.now())
@@ -70,7 +70,8 @@ extension Deadline {
         return value
     }
 
-    /// Returns the earlier of this deadline and `current`, and whether its expiry will already cancel the current task.
+    /// Returns the earlier of this deadline and `Deadline.current`. `isEnforced` is true if that is `Deadline.current`
+    /// and the current task is already set up to be cancelled when it passes.
     ///
     /// - Throws: the deadline's error if it has passed.
     @usableFromInline
@@ -90,7 +91,7 @@ extension Deadline {
         if hasPassed(at: now) { throw error(at: now, cause: cause) }
     }
 
-    /// Whether the current task is cancelled when this deadline passes, as the body of `run` is.
+    /// Whether this deadline will cancel the current task, which is true in the task that runs the closure of `run`.
     var isEnforcedHere: Bool { enforcer?.isCurrentTask ?? false }
 
     /// Runs `body` and cancels it when this deadline passes.

@@ -10,19 +10,20 @@ final class DeadlineEnforcer: Sendable {
     /// The address of the task that runs the body of `Deadline.run`; zero before it begins, and `ended` afterwards.
     private let task = Atomic(0)
     private let wasCancelled: Bool
-    // Safe: only the caller's task accesses it.
+    // Safe: only the task that created this object accesses `alarm`, through `setAlarm` and `cancelAlarm`.
     @exclusivity(unchecked) nonisolated(unsafe) private var alarm: TimeSource.Alarm?
 
     /// The value of `task` once the body has ended. No task has this address.
     private static let ended = -1
 
-    /// Records whether the caller is already cancelled. Call this in the caller's task.
+    /// Records whether the current task is already cancelled, so that `begin` can pass that on to the task it runs in.
     @usableFromInline
     init() {
         wasCancelled = Task.isCancelled
     }
 
-    /// Registers the body's task, and cancels it if the caller was already cancelled. Call this first in that task.
+    /// Records the current task as the one that the deadline cancels. Call this first in that task. If the task that
+    /// created this object was already cancelled at that time, the current task is cancelled too.
     @usableFromInline
     func begin() {
         withUnsafeCurrentTask { task in
@@ -31,7 +32,7 @@ final class DeadlineEnforcer: Sendable {
         }
     }
 
-    /// Unregisters the body's task, because another task may reuse its address. Call this last in that task.
+    /// Forgets the task that `begin` recorded, because a new task may reuse its address. Call this last in that task.
     @usableFromInline
     func end() {
         task.store(Self.ended, ordering: .releasing)
@@ -39,7 +40,7 @@ final class DeadlineEnforcer: Sendable {
 
     @usableFromInline var hasEnded: Bool { task.load(ordering: .acquiring) == Self.ended }
 
-    /// Schedules `action` for `moment`. Call this in the caller's task, which must later call `cancelAlarm`.
+    /// Schedules `action` for `moment`. Only the task that created this object may call this, and later `cancelAlarm`.
     @usableFromInline
     func setAlarm(at moment: MonotonicTime, on time: TimeSource, _ action: @escaping @Sendable () -> Void) {
         alarm = time.setAlarm(at: moment, action)
@@ -55,7 +56,7 @@ final class DeadlineEnforcer: Sendable {
         return address != 0 && address == task.load(ordering: .acquiring)
     }
 
-    /// Returns the task's address, or zero for nil. Hashing the task instead would double the cost of this class.
+    /// Returns the task's address, or zero for nil. Identifying tasks by hash would double this class's overhead.
     private static func address(_ task: UnsafeCurrentTask?) -> Int {
         unsafeBitCast(task, to: Int.self)
     }

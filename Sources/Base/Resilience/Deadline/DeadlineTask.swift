@@ -1,16 +1,17 @@
 public import ApusChannels
 public import ApusPrimitives
 
-/// A task that runs several closures in sequence, each with its own deadline. `Deadline.run` creates a task for each.
+/// Runs several closures in sequence in one task, each with its own deadline. This is cheaper than `Deadline.run`,
+/// which creates a task for every closure.
 ///
-/// A deadline that passes cancels the whole task permanently. So the user must check `isSpent` after each body, and
-/// continue in a new task if it is true.
+/// A deadline that passes cancels the whole task permanently. The caller must therefore check `isSpent` after each
+/// closure, and continue in a new `DeadlineTask` if it is true.
 @usableFromInline
 package final class DeadlineTask: Sendable {
     private struct State {
-        /// Nil until the task first suspends.
+        /// The task that `run(_:)` started. It starts synchronously, so this is nil until it first suspends or ends.
         var task: Task<Void, any Error>?
-        /// Incremented when a body ends, so that its alarm cannot cancel the next body.
+        /// The number of closures that have ended. An alarm checks it, so that it never cancels a later closure.
         var endedBodies = 0
         var hasExpired = false
         var isCallerCancelled = Task.isCancelled
@@ -40,13 +41,13 @@ package final class DeadlineTask: Sendable {
         }
     }
 
-    /// Whether the task that called `run(_:)` is cancelled. `Task.isCancelled` is also true after a deadline.
+    /// Whether the caller of `run(_:)` was cancelled. Unlike `Task.isCancelled`, an expired deadline does not set it.
     package var isCallerCancelled: Bool { state.withLock { $0.isCallerCancelled } }
 
     /// Whether this task is cancelled or about to be. Read it in the task, between calls of `run(until:on:from:_:)`.
     package var isSpent: Bool { Task.isCancelled || state.withLock { $0.hasExpired } }
 
-    /// Runs `body` as `Deadline.run(on:_:)` does. Call it in the task, for one body at a time.
+    /// Runs `body` as `Deadline.run(on:_:)` does. Call it only from the closure given to `run(_:)`, one call at a time.
     @inlinable
     package func run<Value>(
         until deadline: Deadline, on time: TimeSource, from start: MonotonicTime, _ body: () async throws -> Value

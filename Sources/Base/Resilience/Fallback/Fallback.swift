@@ -2,7 +2,7 @@ public import ApusPrimitives
 
 /// Substitutes a degraded result when a call fails, and counts how often that happens.
 public struct Fallback: Hashable, Sendable {
-    /// Names the fallback in its errors.
+    /// The name that identifies this fallback in the errors that it throws.
     public let name: String
     /// Calls that succeeded.
     public private(set) var full = 0

@@ -6,7 +6,7 @@ extension Hedge {
         public let maxExtraCalls: Int
         /// The maximum number of extra calls, as a share of the original calls: 0.001 to 1.
         public let budget: Double
-        /// How many unused extra calls the budget can accumulate: 1 to 10,000.
+        /// The largest burst of extra calls, which caps how much unused `budget` can be saved up: 1 to 10,000.
         public let burst: Int
         /// With a quantile delay, hedging starts only after this many latency samples: 1 to 1,000.
         public let minimumSamples: Int

@@ -4,9 +4,9 @@ extension Locked where State == Hedge {
     /// Calls `body`, and calls it again concurrently after each delay without a result, as far as the budget allows.
     /// `body` receives the number of the call, from 1.
     ///
-    /// The first success, or the first error that is not a failure, wins and cancels the other calls. If all calls
-    /// fail, the first failure is thrown. A failure does not itself start an extra call; use a retry for that. `run`
-    /// waits for all of its calls to end, even if they ignore cancellation.
+    /// The first call that succeeds, or that throws an error for which `isFailure` is false, decides the result, and
+    /// the other calls are cancelled. If all calls fail, the first failure is thrown. A failure does not start an extra
+    /// call; use a retry for that. `run` waits for all of its calls to end, even if they ignore cancellation.
     ///
     /// No extra call starts once the task is cancelled, or if `Deadline.current` expires before the delay ends.
     ///
@@ -66,7 +66,7 @@ extension Locked where State == Hedge {
                 case .failed(let error):
                     running -= 1
                     let hasFailed = error is PolicyRejection || isFailure(error)
-                    // Prefer a real failure to the rejection of a call that never started.
+                    // Keep the first error, but replace a `PolicyRejection`, which only says that a call never started.
                     if failure == nil || failure is PolicyRejection { failure = error }
                     guard running > 0, hasFailed else { throw hasFailed ? failure ?? error : error }
                 }

@@ -6,13 +6,13 @@ public import ApusPrimitives
 /// percentile adds about 5 % of load, and a budget keeps it there when every call is slow. Use it only for calls that
 /// may run twice. This pure value makes the decisions, and `Locked<Hedge>.run` makes the calls.
 public struct Hedge: Sendable {
-    /// When the histogram reaches this many samples, all of its counts are halved.
+    /// When `latencies` holds this many samples, all of its counts are halved, so that old samples lose weight.
     private static let memory = 2_000
-    /// The quantile is recomputed after this many samples.
+    /// The cached latency quantile, which sets the hedging delay, is recomputed once in this many samples.
     private static let lookup = 32
     private static let oneCall = 1_000_000
 
-    /// Names the hedge in metrics and messages.
+    /// The name that identifies this hedge in metrics and messages.
     public let name: String
     public private(set) var configuration: Configuration
     /// The number of original calls so far.
@@ -23,9 +23,9 @@ public struct Hedge: Sendable {
     public private(set) var wins = 0
 
     private var latencies = LatencyHistogram()
-    /// The cached quantile; nil until there are enough samples.
+    /// The latency at the configured quantile, which is used as the hedging delay; nil until there are enough samples.
     private var quantile: Duration?
-    /// The remaining budget in millionths of a call, so that shares add up exactly.
+    /// The budget left for extra calls. It is a fixed-point number, in millionths of a call, to avoid rounding errors.
     private var credit = 0
 
     public init(_ name: String = "hedge", configuration: Configuration = Configuration()) {
@@ -41,7 +41,7 @@ public struct Hedge: Sendable {
         }
     }
 
-    /// Counts a new original call, which earns the fraction `configuration.budget` of an extra call.
+    /// Counts a new original call, and adds `configuration.budget` (a fraction of one extra call) to the budget.
     ///
     /// - Returns: the delay after which to call `startExtraCall`; nil if the call is not to be hedged.
     public mutating func begin() -> Duration? {
@@ -62,8 +62,9 @@ public struct Hedge: Sendable {
 
     /// Records how long the first call took to succeed, or how long it ran until an extra call overtook it.
     ///
-    /// An overtaken call's time underestimates its latency, but still exceeds the delay, so the quantile stays correct.
-    /// Omitting hedged calls would bias it downward.
+    /// If an extra call responded first, the first call's true latency is unknown. Its running time is recorded anyway:
+    /// that is above the hedging delay, as the true latency is, so the quantile that sets the delay is unaffected.
+    /// Leaving these slow calls out would make the quantile too low.
     public mutating func recordFirstCall(_ latency: Duration, wasOvertaken: Bool = false) {
         if wasOvertaken { wins += 1 }
         latencies.record(latency)

@@ -12,11 +12,11 @@ import ApusPrimitives
 public final class Bulkhead: Sendable {
     private typealias State = BulkheadState<Waiter<Void>>
 
-    /// Names the bulkhead in its errors.
+    /// The name that identifies this bulkhead in the errors that it throws.
     public let name: String
     private let time: TimeSource
     private let state: Locked<State>
-    /// The free permits, which calls take without locking while the queue is empty. `state` counts them as taken.
+    /// The free permits, which calls take without locking while no call waits. `state.running` includes them too.
     private let pool: PermitPool
 
     public init(

@@ -46,7 +46,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         waiters[number] = nil
     }
 
-    /// Marks all free permits as taken and returns their number, for the `PermitPool`. Returns 0 if a call waits.
+    /// Returns the number of free permits, which the caller must move to the lock-free `PermitPool`, and counts them in
+    /// `running` from now on. Returns 0 while a call waits.
     mutating func lend() -> Int {
         guard waiters.isEmpty, running < configuration.maxConcurrent else { return 0 }
         defer { running = configuration.maxConcurrent }
@@ -58,7 +59,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         running -= count
     }
 
-    /// The number of taken permits above the limit.
+    /// The number of taken permits above `maxConcurrent`, which is positive only after that limit was lowered.
     var excess: Int { max(running - configuration.maxConcurrent, 0) }
 
     /// Releases a permit, and returns the waiter that gets it. `now` is evaluated only if all permits were taken.
@@ -68,7 +69,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return passOn()
     }
 
-    /// Releases the permit of a waiter that gave up. Unlike `release`, it does not update `releaseInterval`.
+    /// Passes on a permit whose waiter timed out or was cancelled. Unlike `release`, it leaves `releaseInterval` alone.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()
@@ -94,7 +95,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         discardSample()
     }
 
-    /// Restarts the measurement of `releaseInterval`, which is valid only while all permits are taken.
+    /// Forgets the last release's time, so that a period with free permits does not count towards `releaseInterval`.
     mutating func discardSample() {
         lastReleased = nil
     }

@@ -8,7 +8,7 @@ struct CancelledReservations: Sendable {
         var permits: Int
     }
 
-    /// The maximum number of reservations kept. The permits of further ones count as used.
+    /// The maximum number of cancelled reservations that are kept. The permits of any further ones are not reused.
     static let maximum = 64
 
     /// The reservations, earliest first.
@@ -24,7 +24,8 @@ struct CancelledReservations: Sendable {
         reservations.insert(Reservation(due: due, permits: permits), at: index)
     }
 
-    /// Takes over the earliest reservation with enough permits, if its wait in nanoseconds is below `limit`.
+    /// Takes `permits` from the earliest reservation that has enough, and returns the nanoseconds until it is due.
+    /// Returns nil if there is no such reservation, or if that wait is not below `limit`.
     mutating func take(_ permits: Int, at now: MonotonicTime, before limit: Int64) -> Int64? {
         dropPast(now)
         guard let index = reservations.firstIndex(where: { $0.permits >= permits }) else { return nil }

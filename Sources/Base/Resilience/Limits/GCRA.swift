@@ -5,7 +5,7 @@ import ApusPrimitives
 ///
 /// It admits exactly what a token bucket admits with half the state, which matters with one limiter per key.
 struct GCRA: Sendable {
-    /// The theoretical arrival time of the next call, in nanoseconds multiplied by `LimitRate.permits`.
+    /// When the next call would arrive at an even rate, in nanoseconds times `LimitRate.permits` to avoid fractions.
     private var arrival: Int128
 
     init() {
@@ -39,7 +39,7 @@ struct GCRA: Sendable {
         arrival <= rate.units(in: now.nanoseconds)
     }
 
-    /// Returns the level of the equivalent token bucket.
+    /// Returns the tokens that an equivalent token bucket would hold at `now`, multiplied by `LimitRate.period`.
     private func level(_ rate: LimitRate, at now: MonotonicTime) -> Int128 {
         let present = rate.units(in: now.nanoseconds)
         return rate.capacity - (max(arrival, present) - present)

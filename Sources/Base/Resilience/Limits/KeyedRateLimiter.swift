@@ -21,13 +21,13 @@ public struct KeyedRateLimiter<Key: Hashable & Sendable>: Sendable {
         maxKeys = configuration.maxKeys
     }
 
-    /// Names the limiter in its errors.
+    /// The name that identifies this limiter in the errors that it throws.
     public var name: String { table.name }
 
     /// The number of keys that have their own limiter; at most `maxKeys`.
     public var keyCount: Int { keys.count }
 
-    /// The number of calls that used the shared limiter because too many keys were in use.
+    /// The number of calls whose key got no limiter of its own, because `maxKeys` was reached, and used a shared one.
     public var sharedCalls: UInt64 { table.sharedCalls }
 
     /// Takes `permits` from the key's limit, as `RateLimiter.acquire` does.

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
-/// A rate limit in integer arithmetic. A permit costs `period` units, and each nanosecond adds `permits` units, up to
-/// `capacity`. Only computing a wait needs a division, which rounds up.
+/// A rate limit in fixed-point arithmetic, which avoids rounding errors. Amounts are scaled so that one permit is
+/// `period` units. Each nanosecond then adds exactly `permits` units, up to `capacity`.
 struct LimitRate: Sendable {
     let permits: Int
     let burst: Int
@@ -9,7 +9,7 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The maximum number of units that waiting calls can reserve in advance.
+    /// The most that waiting calls can reserve in advance: the permits that accrue in `maxWait`, scaled by `period`.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {
@@ -29,13 +29,14 @@ struct LimitRate: Sendable {
         Int128(nanoseconds) &* Int128(permits)
     }
 
-    /// Returns the nanoseconds until this many units have accrued, rounded up.
+    /// Returns the nanoseconds, rounded up, in which `units` accrue. One permit is `period` units.
     func wait(for units: Int128) -> Int64 {
         let (whole, rest) = units.quotientAndRemainder(dividingBy: Int128(permits))
         return Int64(clamping: rest > 0 ? whole + 1 : whole)
     }
 
-    /// Converts a token bucket's level from the units of `old` to this rate's units, within `-longestDebt...capacity`.
+    /// Rescales a token bucket's level when the rate changes, because levels are stored as tokens times `period`. The
+    /// result is clamped to `-longestDebt...capacity`.
     func level(_ level: Int128, under old: LimitRate) -> Int128 {
         let (whole, rest) = level.quotientAndRemainder(dividingBy: Int128(old.period))
         let converted = whole * Int128(period) + rest * Int128(period) / Int128(old.period)

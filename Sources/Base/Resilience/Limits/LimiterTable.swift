@@ -10,7 +10,7 @@ struct LimiterTable: Sendable {
         var newer: Int
     }
 
-    /// How many of the least recently used slots `reuse` examines.
+    /// The number of least recently used slots in which `reuse` looks for an idle limiter to give to a new key.
     static let maxReuseCandidates = 8
 
     @usableFromInline let name: String
@@ -30,7 +30,7 @@ struct LimiterTable: Sendable {
         others = LimiterState(limit.algorithm, rate)
     }
 
-    /// - Parameter slot: nil for the shared limiter.
+    /// - Parameter slot: the index of the key's limiter; nil for a key without one, which uses the shared `others`.
     @usableFromInline
     mutating func acquire(
         _ permits: Int, slot: Int?, at now: MonotonicTime, until deadline: Deadline?

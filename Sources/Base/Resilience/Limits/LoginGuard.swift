@@ -12,7 +12,7 @@ public final class LoginGuard: Sendable {
         public let retryAfter: Duration
     }
 
-    /// The maximum number of attempts that wait; further ones are rejected.
+    /// The maximum number of login attempts that may wait for other attempts' results. Further ones are rejected.
     private static let maxWaiting = 1_024
 
     private struct State {
@@ -51,7 +51,8 @@ public final class LoginGuard: Sendable {
         }
     }
 
-    /// Begins an attempt and returns nil, or returns the signal to wait for before trying again.
+    /// Starts a login attempt and returns nil. If the account is blocked while another of its attempts is still being
+    /// checked, returns a signal that fires when that check ends. The caller waits for it and then tries again.
     private func begin(_ account: String, _ limits: LoginThrottle.Limits) throws -> Signal<Void>? {
         try state.withLock { state -> Signal<Void>? in
             guard let backoff = state.throttle.begin(account, limits: limits, at: time.now()) else {

@@ -31,7 +31,7 @@ public struct LoginThrottle: Sendable {
     }
 
     private var records: [String: Record] = [:]
-    /// The accounts in the order of their last failure. Entries that a later failure has made stale are skipped.
+    /// The accounts, oldest failure first. An entry is stale if its `order` differs from that in the account's record.
     private var queue: [(order: UInt64, account: String)] = []
     private var nextOrder: UInt64 = 0
 
@@ -44,7 +44,7 @@ public struct LoginThrottle: Sendable {
         records[account].flatMap { now < $0.blockedUntil ? $0.blockedUntil - now : nil }
     }
 
-    /// Begins an attempt and returns nil, or returns how long the account remains blocked.
+    /// Starts a login attempt, counts it as failed for now, and returns nil. If blocked, returns the time left instead.
     package mutating func begin(_ account: String, limits: Limits, at now: MonotonicTime) -> Duration? {
         var record = records[account] ?? Record(failures: 0, lastFailure: now, blockedUntil: .zero, order: 0)
         if now - record.lastFailure >= limits.memory { record.failures = 0 }

@@ -2,7 +2,8 @@ import Synchronization
 
 /// A lock-free pool of a bulkhead's free permits.
 ///
-/// It is empty while any call waits, because only the holder of the bulkhead's lock may add to an empty pool.
+/// Calls wait only while the pool is empty, and `giveBack` never adds to an empty pool. A permit that a waiting call
+/// needs is therefore always released under the bulkhead's lock, where it is handed to that call.
 struct PermitPool: ~Copyable, Sendable {
     private let free: Atomic<Int>
     /// The total number of permits, free or taken.
@@ -24,8 +25,8 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Puts a permit back. Returns false if a call may be waiting, or if all permits already seem free. The caller must
-    /// then decide under the bulkhead's lock, because `free` and `all` are not read together atomically.
+    /// Puts a permit back without locking. Returns false if the pool is empty (a call may be waiting) or seems full
+    /// (`free` and `all` are not read atomically). The caller must then release the permit under the bulkhead's lock.
     func giveBack() -> Bool {
         var seen = free.load(ordering: .acquiring)
         while seen > 0, seen < all.load(ordering: .relaxed) {
@@ -37,12 +38,12 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether `giveBack` has returned a permit to a non-empty pool since the last call of this method.
+    /// Returns whether the bulkhead had spare capacity since the last call of this method, as seen by `giveBack`.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }
 
-    /// Adds `count` free permits and sets the total. The caller must hold the lock.
+    /// Adds `count` free permits, and sets the total number of permits to `all`. The caller holds the bulkhead's lock.
     func add(_ count: Int, of all: Int) {
         // Store the total first, so that a thread that sees the new permits also sees the new total.
         self.all.store(all, ordering: .relaxed)

@@ -12,7 +12,7 @@ extension QuotaShares {
         /// The part of the limit that is divided evenly regardless of demand, so that an idle instance can start
         /// immediately: 0 to 1.
         public let evenShare: Double
-        /// The minimum number of instances to assume while the store is unavailable: 1 to 100,000.
+        /// While the shared store is down, the limit is split evenly among at least this many instances: 1 to 100,000.
         public let expectedInstances: Int
 
         public init(

@@ -3,14 +3,14 @@ extension QuotaShares {
     /// surplus is divided evenly on top.
     ///
     /// - Parameters:
-    ///   - total: in any unit; not negative.
-    ///   - demands: in the same unit; not negative.
+    ///   - total: the amount to divide, in any unit; not negative.
+    ///   - demands: the amount that each recipient asks for, in the same unit; not negative.
     /// - Returns: one part for each demand. Their sum is `total`, unless there are no demands.
     static func divide(_ total: Int, among demands: [Int]) -> [Int] {
         guard !demands.isEmpty else { return [] }
         var parts = [Int](repeating: 0, count: demands.count)
         var rest = total
-        // Serve the smallest demand first. What it leaves of an even split of `rest` goes to the larger demands.
+        // Serve the smallest demand first, so that whatever it does not need of its even split goes to larger demands.
         let order = demands.indices.sorted { (demands[$0], $0) < (demands[$1], $1) }
         for (position, index) in order.enumerated() {
             let part = min(demands[index], rest / (order.count - position))

@@ -45,7 +45,7 @@ extension QuotaShares {
         if limiter != nil {
             limiter?.reconfigure(limit, at: now)
         } else {
-            // Drain the new limiter, so that a share that moves between instances does not allow a second burst.
+            // Start with no permits, because the instance that had this share before may already have spent its burst.
             var fresh = RateLimiter(name, configuration: limit)
             _ = try? fresh.acquire(fresh.available(at: now), at: now)
             limiter = fresh
@@ -56,7 +56,8 @@ extension QuotaShares {
     private func limit(share: Int) -> RateLimiter.Configuration? {
         guard share > 0 else { return nil }
         let burst = Int128(configuration.burst ?? configuration.permits) * Int128(share) / Int128(total)
-        // A share is in thousandths of a permit. Round a large one down to whole permits, to keep the numbers in range.
+        // A share is in thousandths of a permit, so the limiter gets `share` permits in 1,000 periods. A large share
+        // could exceed the limiter's range that way, and is rounded down to whole permits in one period instead.
         let isLarge = share >= Self.unit * Self.unit
         return RateLimiter.Configuration(
             permits: isLarge ? share / Self.unit : share,

@@ -10,13 +10,13 @@ public import ApusPrimitives
 ///
 /// Calls are admitted by a local limiter that follows the share.
 public struct QuotaShares: Sendable {
-    /// The store's record of one instance.
+    /// One instance's entry in the shared store: its granted part of the rate limit, and how much it asks for.
     public struct Member: Hashable, Sendable {
         /// The instance's ID, by which all instances sort the members in the same order.
         public var id: String
         public var share: Int
         public var demand: Int
-        /// The revision of the last change to the share; 0 if none is stored.
+        /// The store's revision at which `share` last changed; 0 if the instance has no stored share.
         public var revision: Int64
 
         public init(id: String, share: Int, demand: Int, revision: Int64) {
@@ -27,7 +27,7 @@ public struct QuotaShares: Sendable {
         }
     }
 
-    /// A change of the share that the owner must write to the store.
+    /// A change to this instance's share of the limit, which the caller of `read` must write to the shared store.
     public enum Write: Hashable, Sendable {
         /// Lower the share, provided that it has not changed since it was read.
         case lower(to: Int)
@@ -35,13 +35,13 @@ public struct QuotaShares: Sendable {
         case raise(to: Int)
     }
 
-    /// The state of the instance's grant, which determines its share.
+    /// Whether the shared store has granted this instance a share of the limit, which decides the share that it uses.
     public enum Standing: String, Hashable, Sendable {
-        /// The quota is not running, and the share is zero. → `starting`.
+        /// `start` has not been called, or `stop` has, and the share is zero. The next state is `starting`.
         case stopped
         /// The store has neither responded nor failed yet, and the share is zero. → `granted` or `alone`.
         case starting
-        /// The share is granted by the store, and other instances rely on it. → `cautious`.
+        /// The store has granted the share, and other instances leave it unused. It becomes `cautious` on expiry.
         case granted
         /// The grant has expired and may have been reassigned. The share is the lesser of the grant and an even split.
         /// → `granted`, or → `alone` after another `lifetime`, when all disconnected instances' grants have expired.
@@ -50,10 +50,10 @@ public struct QuotaShares: Sendable {
         case alone
     }
 
-    /// The number of share units in one permit.
+    /// The fixed-point scale of shares and demands, which are counted in thousandths of a permit.
     public static let unit = 1_000
 
-    /// Names the limit in its errors.
+    /// The name that identifies this rate limit in the errors that it throws.
     public let name: String
     public private(set) var configuration: Configuration
     /// The number of instances at the last read of the store, including this one.
@@ -62,8 +62,8 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// The revision that a write with an unknown outcome was conditional on. The write may still take effect as long as
-    /// the store has this revision.
+    /// The value of `revision` when a write to the store ended with an unknown outcome, as after a timeout; else nil.
+    /// That write was conditional on the revision, so it may still take effect until the stored revision changes.
     private var unknown: Int64?
     /// The store's revision of this instance's share at the last read.
     private var revision: Int64 = 0
@@ -73,10 +73,10 @@ public struct QuotaShares: Sendable {
     var demand: QuotaDemand
     /// The local rate limiter that enforces this instance's share; nil while the share is zero.
     var limiter: RateLimiter?
-    /// When `standing(at:)` next changes. Every call checks this time, so that none is admitted on an expired share.
+    /// When the usable share next changes because a grant expires. `acquire` checks it, to never use an expired share.
     var nextChange: MonotonicTime?
 
-    /// - Parameter lifetime: how long a grant outlives the last contact with the store.
+    /// - Parameter lifetime: how long a granted share stays valid after the last contact with the shared store.
     public init(_ name: String, configuration: Configuration, lifetime: Duration, at now: MonotonicTime) {
         self.name = name
         self.configuration = configuration
@@ -87,7 +87,7 @@ public struct QuotaShares: Sendable {
     /// The whole limit, in thousandths of a permit.
     public var total: Int { configuration.permits * Self.unit }
 
-    /// Records that the owner has started to negotiate the share with the store.
+    /// Records that this instance has started to ask the shared store for its share of the limit.
     public mutating func start(at now: MonotonicTime) {
         isRunning = true
         apply(at: now)
@@ -100,7 +100,7 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Processes the store's contents, and returns the write to make, if any.
+    /// Computes this instance's fair share from the store's contents, and returns the write that it needs, if any.
     ///
     /// - Parameters:
     ///   - members: all stored members, including this instance if it is stored.
@@ -126,7 +126,7 @@ public struct QuotaShares: Sendable {
         let taken = members.reduce(0) { $0 + $1.share }
         let target = share(of: own, among: members)
         let isOverdrawn = taken > total
-        // A small difference is not worth a write, unless the grants exceed the limit.
+        // Skip the write if the stored share is close to `target`, unless all shares together exceed the limit.
         let isClose = abs(target - stored) <= target / Self.hysteresis
         if target < stored, isOverdrawn || !isClose {
             granted = min(granted, target)
@@ -134,7 +134,8 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // A write with an unknown outcome may still take effect, so write the stored share again to supersede it.
+        // If an earlier write had an unknown outcome, it may still take effect. Writing the stored share again changes
+        // the revision that the earlier write was conditional on, so that it can no longer succeed.
         return unknown == nil ? nil : .raise(to: stored)
     }
 
@@ -167,7 +168,7 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Records that the store is unavailable. This matters only to an instance that has never reached it.
+    /// Records that the store is unavailable. An instance that has never reached it starts to use an even share.
     public mutating func away(at now: MonotonicTime) {
         if expires == nil { expires = now - lifetime }
         apply(at: now)
@@ -213,7 +214,7 @@ public struct QuotaShares: Sendable {
 
     private func share(of index: Int, among members: [Member]) -> Int {
         let floor = Int(Double(total / members.count) * configuration.evenShare)
-        // Add a quarter as headroom, so that a growing demand is not throttled at every step.
+        // Ask for 25 % more than the measured demand, so that an instance whose traffic grows is not throttled.
         let demands = members.map { max($0.demand + $0.demand / 4, floor) }
         return Self.divide(total, among: demands)[index]
     }

@@ -6,7 +6,7 @@ public import ApusPrimitives
 /// returned wait. It reports nothing afterwards, except with `giveBack` if it stops waiting. `Locked<RateLimiter>.wait`
 /// and `run` do all of that. The arithmetic uses integers, so a limit does not drift.
 public struct RateLimiter: Sendable {
-    /// Names the limiter in its errors.
+    /// The name that identifies this limiter in the errors that it throws.
     public let name: String
     public private(set) var configuration: Configuration
 
@@ -29,8 +29,8 @@ public struct RateLimiter: Sendable {
     ///   - permits: 0 or less is always granted.
     ///   - deadline: the call is rejected if it would have to wait beyond this.
     /// - Returns: how long the caller must wait: zero, or up to the configuration's `maxWait`.
-    /// - Throws: a `ResilienceError` with the code `.rateLimited`, without taking permits. `retryAfter` is when the
-    ///   same request would be granted without other callers; nil for more permits than the burst.
+    /// - Throws: a `ResilienceError` with the code `.rateLimited`; no permits are taken then. Its `retryAfter` is the
+    ///   time until this request would be granted if no other call came, or nil if `permits` exceeds the burst.
     public mutating func acquire(
         _ permits: Int = 1, at now: MonotonicTime, until deadline: Deadline? = nil
     ) throws(ResilienceError) -> Duration {
@@ -45,7 +45,7 @@ public struct RateLimiter: Sendable {
 
     /// Returns permits that were taken in advance and will not be used.
     ///
-    /// The reservation goes to the next call that would have to wait longer. Once it is due, it counts as used.
+    /// The next call that would have to wait beyond `due` gets these permits. If none comes by then, they are lost.
     ///
     /// - Parameter due: the time of the call's `acquire`, plus its wait.
     public mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {
@@ -57,8 +57,8 @@ public struct RateLimiter: Sendable {
         state.available(rate, at: now)
     }
 
-    /// Changes the settings. Granted permits stay granted; available permits are kept up to the new burst, and the
-    /// queue up to the new `maxWait`. A change of algorithm keeps the available permits.
+    /// Changes the settings. Permits that were granted stay granted. Available permits carry over up to the new burst,
+    /// even to another algorithm, and reservations of waiting calls delay new calls by at most the new `maxWait`.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         guard configuration != self.configuration else { return }
         let next = LimitRate(configuration)

@@ -14,7 +14,7 @@ struct SlidingWindowLimit: Sendable {
 
     static let entriesPerWindow = 64
 
-    /// The unexpired entries, oldest first. Reservations are dated in the future.
+    /// The admitted calls in the window, oldest first. A call that still waits is entered with the time it is due.
     private var entries: [Entry] = []
     /// The sum of the entries' counts.
     private var total = 0

@@ -16,23 +16,23 @@ struct HostHealth: Sendable {
         let started: MonotonicTime
     }
 
-    /// The initial weight during slow start.
+    /// The share of its usual traffic that a host gets when it returns from an ejection. The share then rises to 1.
     static let minWeight = 0.1
 
     private(set) var phase = Phase.healthy
-    /// Incremented at each ejection, which invalidates earlier permits.
+    /// Incremented at each ejection. A call's permit carries it, so that calls from before an ejection are ignored.
     private(set) var period: UInt64 = 0
-    /// The multiplier of the ejection time. Each healthy interval decrements it.
+    /// The recent ejections. An ejection lasts `baseEjection` times this count, and each healthy interval subtracts 1.
     private(set) var ejections = 0
     private(set) var consecutiveFailures = 0
-    /// The start of the slow start after an ejection; nil once the host has its full weight.
+    /// When the host returned from an ejection and its traffic began to ramp up; nil once it gets its full share.
     private(set) var backSince: MonotonicTime?
     /// The number of calls in the current interval.
     private(set) var calls = 0
     private(set) var successes = 0
     private var nextProbe: UInt64 = 0
 
-    /// Whether the host is healthy and past its slow start.
+    /// Whether the host is healthy and gets its full share of traffic, with no ramp-up after an ejection under way.
     var isSettled: Bool {
         if case .healthy = phase { backSince == nil } else { false }
     }
@@ -76,7 +76,7 @@ struct HostHealth: Sendable {
         }
     }
 
-    /// Returns the reason to eject the host, if there is one.
+    /// Records a failed call, and returns the reason to eject the host, or nil if it should stay in service.
     mutating func failed(_ permit: OutlierPermit, _ settings: OutlierConfiguration) -> EjectionReason? {
         switch phase {
         case .healthy where permit.period == period:
@@ -88,7 +88,7 @@ struct HostHealth: Sendable {
         }
     }
 
-    /// Records an ignored outcome, which frees the probe slot.
+    /// Ends a call that says nothing about the host. If it was the trial call after an ejection, another may start.
     mutating func ended(_ permit: OutlierPermit) {
         if case .returning(let probe) = phase, isProbe(permit, probe) { phase = .returning(probe: nil) }
     }

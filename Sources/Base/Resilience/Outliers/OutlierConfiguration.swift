@@ -12,14 +12,15 @@ public struct OutlierConfiguration: Hashable, Sendable {
     public let successRateMinimumCalls: Int
     /// A host is ejected if its success rate is this many standard deviations below the mean: 0 to 100.
     public let successRateFactor: Double
-    /// How far a host's success rate must also be below the mean for an ejection: 0 to 1. Among nearly perfect hosts,
-    /// even a tiny difference is many standard deviations.
+    /// The least amount by which a host's success rate must be below the mean for an ejection: 0 to 1. Without it, a
+    /// tiny difference among nearly perfect hosts would be many standard deviations, and would eject a good host.
     public let successRateMargin: Double
     /// The length of the first ejection: 1 ms to an hour. The nth ejection lasts n times as long.
     public let baseEjection: Duration
     /// The longest ejection: `baseEjection` to a day.
     public let maxEjection: Duration
-    /// The share of hosts that error responses may eject: 0 to 1. With two or more hosts, one can always be ejected.
+    /// The largest share of hosts that can be ejected for error responses: 0 to 1. With two or more hosts, one host can
+    /// be ejected even if that exceeds this share.
     public let maxEjectedShare: Double
     /// How long a returning host takes to reach its full weight: 0 to an hour.
     public let slowStart: Duration

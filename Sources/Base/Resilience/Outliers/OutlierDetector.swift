@@ -3,7 +3,7 @@ public import ApusPrimitives
 /// Identifies one call to a host, so that an outcome from before an ejection can be ignored.
 public struct OutlierPermit: Hashable, Sendable {
     let period: UInt64
-    /// The probe's ID; nil for an ordinary call.
+    /// The ID of the trial call (probe) that tests a host after its ejection; nil for an ordinary call.
     let probe: UInt64?
 }
 
@@ -76,8 +76,9 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
 
     /// Returns the share of its usual traffic that the host should get: 0 to 1, and 1 for an unknown host.
     ///
-    /// It is 0 while the host is ejected or its probe is running, 1 while it awaits a probe, and 0.1 to 1 during slow
-    /// start. A balancer considers a host with this probability, and falls back to those above 0, and then to any.
+    /// It is 0 while the host is ejected or its trial call is running, 1 when it is ready for that trial call, and 0.1
+    /// to 1 while its traffic ramps up afterwards. A load balancer should consider the host with this probability. If
+    /// that leaves no host, it should use any host with a weight above 0, and failing that, any host at all.
     public func weight(of host: Host, at now: MonotonicTime) -> Double {
         guard unsettled > 0, let position = index[host] else { return 1 }
         return health[position].weight(at: now, configuration)
@@ -136,7 +137,7 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
         return isUnreachable || out < max(Int(configuration.maxEjectedShare * Double(hosts.count) + 1e-9), 1)
     }
 
-    /// Compares the hosts when an interval is over, and begins the next.
+    /// If the current interval is over, ejects the hosts with an unusually low success rate and starts a new interval.
     private mutating func endInterval(at now: MonotonicTime) -> [Ejection] {
         guard let start = intervalStart else {
             intervalStart = now

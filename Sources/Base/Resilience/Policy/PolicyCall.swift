@@ -6,7 +6,7 @@ struct PolicyCall: Sendable {
     let started: MonotonicTime
     /// The earlier of the caller's deadline and the policy's.
     private var expires: MonotonicTime?
-    /// Whether `expires` is the caller's deadline.
+    /// Whether `expires` comes from the caller's `Deadline.current`, and not from the policy's own time limit.
     private var isCallers = false
     /// Whether the caller's deadline already cancels this task at `expires`.
     private(set) var isEnforced = false
@@ -14,7 +14,7 @@ struct PolicyCall: Sendable {
     var settings: PolicySettings?
     /// The time at which the call's rate-limit permit is due; nil if it need not wait.
     var reservation: PolicyPermit<MonotonicTime>?
-    /// The call's load-shedding permit.
+    /// The call's permit from the `ConcurrencyLimit` that sheds load; nil if it holds none.
     var limitPermit: LimitPermit?
     /// Whether the call has finished waiting, and holds a permit of the bulkhead if there is one.
     var isAdmitted = false
@@ -68,7 +68,7 @@ struct PolicyCall: Sendable {
     mutating func begin(at now: MonotonicTime) -> Start {
         begun = now
         if isHedged {
-            // Each hedged call enforces its own timeout.
+            // A hedged attempt is several concurrent calls that each enforce `attemptTimeout`, so it is not set here.
             attempts += 1
             cutOff = CutOff(moment: expires, isOurs: false)
         } else {
@@ -91,7 +91,7 @@ struct PolicyCall: Sendable {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }
 
-    /// The time at which an attempt is cancelled, and who cancels it.
+    /// The time at which an attempt is cancelled, and whether the policy or the caller's deadline cancels it.
     struct CutOff: Sendable {
         let moment: MonotonicTime?
         /// Whether the policy must cancel the attempt, because the caller's deadline does not.
@@ -102,7 +102,7 @@ struct PolicyCall: Sendable {
             self.isOurs = isOurs
         }
 
-        /// Takes the earlier of `timeout` and the call's deadline `expires`, which the caller enforces if `isEnforced`.
+        /// Uses the earlier of `now + timeout` and `expires`. `isEnforced` means that the caller cancels at `expires`.
         init(after timeout: Duration?, within expires: MonotonicTime?, isEnforced: Bool, from now: MonotonicTime) {
             let own = timeout.map { now + $0 }
             if let own, expires.map({ own < $0 }) ?? true {
@@ -116,21 +116,21 @@ struct PolicyCall: Sendable {
         var own: Deadline? { isOurs ? moment.map { Deadline(expires: $0) } : nil }
     }
 
-    /// Returns whether an attempt that ended at `now` was late. Only the clock counts, not whether it was cancelled.
+    /// Returns which time limit, if any, an attempt that ended at `now` exceeded, even if it was never cancelled.
     func lateness(_ cutOff: CutOff, at now: MonotonicTime) -> Lateness {
         // `cutOff` is never later than the call's deadline, so an attempt that ends before `cutOff` is in time.
         guard let moment = cutOff.moment, now >= moment else { return .inTime }
         return expires.map { now >= $0 } ?? false ? .callTooLate : .attemptTooLate
     }
 
-    /// Returns whether an attempt was late only because the caller left too little time, which is not the callee's
-    /// fault.
+    /// Returns whether an attempt missed the caller's deadline only because that deadline left it very little time.
+    /// Such a timeout is not the callee's fault, so it does not count as a failure in the breakers.
     func isHurried(_ lateness: Lateness, since start: MonotonicTime) -> Bool {
         guard lateness == .callTooLate, isCallers, let expires else { return false }
         return expires - start < min(attemptTimeout ?? Self.fairTime, Self.fairTime)
     }
 
-    /// A callee that gets less time than this is not blamed for missing the deadline.
+    /// If the caller's deadline leaves an attempt less time than this, a timeout does not count against the callee.
     private static let fairTime = Duration.milliseconds(500)
 
     enum Lateness: Sendable {
@@ -155,8 +155,8 @@ final class PolicySettings: Sendable {
     }
 }
 
-/// A rejection by one part of a policy, such as its breaker. It is a class so that the success path carries only a
-/// pointer.
+/// An error from one stage of a policy, such as its breaker or rate limit, with the stage that rejected the call. It is
+/// a class so that a `PolicyRejection?` result is only one pointer wide, which keeps successful calls cheap.
 final class PolicyRejection: Error {
     let part: ResiliencePolicy.Part
     let error: ResilienceError

@@ -24,7 +24,7 @@ public struct PolicyCounts: Hashable, Sendable {
     /// Admitted calls that have not ended.
     public var underWay: Int { admitted - succeeded - failed - cancelled }
 
-    /// Returns the number of calls that `part` rejected or gave up on.
+    /// Returns the number of calls that one stage of the policy, such as the breaker, rejected or gave up on.
     public func rejected(by part: ResiliencePolicy.Part) -> Int {
         rejections[part.rank]
     }

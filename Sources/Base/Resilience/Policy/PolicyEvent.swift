@@ -6,23 +6,23 @@ public enum PolicyEvent: Sendable {
     case admitted(waited: Duration)
     /// A call was cancelled while it waited to be admitted.
     case abandoned
-    /// A part of the policy rejected or gave up on the call, which ends with this error or with its fallback.
+    /// A stage of the policy, such as the breaker, ended the call with this error. A fallback may still handle it.
     case rejected(by: ResiliencePolicy.Part, ResilienceError)
     /// Attempt number `attempt` (from 2) begins after this wait, because the one before failed.
     case retrying(attempt: Int, after: Duration, because: any Error)
-    /// An extra hedged call starts. Its number is 2 or more.
+    /// An extra concurrent call starts because the earlier ones are slow. The original call is 1, so `call` is from 2.
     case hedged(call: Int)
     /// An attempt got no response within `attemptTimeout`.
     case attemptTimedOut(attempt: Int)
     /// The circuit breaker went from one state to another.
     case breakerChanged(CircuitBreaker.Transition)
-    /// The load-shedding limit changed.
+    /// The adaptive limit on concurrent calls, above which load is shed, has changed to this value.
     case limitChanged(to: Int)
     /// A fallback supplied the result.
     case degraded(because: any Error)
     /// A call that was admitted has ended, its retries included.
     case ended(Ending, attempts: Int, took: Duration)
-    /// `update` replaced the settings.
+    /// `ResiliencePolicy.update` replaced the policy's settings.
     case reconfigured
 
     /// How an admitted call ended, before any fallback.

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The names that a policy's deadline, breaker and other parts have in errors, built once to avoid allocations.
+/// The values of `ResilienceError.policy` for the stages of a policy, such as "payment breaker", built in advance.
 struct PolicyNames: Sendable {
     let policy: String
     let deadline: String
@@ -36,7 +36,7 @@ struct PolicyNames: Sendable {
         return policy == attemptTimeout || policy == deadline
     }
 
-    /// Returns the error of an attempt: `cause` if it ended in time, and otherwise a timeout that wraps `cause`.
+    /// Returns the error of an attempt: `cause` if the attempt ended in time, or else a timeout error wrapping `cause`.
     func error(
         of call: PolicyCall, _ lateness: PolicyCall.Lateness, _ cause: (any Error)?, at now: MonotonicTime
     ) -> any Error {

@@ -8,11 +8,11 @@ extension PolicyState {
         let outcome: CircuitBreaker.Outcome
         let decision: RetryDecision
         let isCancelled: Bool
-        /// Whether the attempt timed out or was shed downstream, which lowers the concurrency limit.
+        /// Whether the attempt timed out or the callee reported an overload. Either one lowers the concurrency limit.
         let isDropped: Bool
     }
 
-    /// The outcome of handling a failed attempt: the call's next action, and any change of the breaker or the limit.
+    /// What a call does after a failed attempt, with any resulting change of the breaker or the concurrency limit.
     struct Step {
         let next: Next
         let transition: CircuitBreaker.Transition?

@@ -30,8 +30,9 @@ struct PolicyState: Sendable {
         random = SeededRandom(seed: seed)
     }
 
-    /// Starts admission. Unless `call.isAdmitted` is then true, the call must wait for its `reservation` if it has one
-    /// (and then call `takeLimitPermit`), and for the bulkhead. `outer` is the caller's deadline.
+    /// Tries to admit a new call without waiting. `outer` is the caller's deadline. If `call.isAdmitted` is false
+    /// afterwards, the call must wait until its `reservation` (if any) is due and call `takeLimitPermit`, and in any
+    /// case wait for a permit of the bulkhead.
     mutating func arrive(
         _ call: inout PolicyCall, _ outer: Deadline?, at now: MonotonicTime
     ) throws(PolicyRejection) {
@@ -71,14 +72,14 @@ struct PolicyState: Sendable {
         return beginAttempt(&call, at: now)
     }
 
-    /// Releases the permits of a call that was cancelled before admission.
+    /// Releases the permits of a call that was cancelled while waiting. Returns the concurrency limit if it changed.
     mutating func abandon(_ call: PolicyCall, at now: MonotonicTime) -> Int? {
         counts.abandoned += 1
         if let held = call.reservation, rateLimit.issued(held) { rateLimit.part?.giveBack(due: held.permit, at: now) }
         return releaseLimitPermit(call.limitPermit, .ignored, at: now)
     }
 
-    /// Releases the load-shedding permit of a call that the bulkhead rejected.
+    /// Counts a bulkhead rejection and frees the call's `limitPermit`. Returns the concurrency limit if it changed.
     mutating func recordRejection(
         _ call: PolicyCall, by part: ResiliencePolicy.Part, _ error: ResilienceError, at now: MonotonicTime
     ) -> Int? {
@@ -133,7 +134,7 @@ struct PolicyState: Sendable {
         return breaker.part?.record(tagged.permit, outcome, at: now)
     }
 
-    /// Ends a call and releases its load-shedding permit. Returns the new limit if it changed.
+    /// Counts a finished call and releases its load-shedding permit. Returns the concurrency limit if it changed.
     mutating func end(
         _ ending: PolicyEvent.Ending, attempts: Int, permit: PolicyCall.LimitPermit?, late: Bool = false,
         at now: MonotonicTime
@@ -141,7 +142,7 @@ struct PolicyState: Sendable {
         switch ending {
         case .succeeded:
             counts.succeeded += 1
-            // The latency of a retried call reflects its backoff, not a queue.
+            // A retried call's latency includes its backoff, which the concurrency limit would mistake for queueing.
             return releaseLimitPermit(permit, attempts > 1 ? .ignored : .completed, at: now)
         case .failed:
             counts.failed += 1

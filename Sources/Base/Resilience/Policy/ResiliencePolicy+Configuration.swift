@@ -1,8 +1,8 @@
 extension ResiliencePolicy {
     /// The settings of a policy's parts, such as its rate limit, retries and breaker. A part that is nil is disabled.
     ///
-    /// In JSON, a missing part is as in `standard`, `false` disables a part, and `true` enables it with its defaults.
-    /// Members that are missing within a part also get those defaults:
+    /// In JSON, a missing key keeps its value from `Configuration.standard`, `false` disables the feature, and `true`
+    /// enables it with its defaults. An object enables it too, with defaults for the members that it omits:
     ///
     /// ```json
     /// {"deadlineMilliseconds": 2000, "retry": {"maxAttempts": 2}, "breaker": false}
@@ -46,14 +46,14 @@ extension ResiliencePolicy {
         /// The recommended policy for calls to another service: a 10 s deadline, a 4 s attempt timeout, load shedding,
         /// a bulkhead, three attempts within a budget, and a breaker.
         ///
-        /// It has no rate limit, because only the callee's owner knows the rate, no hedge, because that adds load, and
-        /// no second, adaptive breaker.
+        /// It has no rate limit, because only the callee's owner knows a suitable rate. It does not hedge, because that
+        /// adds load, and it has no adaptive breaker, because one breaker is enough.
         public static let standard = Configuration(
             deadline: .seconds(10), loadShedding: ConcurrencyLimit.Configuration(),
             bulkhead: Bulkhead.Configuration(), retry: standardRetry, retryBudget: RetryBudget.Configuration(),
             breaker: CircuitBreaker.Configuration(), attemptTimeout: .seconds(4))
 
-        /// A configuration with every part disabled.
+        /// A configuration with every feature disabled, under which a call runs once and without limits.
         public static let off = Configuration()
 
         static let standardRetry = RetryPolicy(baseDelay: .milliseconds(100), maxDelay: .seconds(2), jitter: .full)
@@ -88,7 +88,7 @@ extension ResiliencePolicy.Configuration: Codable {
             .attemptTimeoutMilliseconds, in: Self.durations, absent: standard.attemptTimeout)
     }
 
-    /// Decodes a retry policy with the defaults of `standard` instead of those of `RetryPolicy`.
+    /// Decodes a `RetryPolicy` whose missing members come from `standardRetry`, not from `RetryPolicy`'s own defaults.
     private struct StandardRetry: Decodable {
         var policy = ResiliencePolicy.Configuration.standardRetry
 

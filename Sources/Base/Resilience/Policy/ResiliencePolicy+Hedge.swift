@@ -1,14 +1,14 @@
 import ApusPrimitives
 
 extension ResiliencePolicy {
-    /// Runs one attempt of a hedging policy. Each hedged call asks the breakers and has its own timeout. A call whose
-    /// `safety` is `.never` is not hedged.
+    /// Runs one attempt with hedging: if `body` is slow, it is called again concurrently. Each of these calls needs its
+    /// own breaker permits and has its own timeout. If `safety` is `.never`, `body` is called only once.
     @usableFromInline @inline(never)
     func hedged<Value: Sendable>(
         _ call: inout PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
-        // `call` is `inout` only to avoid a second copy of it in the async frame of `run`.
+        // This never mutates `call`. It is `inout` only so that the caller, `run`, keeps no copy in its async frame.
         let call = call
         do {
             guard let hedge = call.hedge, safety != .never else { return try await single(call, 1, outcome, body) }
@@ -25,7 +25,7 @@ extension ResiliencePolicy {
         }
     }
 
-    /// - Throws: a `PolicyRejection` if a breaker rejects the call.
+    /// Makes one of a hedged attempt's concurrent calls. Throws a `PolicyRejection` if a breaker rejects it.
     private func single<Value: Sendable>(
         _ call: PolicyCall, _ number: Int, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
         _ body: @Sendable (Attempt) async throws -> Value
@@ -62,7 +62,7 @@ extension ResiliencePolicy {
         throw error
     }
 
-    /// Runs the body, in its own task if the policy must be able to cancel it separately.
+    /// Runs `body`, in a new task if the policy must cancel it at `cutOff` without cancelling the caller.
     private func perform<Value: Sendable>(
         _ attempt: Attempt, _ cutOff: PolicyCall.CutOff, _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {

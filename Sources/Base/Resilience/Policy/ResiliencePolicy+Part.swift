@@ -1,5 +1,5 @@
 extension ResiliencePolicy {
-    /// The parts of a policy, from the outermost to the innermost.
+    /// The stages that a call passes through in a policy, from the outermost to the innermost.
     public enum Part: String, Hashable, Sendable, CaseIterable {
         case fallback, deadline, rateLimit, loadShedding, bulkhead, retry, hedge, breaker, attemptTimeout
 

@@ -3,16 +3,16 @@ import ApusPrimitives
 extension ResiliencePolicy {
     /// Calls `body` under the policy's limits, retries and timeouts.
     ///
-    /// The order, outermost first: deadline, rate limit, load shedding, bulkhead, retry with its budget, hedge, breaker,
-    /// attempt timeout. `Deadline.current` in `body` is the earliest of the caller's deadline, the policy's and the
-    /// attempt's. `body` begins on the caller's thread unless the policy hedges.
+    /// From the outside in, the call passes: deadline, rate limit, load shedding, bulkhead, retry with its budget,
+    /// hedge, breaker, attempt timeout. `Deadline.current` in `body` is the earliest of the caller's deadline, the
+    /// policy's and the attempt's. `body` begins on the caller's thread unless the policy hedges.
     ///
     /// A rejection by the policy's own breaker is not retried, so calls fail immediately while it is open.
     ///
     /// - Parameters:
     ///   - safety: whether the call is idempotent. By default it is not, so it is never hedged, and is retried only if
     ///     it definitely did not start.
-    ///   - classify: decides about retries instead of `safety`.
+    ///   - classify: decides whether to retry an error. If it is given, `safety` has no effect on retries.
     ///   - outcome: classifies an error for the breakers and the hedge: `.failure` if the callee is at fault (a refused
     ///     connection, a 500), `.success` if it rejected an invalid request (a 4xx), `.ignored` if it never started the
     ///     call.
@@ -51,7 +51,7 @@ extension ResiliencePolicy {
     ///
     /// - Parameters:
     ///   - answers: whether the fallback handles this error; by default, all but a cancellation.
-    ///   - fallback: runs outside all other parts, so the policy's deadline does not apply to it.
+    ///   - fallback: makes a substitute result from the call's error. The policy's deadline does not apply to it.
     /// - Throws: as `run` for errors that the fallback does not handle; a `ResilienceError` with the code
     ///   `.fallbackFailed` and the call's error as `cause` if the fallback throws; `CancellationError`.
     public func run<Value: Sendable>(

@@ -1,11 +1,11 @@
 import ApusPrimitives
 
-/// The steps of `run`. Each takes the lock once, and reports its events after releasing it.
+/// The steps of `ResiliencePolicy.run`. They update `state` under its lock, and report events only after releasing it.
 extension ResiliencePolicy {
     @usableFromInline
     func newCall() -> PolicyCall { PolicyCall(at: time.now()) }
 
-    /// Admits a call and starts its first attempt. Returns nil if the call must wait with `enter`.
+    /// Admits a call and starts its first attempt. Returns nil if it has to wait first; the caller then calls `enter`.
     @usableFromInline
     func arrive(_ call: inout PolicyCall) throws -> PolicyCall.Start? {
         let now = call.started
@@ -57,7 +57,7 @@ extension ResiliencePolicy {
 
     /// Handles a failed attempt: starts the next one after its backoff, or throws the call's final error.
     ///
-    /// - Parameter cause: the error of `body`; nil if it returned too late.
+    /// - Parameter cause: the error that the attempt threw; nil if it returned a value, but after its time limit.
     @usableFromInline
     func again(
         _ call: inout PolicyCall, _ cause: (any Error)?, _ safety: RetrySafety,
@@ -79,7 +79,7 @@ extension ResiliencePolicy {
         return call.begin(at: now)
     }
 
-    /// Ends the call after its body has returned. Returns false, and does nothing, if the body was too late.
+    /// Records a success after an attempt has returned a value. Returns false instead if it exceeded its time limit.
     @usableFromInline
     func endIfInTime(_ call: inout PolicyCall) -> Bool {
         let now = time.now()
@@ -98,7 +98,7 @@ extension ResiliencePolicy {
         return true
     }
 
-    /// Classifies a failed attempt. `cause` is the error of `body`, or nil if it returned too late.
+    /// Classifies a failed attempt. `cause` is the error that it threw, or nil if it returned after its time limit.
     func failure(
         of call: PolicyCall, _ cause: (any Error)?, _ lateness: PolicyCall.Lateness, _ safety: RetrySafety,
         _ classify: ((any Error) -> RetryDecision)?, _ outcome: (any Error) -> CircuitBreaker.Outcome,
@@ -118,7 +118,8 @@ extension ResiliencePolicy {
         return PolicyState.Failure(
             error: error, lateness: lateness,
             outcome: isExcused ? .ignored : Self.verdict(on: error, lateness, outcome), decision: decision,
-            // A cancellation by `Deadline.runInCurrentTask` in the body counts as a failure, not as a cancellation.
+            // `Deadline.runInCurrentTask` has this task cancelled when its deadline passes. That is a timeout, so it
+            // counts as a failure and not as a cancellation by the caller.
             isCancelled: isCancelled && known?.code != .deadlineExceeded,
             isDropped: !isExcused && (lateness != .inTime || ConcurrencyLimit.Outcome.of(error) == .dropped))
     }
@@ -146,7 +147,7 @@ extension ResiliencePolicy {
         throw rejection.error
     }
 
-    /// Ends a call without a result between attempts, and releases its permits.
+    /// Ends a call that was rejected or cancelled while no attempt was running, frees its permits, and returns `error`.
     func ended(
         _ call: inout PolicyCall, _ ending: PolicyEvent.Ending, at now: MonotonicTime, _ error: any Error
     ) -> any Error {

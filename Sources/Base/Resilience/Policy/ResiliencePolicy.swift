@@ -37,14 +37,14 @@ public final class ResiliencePolicy: Sendable {
     /// The current settings.
     public var configuration: Configuration { state.withLock { $0.settings.configuration } }
 
-    /// Replaces the settings for new calls; running calls keep the old ones. A part that stays enabled keeps its state
-    /// (windows, tokens, limits) within the new bounds, and a newly enabled one starts fresh.
+    /// Replaces the settings for new calls; running calls keep the old ones. A feature that stays enabled, such as the
+    /// breaker or the rate limit, keeps its state within the new bounds. A newly enabled feature starts fresh.
     public func update(_ configuration: Configuration) {
         let now = time.now()
         let (changed, settings) = state.withLock { state in
             (state.reconfigure(configuration, on: time, at: now), state.settings)
         }
-        // The bulkhead and the hedge have their own locks. If they were just created, this changes nothing.
+        // The bulkhead and the hedge have their own locks, so existing ones are updated here, outside the lock above.
         if let bulkhead = configuration.bulkhead { settings.bulkhead?.reconfigure(bulkhead) }
         if let hedge = configuration.hedge { settings.hedge?.withLock { $0.reconfigure(hedge, at: now) } }
         report(.reconfigured)

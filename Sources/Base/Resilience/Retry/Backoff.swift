@@ -22,7 +22,8 @@ public struct Backoff: Sendable {
         return delay < Double(limit) ? .nanoseconds(Int64(delay)) : .nanoseconds(limit)
     }
 
-    /// Multiplies the delay by a random factor from `jitter`, so that clients that failed together do not retry together.
+    /// Multiplies the delay by a random factor from `jitter`, so that clients that failed together do not retry at the
+    /// same time.
     package func delay(afterFailures failures: Int, jitter: ClosedRange<Double>) -> Duration {
         delay(afterFailures: failures) * Double.random(in: jitter)
     }

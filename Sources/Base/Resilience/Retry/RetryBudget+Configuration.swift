@@ -5,7 +5,7 @@ extension RetryBudget {
     public struct Configuration: Hashable, Sendable {
         /// The retries allowed for each call: 0 to 10.
         public let share: Double
-        /// The additional retries allowed per second: 0 to 10,000. A whole window's allowance may be used in one burst.
+        /// Retries allowed per second on top of `share`: 0 to 10,000. All those of one `window` may be used in a burst.
         public let floorPerSecond: Double
         /// The period over which calls and retries are counted: 1 s to an hour.
         public let window: Duration
@@ -21,7 +21,7 @@ extension RetryBudget {
         }
 
         func allowed(for calls: Int) -> Int {
-            // The epsilon keeps a rounding error from truncating a whole number to the one below.
+            // Add 1e-9 so that a result such as 2.9999999999, which is 3 with a rounding error, is not truncated to 2.
             Int((share * Double(calls) + floorPerSecond * window.seconds) + 1e-9)
         }
     }

@@ -39,7 +39,7 @@ public struct RetryBudget: Sendable {
         public let name: String
         public let configuration: Configuration
         public let numbers: Numbers
-        /// The time until a retry is allowed if there are no further calls; nil if only further calls can earn one.
+        /// The time until old retries leave the window and another is allowed; nil if only new calls can allow one.
         public let retryAfter: Duration?
 
         func error(after prefix: String = "", policy: String? = nil, cause: (any Error)?) -> ResilienceError {
@@ -54,7 +54,7 @@ public struct RetryBudget: Sendable {
 
     static let buckets = 10
 
-    /// Names the budget in its errors.
+    /// The name that identifies this budget in the errors that it throws.
     public let name: String
     public private(set) var configuration: Configuration
     private var window: TimeWindow<Counts>
@@ -65,7 +65,7 @@ public struct RetryBudget: Sendable {
         window = TimeWindow(configuration.window, buckets: Self.buckets)
     }
 
-    /// Counts a new call: its first attempt earns a share of a retry.
+    /// Counts the first attempt of a new call, which raises the number of allowed retries by `configuration.share`.
     public mutating func recordCall(at now: MonotonicTime) {
         window.add(Counts(calls: 1), at: now)
     }

@@ -8,7 +8,7 @@ extension RetryPolicy: Codable {
         try self.init(from: decoder, standard: .classic)
     }
 
-    /// - Parameter standard: supplies the missing members.
+    /// - Parameter standard: the policy whose values are used for the settings that the input omits.
     init(from decoder: any Decoder, standard: RetryPolicy) throws {
         let fields = try StrictFields<CodingKeys>(decoder)
         let base = try fields.milliseconds(.baseDelayMilliseconds, default: standard.baseDelay)

@@ -6,7 +6,7 @@ import ApusPrimitives
 public struct RetryPolicy: Hashable, Sendable {
     /// How the backoff is randomized, so that clients that failed together do not retry together.
     public enum Jitter: String, Hashable, Sendable, CaseIterable {
-        /// Exactly `baseDelay × multiplier^(n-1)`.
+        /// No randomization: the wait after attempt n is exactly `baseDelay × multiplier^(n-1)`, up to `maxDelay`.
         case none
         /// A random delay between 0 and the exponential backoff.
         case full

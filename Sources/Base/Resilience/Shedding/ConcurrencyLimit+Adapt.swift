@@ -1,16 +1,17 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The smallest factor by which one window can multiply the limit, before smoothing.
+    /// The smallest factor by which high latency can scale the limit in one adjustment: it is at most halved.
     private static let steepest = 0.5
-    /// The minimum time between periodic latency probes, as a multiple of `baseline`. Each probe halves the limit.
+    /// A probe briefly halves the limit to measure `baseline`. Periodic probes are at least this many baselines apart.
     private static let latenciesBetweenProbes = 100.0
-    /// If a probe lowers the latency below this fraction of its previous value, the next probe halves the limit again.
+    /// If halving the limit cuts the latency below this fraction, requests were queueing, so the limit is halved again.
     private static let improvement = 0.8
-    /// The weight of a new sample when the baseline is measured without a probe.
+    /// The weight of the newest median latency in the moving average that updates `baseline` under light load.
     private static let freshness = 0.3
 
-    /// Closes a full sample window, and either adjusts the limit or ends the running latency probe.
+    /// Evaluates the latencies collected in `window` and starts a new window. If the limit was lowered to measure the
+    /// latency without queueing (`probe`), they complete that measurement. Otherwise they adjust the limit.
     mutating func close(at now: MonotonicTime) {
         let median = window.latencies.quantile(0.5)
         if let median { latency = median }
@@ -19,11 +20,12 @@ extension ConcurrencyLimit {
         } else if isBusy, let median, window.dropShare == 0, median < targetLatency * 2, estimate * 2 > highest,
             median < targetLatency || (baseline ?? median) * configuration.tolerance < targetLatency
         {
-            // By Little's law, this many requests end within the target at the current throughput.
+            // By Little's law, the latency grows in proportion to the concurrency at a fixed throughput. So scale the
+            // limit to where the latency would equal `targetLatency`, but by a factor of at most 3.
             let target: Double = estimate * min(targetLatency.seconds / max(median.seconds, 1e-9), 3)
             set(estimate + configuration.smoothing * (target + estimate.squareRoot() - estimate))
         } else if isBusy {
-            // Without a `baseline`, the latency may include queueing, so only dropped requests can move the limit.
+            // Without a `baseline` to compare with, the latency says nothing, so only dropped requests move the limit.
             if baseline != nil || window.dropShare > 0 { move(towards: median) }
             if baseline == nil || isProbeDue(at: now) { beginProbe() }
         } else {
@@ -32,7 +34,7 @@ extension ConcurrencyLimit {
         window.restart(at: now, inFlight: inFlight)
     }
 
-    /// Whether the window rejected a request or used half of the limit. If not, its latencies include no queueing.
+    /// Whether requests may have queued during `window`: a request was rejected, or half of the limit was in use.
     private var isBusy: Bool { window.rejected > 0 || window.peak * 2 >= limit }
 
     private mutating func move(towards median: Duration?) {
@@ -48,7 +50,7 @@ extension ConcurrencyLimit {
         set(estimate + configuration.smoothing * (target - estimate))
     }
 
-    /// Handles a window with spare capacity: updates `baseline`, and lowers the limit only for dropped requests.
+    /// Handles a lightly loaded window: its latency updates `baseline`, and only dropped requests lower the limit.
     private mutating func observe(_ median: Duration?, at now: MonotonicTime) {
         set(estimate * (1 - configuration.smoothing * window.dropShare / 2))
         guard let median, window.dropShare < 0.5 else { return }
@@ -57,9 +59,11 @@ extension ConcurrencyLimit {
     }
 
     private func isProbeDue(at now: MonotonicTime) -> Bool {
-        // If the limit has halved, the callee may have become slower, and the old `baseline` would keep the limit low.
+        // The limit has halved since `baseline` was measured. The callee may simply have become slower, which an
+        // outdated `baseline` would mistake for queueing, so measure it again.
         if estimate * 2 <= highest { return true }
-        // A baseline that is too low by chance would pin the limit at its minimum, where a probe costs little.
+        // The limit is near its minimum but the latency is still high, so `baseline` may be too low by chance.
+        // Measuring it again costs little throughput at such a low limit.
         if limit < configuration.minimumLimit * 2, let latency, let baseline, exceeds(latency, baseline) { return true }
         let rest = (baseline ?? .zero) * Self.latenciesBetweenProbes
         return now - measured >= max(configuration.probeInterval, rest)
@@ -73,15 +77,16 @@ extension ConcurrencyLimit {
 
     private mutating func endProbe(_ probe: Probe, _ median: Duration?, at now: MonotonicTime) {
         guard window.dropShare < 0.5, let median, let loaded = probe.loaded, let last = probe.last else {
-            // Without responses there is no latency to measure, so try again later.
+            // Most requests timed out or were shed, or a latency is missing, so keep the old `baseline` for now.
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // The probe lowered the latency, so requests were queueing. Doubling the limit would only lengthen the queue.
+        // Halving the limit lowered the latency, so requests were queueing. Stop the initial doubling of the limit.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
-        // If the latency fell, there was a queue, and half of it may be left. If it rose, the queue was still growing.
+        // Requests may still be queueing if halving the limit lowered the latency (only half of the queue is gone), or
+        // if the latency rose anyway (the queue was still growing).
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
-        // A still lower baseline would not change `maxLatency`, so measuring it would only cost throughput.
+        // Halve the limit again, unless the latency is already so low that `maxLatency` would be `targetLatency`.
         if mayQueue, probe.limit > configuration.minimumLimit, median * configuration.tolerance >= targetLatency {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

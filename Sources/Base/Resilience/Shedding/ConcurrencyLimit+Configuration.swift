@@ -9,7 +9,7 @@ extension ConcurrencyLimit {
         public let maximumLimit: Int
         /// The acceptable latency as a multiple of the latency without queueing: 1.1 to 10. Above it, the limit falls.
         public let tolerance: Double
-        /// The weight of each window's result in the limit: 0.05 to 1.
+        /// The fraction of the way that each adjustment moves the limit towards its newly computed value: 0.05 to 1.
         public let smoothing: Double
         /// The minimum time to collect latencies before the limit changes: 1 ms to 1 min.
         public let sampleWindow: Duration

@@ -3,10 +3,10 @@ public import ApusPrimitives
 extension Locked where State == ConcurrencyLimit {
     /// Calls `body` if the limit allows it, and records the outcome.
     ///
-    /// A cancellation is ignored, unless the deadline caused it. Then the request counts as dropped.
+    /// A cancelled request does not affect the limit, unless `Deadline.current` has passed. Then it is `.dropped`.
     ///
-    /// - Parameter outcome: classifies an error. By default, a timeout or a downstream overload is `.dropped`. Anything
-    ///   else is `.ignored`, because a call that fails immediately would look like a fast callee.
+    /// - Parameter outcome: classifies an error. By default, a timeout or a downstream overload is `.dropped`. Any
+    ///   other error is `.ignored`, because a call that fails immediately would make the callee look fast.
     /// - Throws: a `ResilienceError` with the code `.overloaded` at the limit, or the error of `body`.
     public func run<Value>(
         _ priority: RequestPriority = .current, on time: TimeSource = .continuous,

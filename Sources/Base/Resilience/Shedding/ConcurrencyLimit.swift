@@ -25,11 +25,11 @@ public struct ConcurrencyLimit: Sendable {
     /// Permission for one request.
     public struct Permit: Hashable, Sendable {
         let started: MonotonicTime
-        /// The `Probe.number` of the latency probe that was running when the request was admitted, or zero if none was.
+        /// The `number` of the `Probe` (a measurement under a halved limit) that ran at admission; zero if none did.
         let probe: UInt64
     }
 
-    /// The samples collected since the last adjustment.
+    /// The latencies and counts of requests that were collected since the limit was last adjusted.
     struct Window: Sendable {
         var started: MonotonicTime
         var latencies = LatencyHistogram()
@@ -50,7 +50,7 @@ public struct ConcurrencyLimit: Sendable {
         }
     }
 
-    /// A measurement of the latency without a queue.
+    /// A running measurement of the latency without queueing, during which the lower `limit` below applies.
     struct Probe: Sendable {
         let number: UInt64
         var limit: Int
@@ -59,7 +59,7 @@ public struct ConcurrencyLimit: Sendable {
         let last: Duration?
     }
 
-    /// Names the limit in its errors.
+    /// The name that identifies this concurrency limit in the errors that it throws.
     public let name: String
     public internal(set) var configuration: Configuration
     /// Admitted requests that have not been released.
@@ -68,7 +68,7 @@ public struct ConcurrencyLimit: Sendable {
     public internal(set) var baseline: Duration?
     /// The median latency of the last window; nil before there was one.
     public internal(set) var latency: Duration?
-    /// A latency up to this never lowers the limit. This suits batched work, which gets cheaper as its latency grows.
+    /// The limit is never lowered for a latency below this. It suits batched work, where waiting enlarges batches.
     package var targetLatency: Duration = .zero
 
     var estimate: Double
@@ -80,7 +80,7 @@ public struct ConcurrencyLimit: Sendable {
     var isRising = true
     /// When the baseline was last measured.
     var measured: MonotonicTime
-    /// The highest limit since `measured`.
+    /// The highest value that the limit has had since the baseline latency was last measured.
     var highest: Double
 
     public init(_ name: String = "concurrency limit", configuration: Configuration = Configuration()) {
@@ -109,8 +109,8 @@ public struct ConcurrencyLimit: Sendable {
 
     /// Asks for permission to start a request now.
     ///
-    /// - Throws: a `ResilienceError` with the code `.overloaded` and the current numbers. Its `retryAfter` is one
-    ///   latency for the first rejection in a window, and grows with further rejections.
+    /// - Throws: a `ResilienceError` with the code `.overloaded` if the limit is reached. Its `retryAfter` starts at
+    ///   the median latency of a request, and grows with the number of recent rejections.
     public mutating func acquire(
         _ priority: RequestPriority = .current, at now: MonotonicTime
     ) throws(ResilienceError) -> Permit {
@@ -129,7 +129,7 @@ public struct ConcurrencyLimit: Sendable {
     @discardableResult
     public mutating func release(_ permit: Permit, _ outcome: Outcome, at now: MonotonicTime) -> Int? {
         inFlight = max(inFlight - 1, 0)
-        // During a probe, only the requests admitted under its lower limit count.
+        // While `probe` measures the latency under a lowered limit, ignore requests that were admitted before it began.
         guard outcome != .ignored, probe == nil || permit.probe == probe?.number else { return nil }
         if outcome == .dropped {
             window.dropped += 1
@@ -162,7 +162,7 @@ public struct ConcurrencyLimit: Sendable {
         return ResilienceError(code: .overloaded, message: message, policy: name, retryAfter: roomAfter)
     }
 
-    /// Estimates when there will be room, given that about `limit` requests finish in each latency.
+    /// The estimated time until a rejected request would be admitted, if `limit` requests end in each `latency`.
     private var roomAfter: Duration {
         let duration = latency ?? baseline ?? .milliseconds(100)
         let rounds = 1 + Double(max(window.rejected - 1, 0)) / Double(max(limit, 1))

@@ -1,7 +1,7 @@
 /// The importance of a request, which decides what is shed first under overload.
 ///
 /// It is set once at the edge of the system. `current` propagates it to child tasks, and a header to the next service.
-/// An edge that does not trust its callers sets its own.
+/// A public entry point that does not trust its callers should set the priority itself and ignore that header.
 public enum RequestPriority: UInt8, Hashable, Comparable, Sendable, CaseIterable {
     /// Rejected first, such as a prefetch or a crawler's request.
     case sheddable

@@ -6,18 +6,18 @@ import ApusPrimitives
 struct Balancer {
     /// The states of a connection (gRPC's `connectivity-semantics-and-api.md`).
     enum State: Hashable {
-        /// Not connected, and no call has needed it. → `connecting`.
+        /// Not connected. The state becomes `connecting` when a call needs the connection.
         case idle
-        /// → `ready` or `transientFailure`.
+        /// A connection attempt is running. It ends in `ready` or `transientFailure`.
         case connecting
-        /// → `idle` when the connection ends.
+        /// The connection accepts calls. The state returns to `idle` when the connection ends.
         case ready
-        /// Waiting for its backoff to end. → `idle`.
+        /// The last connection attempt failed. The state returns to `idle` after a backoff.
         case transientFailure
     }
 
     enum Pick: Hashable {
-        /// Use the endpoint at this index. The lease counts the call as in flight until `ended`; pick-first has none.
+        /// Use the endpoint at this index. Pass the lease, if any, to `ended`; until then the call counts as in flight.
         case endpoint(Int, EndpointTable.Lease?)
         /// No endpoint is ready yet; pick again after a state change.
         case wait
@@ -27,9 +27,9 @@ struct Balancer {
 
     private(set) var states: [State] = []
     private var endpoints: [EndpointTable.Endpoint] = []
-    /// Chooses among the ready endpoints; nil for pick-first.
+    /// Balances calls over the ready endpoints; nil for the pick-first policy, which sends all calls to one endpoint.
     private var table: EndpointTable?
-    /// The endpoint that pick-first keeps while it is ready.
+    /// The index of the endpoint that gets all calls under the pick-first policy, for as long as it stays ready.
     private var chosen = 0
 
     /// - Parameter table: The load-balancing configuration; nil for pick-first.

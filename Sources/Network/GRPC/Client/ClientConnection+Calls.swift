@@ -92,7 +92,7 @@ extension ClientConnection {
     func send(_ call: ClientStream, _ pipe: MessagePipe) {
         guard call.phase == .open, let stream = call.stream else { return }
         let outgoing: [MessagePipe.Outgoing] = pipe.takeOutgoing()
-        // `takeOutgoing` returns nothing while the HTTP/2 send queue is full, and the pipe must then stay marked full.
+        // Return before `pipe.sent(isFull:)` below, which would wrongly report room while the send queue is still full.
         guard !outgoing.isEmpty else { return }
         var isFull = false
         for item in outgoing {
@@ -128,7 +128,7 @@ extension ClientConnection {
             return cancel(
                 call, GRPCError(GRPCCode(httpStatus: status), "not gRPC: HTTP status \(status), content type \(kind)"))
         }
-        // A trailers-only response does not commit the call to this attempt (gRPC proposal A6).
+        // Trailers-only response: leave `call.headers` nil, because a call with headers is never retried (gRPC A6).
         if endStream { return responseEnded(call, headers) }
         call.receivedHeaders(headers)
         if headers.contains(.grpcEncoding), !headers.has(.grpcEncoding, "identity") {
@@ -178,7 +178,7 @@ extension ClientConnection {
         } else {
             call.finish(.success(fields))
         }
-        // The request side may still be open, so close it without an error.
+        // The server may end the call while the client is still sending, so reset the stream with NO_ERROR to close it.
         if let stream = call.stream { http2.reset(stream, .noError) }
     }
 }

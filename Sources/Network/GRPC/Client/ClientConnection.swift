@@ -7,7 +7,7 @@ import NIOSSL
 /// The client's side of a connection.
 // Safe: it is created and used on its event loop, and other threads reach it through `sharedHandle`.
 final class ClientConnection: HTTP2Driver, @unchecked Sendable {
-    /// The events that a connection reports to its subchannel, on its event loop, in this order and at most once each.
+    /// The events that a connection reports to its `Subchannel` on the event loop, in this order, each at most once.
     enum Change {
         /// The server's SETTINGS have arrived, so calls can be sent.
         case ready
@@ -31,7 +31,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
     private var isGoingAway = false
     private var isOver = false
     private var failure: (any Error)?
-    /// A lower bound on the deadlines of this connection's calls.
+    /// No call on this connection has an earlier deadline than this, so `endLateCalls` need not run before it.
     var earliestDeadline = MonotonicTime.distantFuture
 
     init(
@@ -178,7 +178,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
         guard !isOver else { return }
         isOver = true
         goingAway()
-        // Fail the calls that were posted meanwhile, and reject later posts.
+        // Close the mailbox so that no more calls arrive from other threads, and fail those that are already in it.
         sharedHandle.mailbox.close()
         takePosts()
         onChange(.closed(failure))

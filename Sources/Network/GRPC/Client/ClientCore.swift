@@ -8,7 +8,7 @@ import NIOSSL
 final class ClientCore: Sendable {
     let settings: GRPCClientSettings
     let sslContext: NIOSSLContext?
-    /// Lets tasks reach their connection without a thread hop. With pick-first, all connections share this loop.
+    /// Runs tasks on `loop`, which saves their calls a thread hop. With pick-first, all connections use that loop.
     let executor: LoopExecutor
     private let loop: any EventLoop
     private let group: any EventLoopGroup
@@ -31,7 +31,7 @@ final class ClientCore: Sendable {
         var isClosed = false
         var whenEmpty: CheckedContinuation<Void, Never>?
         var budget = RetryThrottle()
-        /// Overrides the configured interval after a server has reported too many pings.
+        /// Replaces the configured keep-alive interval, with a longer one, after a server has reported too many pings.
         var keepaliveInterval: Duration?
     }
 
@@ -126,7 +126,7 @@ final class ClientCore: Sendable {
         settings.balancer == .consistentHash ? head.routingKey.map { Bytes($0) } : nil
     }
 
-    /// Pick-first does not use the time, so it skips reading the clock.
+    /// The current time for the balancer. The pick-first policy never uses it, so it gets zero to save a clock read.
     private var now: MonotonicTime { connectsToAll ? TimeSource.continuous.now() : .zero }
 
     /// Waits for a connection. Without wait-for-ready, it throws as soon as all endpoints have failed.
@@ -135,7 +135,7 @@ final class ClientCore: Sendable {
             state.nextWaiting += 1
             return state.nextWaiting
         }
-        // A cancellation may arrive after the wait has ended.
+        // If the task is cancelled just after the wait has ended, `onCancel` leaves `id` in `cancelled`, so remove it.
         defer { state.withLock { _ = $0.cancelled.remove(id) } }
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
@@ -167,7 +167,8 @@ final class ClientCore: Sendable {
             for (id, waiting) in state.waiting.sorted(by: { $0.key < $1.key }) {
                 switch state.balancer.pick(for: key(of: waiting.head), at: now) {
                 case .endpoint(let index, let lease):
-                    // End the balancer's in-flight lease now, because a waiting call that was cancelled never would.
+                    // `pick` counts the call as in flight. Undo that now, because a call that is cancelled before it
+                    // starts would never report its end, and the count would stay too high.
                     if let lease { state.balancer.ended(lease, .ignored, at: now) }
                     guard let handle = state.handles[index] else { continue }
                     state.waiting[id] = nil

@@ -2,7 +2,7 @@ import ApusPlacement
 import ApusResilience
 import NIOCore
 
-/// One attempt of a call at a client.
+/// The client's state for one attempt of a call. Each retry creates a new `ClientStream`.
 // Safe: the task that creates it only passes it on. After `start` is posted, only the connection's event loop touches
 // its state.
 final class ClientStream: @unchecked Sendable, MessagePort {
@@ -20,7 +20,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
     enum Phase {
         /// Waiting for an HTTP/2 stream. → `open` or `over`.
         case waiting
-        /// → `over`.
+        /// The request headers were sent on an HTTP/2 stream. The next phase is `over`.
         case open
         case over
     }
@@ -51,7 +51,8 @@ final class ClientStream: @unchecked Sendable, MessagePort {
 
     var handle: ClientHandle { connection.handle }
 
-    /// A streaming call counts as a success once its response begins, because its duration is not a latency.
+    /// Whether this is a streaming call whose response headers have arrived. The load balancer records a success at
+    /// that point, because the total duration of a stream says nothing about the server's speed.
     private var hasRespondingServer: Bool { began != nil && headers != nil }
 
     func receivedHeaders(_ headers: HTTP2Headers) {

@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusResilience
 public import NIOCore
 
-/// Calls over raw bytes.
+/// Unary calls whose request and response are already serialized, as raw bytes.
 extension GRPCClient {
     /// Makes a unary call to `path` ("package.Service/Method").
     ///

@@ -1,6 +1,6 @@
 public import NIOCore
 
-/// A streaming call, valid while its body runs.
+/// A streaming call as its client sees it. It is valid only inside the closure to which it is passed.
 public struct GRPCClientCall<Request: Sendable, Reply: Sendable>: Sendable {
     /// Sends messages, and waits while the server does not read.
     public let requests: GRPCMessageWriter<Request>
@@ -76,7 +76,7 @@ extension GRPCClient {
     }
 }
 
-/// Wraps an error of the caller's own code, so that it passes through the client unchanged.
+/// Wraps an error from the caller's closure in a streaming call, so that it is rethrown as is and not as a `GRPCError`.
 struct StreamBodyFailure: Error {
     let error: any Error
 }

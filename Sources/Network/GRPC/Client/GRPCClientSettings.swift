@@ -8,7 +8,7 @@ public import NIOSSL
 /// The connection settings and limits of a client.
 public struct GRPCClientSettings: Sendable {
     public var balancing = GRPCBalancing.pickFirst
-    /// If set, the client connects to all servers and balances calls in this way, instead of using `balancing`.
+    /// The algorithm that balances calls over connections to all servers. If it is set, `balancing` is ignored.
     public var balancer: Balancing?
     /// The client's zone, whose servers are preferred; nil treats all zones alike. Pick-first ignores it.
     public var zone: ZonePreference?
@@ -28,13 +28,13 @@ public struct GRPCClientSettings: Sendable {
     public var maxWaitingCalls = 10_000
     /// The retry policy for calls whose options have none.
     public var retry = GRPCRetryPolicy.none
-    /// The bytes of a stream's sent messages that are kept for a retry. A call that has sent more is not retried.
+    /// How many bytes of a streaming call's messages are kept to resend on a retry. Beyond that, it is not retried.
     public var retryBufferBytes = 256 * 1024
     public var backoff = ConnectionBackoff()
     /// A connection without calls is closed after this long, and opened again by the next call; nil: never.
     public var maxIdle: Duration? = .seconds(1800)
-    /// The silence after which a server is pinged; nil disables pings. If a server reports too many pings, usually at
-    /// more than one in five minutes, the interval is doubled (gRPC proposal A8).
+    /// How long a server may be silent before it is pinged; nil disables pings. If a server reports too many pings,
+    /// which usually means more than one in five minutes, new connections double this interval (gRPC proposal A8).
     public var keepaliveInterval: Duration?
     /// The connection is closed if a ping gets no response within this time.
     public var keepaliveTimeout: Duration = .seconds(20)
@@ -49,7 +49,7 @@ public struct GRPCClientSettings: Sendable {
 
     public init() {}
 
-    /// The configuration of the endpoint table; nil for pick-first.
+    /// The load-balancing configuration; nil for the pick-first policy, which sends all calls to one server.
     var table: EndpointTable.Configuration? {
         guard balancer != nil || balancing == .roundRobin else { return nil }
         return EndpointTable.Configuration(balancing: balancer ?? .roundRobin, zone: zone, outliers: outliers)

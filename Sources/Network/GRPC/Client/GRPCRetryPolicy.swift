@@ -41,7 +41,7 @@ struct RetryState {
     let policy: GRPCRetryPolicy
     /// The attempts that the server may have seen, including the current one.
     private(set) var attempts = 1
-    /// The number of backoffs so far. It is reset when the server dictates a delay (`GRPCError.retryPushback`).
+    /// The exponent of the next backoff. It is reset when the server dictates a delay (`GRPCError.retryPushback`).
     private var waits = 0
     private var wasRefused = false
     /// The attempts that failed before anything was sent.
@@ -62,8 +62,8 @@ struct RetryState {
     ) -> Decision {
         if !error.mayRepeat { mayHaveRun = true }
         guard !isCommitted else { return .giveUp }
-        // Retry an unsent call immediately. Do the same for a stream that the server rejected, but only once (A6,
-        // "Transparent Retries").
+        // The server never processed an unsent call or a stream that it rejected, so both are retried immediately. A
+        // rejected stream gets only one such retry (gRPC proposal A6, "Transparent Retries").
         if error.reach == .notSent, error.code == .unavailable, unsent < Self.maximumUnsent {
             unsent += 1
             return .retry(after: .zero, isTransparent: true)
@@ -98,8 +98,8 @@ struct RetryState {
     }
 }
 
-/// Keeps retries from worsening an overload (A6, "Throttling Retry Attempts"). A failure costs a token, a success
-/// returns a fraction, and retries stop at half of `maxTokens`.
+/// Keeps retries from worsening an overload (gRPC proposal A6, "Throttling Retry Attempts"). A failure costs one token,
+/// a success adds `tokenRatio`, and retries are allowed only while more than half of `maxTokens` remain.
 struct RetryThrottle {
     /// The capacity of the token bucket, which must be positive.
     let maxTokens: Double

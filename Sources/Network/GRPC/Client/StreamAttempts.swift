@@ -2,8 +2,8 @@ import ApusPrimitives
 import ApusResilience
 import NIOCore
 
-/// Retries a streaming call transparently (gRPC proposal A6). Sent messages are buffered until the call is committed to
-/// an attempt, and are replayed on the next one.
+/// Retries a streaming call without involving the caller (gRPC proposal A6). Sent messages are buffered and resent on
+/// each new attempt, until the response begins or the buffer is full. After that, the call is no longer retried.
 ///
 /// The first task that notices a failure starts the next attempt, and the others wait for it.
 final class StreamAttempts: Sendable {
@@ -11,12 +11,12 @@ final class StreamAttempts: Sendable {
         var stream: ClientStream
         var pipe: MessagePipe
         var retry: RetryState
-        /// Numbers the attempts, so that a stale failure is not attributed to the current one.
+        /// The number of the current attempt, so that an earlier attempt's failure does not start another retry.
         var number = 0
         var kept: [(message: ByteBuffer, isCompressed: Bool)] = []
         var keptBytes = 0
         var hasFinishedSending = false
-        /// Whether the current attempt is the last.
+        /// Whether the call can no longer be retried, for example because its response has begun.
         var isCommitted = false
         var isCancelled = false
         var restart: Signal<Void>?
@@ -67,7 +67,7 @@ final class StreamAttempts: Sendable {
         do {
             try await pipe.send(message, isCompressed: isCompressed)
         } catch let error as GRPCError where isKept {
-            // The next attempt replays the buffer, which includes this message.
+            // `message` is in the retry buffer, so the next attempt resends it and this method need not.
             try await restart(number, error)
         }
     }

@@ -17,8 +17,8 @@ final class Subchannel: @unchecked Sendable {
     private let core: ClientCore
     private let loop: any EventLoop
     private var state = State.idle
-    /// Numbers the connection attempts, because connections of earlier ones may still be draining. One attempt may race
-    /// several addresses of a name, and the first to connect wins.
+    /// The number of the current connection attempt, so that a connection from an earlier attempt cannot mark this
+    /// endpoint as ready. One attempt may try several addresses of a host name concurrently; the first to connect wins.
     private var attempt = 0
     private var connected: (any Channel)?
     private var failures = 0

@@ -3,7 +3,7 @@ package import NIOCore
 
 /// Compresses and decompresses single messages with gzip (RFC 1952), using zlib.
 package enum Gzip {
-    /// The same level as other gRPC implementations.
+    /// The zlib compression level, which is the same as in other gRPC implementations.
     private static let level = 6
     private static let chunk = 16 * 1024
 
@@ -22,7 +22,7 @@ package enum Gzip {
 
     /// Decompresses the encoding `deflate`: zlib's format (RFC 1950), or the bare stream that some senders use instead.
     ///
-    /// - Throws: as `decompress`.
+    /// - Throws: `.resourceExhausted` if the result exceeds `limit` bytes, or `.internalError` for invalid data.
     package static func decompress(deflated: ByteBuffer, limit: Int) throws(GRPCError) -> ByteBuffer {
         let head: UInt16 = deflated.getInteger(at: deflated.readerIndex) ?? 0
         let hasHeader: Bool = head & 0x8F00 == 0x0800 && head.isMultiple(of: 31)

@@ -7,7 +7,7 @@ struct MessageDecoder {
     let limit: Int
     /// The value of `grpc-encoding`.
     var encoding = MessageEncoding.identity
-    /// Whether `grpc-encoding` said `deflate`, which a server reads but never writes.
+    /// Whether the `grpc-encoding` header is `deflate`. The server accepts that in requests, but never sends it.
     var isDeflated: Bool = false
     private var pending = ByteBuffer()
 
@@ -27,7 +27,7 @@ struct MessageDecoder {
         }
         var data = data
         if pending.readerIndex > 0 {
-            // Earlier messages share this storage, so move the rest to a new buffer that does not retain it.
+            // `pending` still holds messages that were already read. Copy out the unread bytes, so those can be freed.
             var rest = ByteBuffer()
             rest.reserveCapacity(pending.readableBytes + data.readableBytes)
             rest.writeBuffer(&pending)

@@ -5,7 +5,7 @@ public enum MessageEncoding: String, Hashable, Sendable {
     case identity
     case gzip
 
-    /// The value of `grpc-accept-encoding` in every request and response. A server adds `deflate`.
+    /// The value of the `grpc-accept-encoding` header in requests. A server appends `deflate` to it in its responses.
     static let accepted = "identity,gzip"
 
     /// Checks a message that is to be sent, and compresses it.

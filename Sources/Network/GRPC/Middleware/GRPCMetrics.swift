@@ -22,12 +22,12 @@ public final class GRPCMetrics: GRPCServerMiddleware, GRPCClientInterceptor {
         self.factory = factory
     }
 
-    /// - Parameter factory: nil for the process's backend.
+    /// - Parameter factory: creates the timers; nil uses the process-wide backend, `MetricsSystem.factory`.
     public static func server(factory: (any MetricsFactory)? = nil) -> GRPCMetrics {
         GRPCMetrics(label: "rpc.server.duration", factory: factory)
     }
 
-    /// - Parameter factory: nil for the process's backend.
+    /// - Parameter factory: creates the timers; nil uses the process-wide backend, `MetricsSystem.factory`.
     public static func client(factory: (any MetricsFactory)? = nil) -> GRPCMetrics {
         GRPCMetrics(label: "rpc.client.duration", factory: factory)
     }

@@ -17,7 +17,7 @@ public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
         (self.records, self.isWanted) = (records, isWanted)
     }
 
-    /// Traces only while spans are being recorded. Skips the long-lived methods whose paths end in one of `waiting`.
+    /// Traces calls only while `TelemetryRecorder` is on. Skips long-lived methods, whose path suffixes are `waiting`.
     package static func whileRecording(except waiting: [String]) -> GRPCTracing {
         GRPCTracing(records: true) { TelemetryRecorder.isOn && !waiting.contains(where: $0.hasSuffix) }
     }

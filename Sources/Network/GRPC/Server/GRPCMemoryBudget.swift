@@ -23,14 +23,14 @@ public final class GRPCMemoryBudget: Sendable {
     /// The granularity, in bytes, at which connections report their buffered bytes to the budget.
     public static let step = 1 << 20
 
-    /// The error of a call that is rejected.
+    /// The RESOURCE_EXHAUSTED error for a call that is rejected because the budget is used up.
     public static var exceeded: GRPCError {
         GRPCError(
             .resourceExhausted,
             "the requests and responses held by this server exceed its memory limit; try again later")
     }
 
-    /// - Throws: `exceeded`, when a response of this size may not be added.
+    /// Throws `exceeded` if the budget is used up and `bytes` is at least `step`. Smaller amounts always pass.
     public func check(_ bytes: Int) throws(GRPCError) {
         if bytes >= Self.step, isFull { throw Self.exceeded }
     }

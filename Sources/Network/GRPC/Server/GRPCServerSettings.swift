@@ -18,7 +18,8 @@ public struct GRPCServerSettings: Sendable {
     public var acceptsClient: (@Sendable (NIOSSLCertificate) -> Bool)?
     /// The service mesh's mutual TLS, which replaces `tls`. Clients connect in plaintext or with a mesh certificate.
     package var mutualTLS: MutualTLS?
-    /// On a shared port, HTTP/2 connections wait until `GRPCServer.releaseConnections()`. Other protocols are served meanwhile.
+    /// Whether HTTP/2 connections wait until `GRPCServer.releaseConnections()` is called. This applies only if the port
+    /// is shared with other protocols, which are served in the meantime.
     package var holdsConnections: Bool = false
     /// The event loops to serve on; nil creates a group with `threads` threads.
     public var eventLoopGroup: (any EventLoopGroup)?
@@ -50,7 +51,7 @@ public struct GRPCServerSettings: Sendable {
     public var handshakeTimeout: Duration = .seconds(10)
     /// How long running calls may continue during a graceful shutdown.
     public var drainTimeout: Duration = .seconds(30)
-    /// The silence after which a client is pinged.
+    /// How long a client may be silent before the server pings it to check that it is still there.
     public var keepaliveInterval: Duration = .seconds(7200)
     /// The connection is closed if a ping gets no response within this time.
     public var keepaliveTimeout: Duration = .seconds(20)

@@ -2,13 +2,13 @@ import NIOCore
 
 /// Keeps an HTTP/2 connection waiting until `GRPCServer.releaseConnections()` is called.
 ///
-/// The client gets no SETTINGS frame meanwhile, so its balancer does not count the connection as ready and uses other servers.
+/// The client gets no SETTINGS frame meanwhile, so it does not consider the connection ready and uses other servers.
 final class HeldConnection: ChannelDuplexHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
     typealias OutboundIn = NIOAny
 
-    /// The event that ends the wait.
+    /// The user event that tells this handler to stop holding the connection and to start serving it.
     struct Release: Sendable {}
 
     /// Reading stops once this many bytes are buffered. Until then it continues, to notice a client that disconnects.
@@ -16,7 +16,7 @@ final class HeldConnection: ChannelDuplexHandler, RemovableChannelHandler {
 
     private let serve: (any Channel) throws -> Void
     private var received: ByteBuffer = ByteBuffer()
-    /// The events of TLS, which carry the negotiated protocol.
+    /// The user events that arrived while waiting, such as TLS's negotiated protocol. `release` fires them again.
     private var events: [Any] = []
 
     /// - Parameter serve: appends the handlers of the connection to the pipeline.

@@ -9,7 +9,7 @@ struct ServerClock {
         case close(String)
     }
 
-    /// The number of early pings that are tolerated (gRPC proposal A8).
+    /// How many pings a client may send too soon after the previous one before it is disconnected (gRPC proposal A8).
     static let maximumStrikes = 2
     static let keepalivePing: UInt64 = 0x6170_7573_206B_6565
     private static let pingIntervalWithoutCalls = Duration.seconds(7200)

@@ -85,7 +85,8 @@ extension ServerConnection {
         if endStream { inputEnded(call) }
     }
 
-    /// Buffers a unary request. Its flow-control credit is returned immediately, so its size is bounded here.
+    /// Buffers `count` more bytes of a unary request. They are credited back to the HTTP/2 flow-control window
+    /// immediately, so flow control does not bound the buffered bytes, and the memory limits are checked here instead.
     private func collect(_ call: ServerStream, _ count: Int) throws(GRPCError) {
         http2.consumed(count, on: call.stream)
         try call.decoder.takeOnly(into: &call.message)

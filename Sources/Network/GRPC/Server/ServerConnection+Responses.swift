@@ -157,8 +157,8 @@ extension ServerConnection {
         call.pipe?.failed(error)
     }
 
-    /// Returns the status fields, dropping details and then trailers to fit the peer's limit. An oversized list would
-    /// cost the client the status, or even the connection.
+    /// Returns the header fields for an error status. If they exceed the header size limit, the error's details are
+    /// dropped, and then its metadata, because a client that rejects them loses the status or even the connection.
     private func statusFields(_ call: ServerStream, _ error: GRPCError) -> HTTP2Headers {
         let limit = min(core.settings.http2.limits.headerListBytes, http2.peer.maxHeaderListSize ?? .max)
         var metadata = call.trailers

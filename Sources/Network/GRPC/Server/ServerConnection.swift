@@ -17,18 +17,18 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     var spare: [ServerPost] = []
     let executor: LoopExecutor?
 
-    /// Bytes of incomplete requests.
+    /// The bytes that this connection buffers for unary requests that have not arrived completely.
     var heldBytes = 0
-    /// The bytes held by this connection as last reported to the server's budget.
+    /// The buffered bytes that this connection has currently charged to the server's `GRPCMemoryBudget`.
     private var reportedBytes = 0
     /// The number of handlers that have not returned yet.
     var running = 0 { didSet { unregisterWhenDone() } }
     private var isOver = false
-    /// Keeps the connection alive until its last handler returns, because a closed channel releases it.
+    /// Keeps this object alive until its last handler returns, even after the closed channel has dropped its reference.
     private var retainedSelf: ServerConnection?
 
     var clock: ServerClock
-    /// A lower bound on the deadlines of this connection's calls.
+    /// No call on this connection has an earlier deadline than this, so `endLateCalls` need not run before it.
     var earliestDeadline = MonotonicTime.distantFuture
 
     init(core: ServerCore, channel: any Channel, opened: MonotonicTime) {

@@ -58,8 +58,8 @@ struct MethodTable: Sendable {
         return GRPCError(.unimplemented, message)
     }
 
-    /// Computes FNV-1a over the length and the last 16 bytes, where paths differ. Clients cannot add entries, so hash
-    /// flooding is not a risk.
+    /// Computes the FNV-1a hash of a path's length and last 16 bytes, because method paths mostly differ at the end.
+    /// The table is fixed at startup, so clients cannot slow it down by adding colliding entries (hash flooding).
     @inline(__always)
     private static func hash(_ path: UnsafeRawBufferPointer) -> Int {
         var hash: UInt32 = 2_166_136_261 ^ UInt32(truncatingIfNeeded: path.count)

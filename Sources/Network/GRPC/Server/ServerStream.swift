@@ -1,7 +1,7 @@
 import ApusPrimitives
 import NIOCore
 
-/// One call at a server.
+/// The server's state for one call, from its request headers until its HTTP/2 stream closes.
 // Safe: only the connection's event loop touches its state. Other threads pass it on, and use `connection` and `pipe`.
 final class ServerStream: @unchecked Sendable, MessagePort {
     enum Phase {
@@ -22,7 +22,7 @@ final class ServerStream: @unchecked Sendable, MessagePort {
     var decoder: MessageDecoder
     /// The one message of a unary call.
     var message: ByteBuffer?
-    /// This call's part of the connection's `heldBytes`.
+    /// The bytes buffered for this call's incomplete request, which `ServerConnection.heldBytes` includes.
     var heldBytes = 0
     var compresses = false
     var task: Task<Void, Never>?

@@ -11,7 +11,7 @@ public struct GRPCError: Error, Sendable {
     public enum Reach: Hashable, Sendable {
         /// Nothing left this process.
         case notSent
-        /// It was sent, but the server did not process it: REFUSED_STREAM, or above the last stream of a GOAWAY.
+        /// The call was sent but not processed: the server sent REFUSED_STREAM, or a GOAWAY that excludes its stream.
         case refused
         /// It was sent, and no response arrived. It may have run, or may still be running.
         case unknown

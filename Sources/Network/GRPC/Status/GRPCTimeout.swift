@@ -7,7 +7,7 @@ public enum GRPCTimeout {
         (UInt8(ascii: "S"), 1_000_000_000), (UInt8(ascii: "M"), 60_000_000_000), (UInt8(ascii: "H"), 3_600_000_000_000),
     ]
 
-    /// Uses the finest unit that fits, rounding down so that each hop shrinks the deadline; at least 1 ns.
+    /// Formats `duration` (at least 1 ns) in the finest unit that fits. It rounds down, so no hop extends a deadline.
     public static func encode(_ duration: Duration) -> String {
         let nanoseconds = max(duration.nanoseconds, 1)
         for unit in units where nanoseconds / unit.nanoseconds <= 99_999_999 {

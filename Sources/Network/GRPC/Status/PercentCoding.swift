@@ -2,7 +2,7 @@
 enum PercentCoding {
     private static let hex = Array("0123456789ABCDEF".utf8)
 
-    /// Keeps at most `limit` bytes of `text`, truncated at a scalar boundary.
+    /// Percent-encodes at most the first `limit` bytes of `text`, without splitting a Unicode scalar.
     static func encode(_ text: String, limit: Int = GRPCError.maximumMessageBytes) -> [UInt8] {
         var coded: [UInt8] = []
         var taken = 0
@@ -24,7 +24,7 @@ enum PercentCoding {
         return coded
     }
 
-    /// Never fails: invalid escapes are kept as they are, and invalid UTF-8 is repaired.
+    /// Decodes percent-encoded text. It never fails: invalid escapes are kept, and invalid UTF-8 is repaired.
     static func decode(_ coded: [UInt8]) -> String {
         guard coded.contains(UInt8(ascii: "%")) else { return String(decoding: coded, as: UTF8.self) }
         var bytes: [UInt8] = []

@@ -18,7 +18,7 @@ struct Keepalive {
 
     mutating func ponged() { pingSent = nil }
 
-    /// - Parameter interval: nil disables new pings, here and in `tick`. An outstanding ping can still time out.
+    /// Returns when `tick` is next due. A nil `interval` disables new pings, but a sent ping can still time out.
     func nextMoment(lastRead: MonotonicTime, interval: Duration?) -> MonotonicTime {
         if let pingSent { return pingSent + timeout }
         return interval.map { lastRead + $0 } ?? .distantFuture

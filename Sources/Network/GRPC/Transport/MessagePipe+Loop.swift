@@ -2,12 +2,13 @@ import ApusPrimitives
 import DequeModule
 import NIOCore
 
-/// The event loop's side of a pipe.
+/// The methods of `MessagePipe` that the connection calls on its event loop.
 extension MessagePipe {
     /// Takes the complete messages from `decoder`, to which `count` bytes have just been added.
     ///
-    /// - Returns: the flow-control credit to return now. A queued message keeps its credit until it is read. A partial
-    ///   message returns its credit once no other is queued before it, because it could not complete otherwise.
+    /// - Returns: the bytes to give back to the HTTP/2 flow-control window now. A queued message's bytes are given back
+    ///   only when it is read. An incomplete message's bytes are given back as soon as no message is queued before it,
+    ///   because the peer could otherwise run out of window and never send the rest.
     func feed(_ decoder: inout MessageDecoder, _ count: Int) throws(GRPCError) -> Int {
         var free = 0
         var kept =
@@ -32,10 +33,11 @@ extension MessagePipe {
         }
     }
 
-    /// A queued message is copied if it would retain more than this multiple of the bytes that arrived with it.
+    /// A received message is a slice of a larger read buffer, which it keeps alive. If that buffer is more than this
+    /// many times the size of the message and of its last chunk, the message is copied before it is queued.
     static let storageRatio = 16
 
-    /// Delivers a message whose last chunk had `count` bytes. Returns true if a waiting reader took it.
+    /// Hands a message to the waiting reader and returns true, or queues it. `count` is its last chunk's size.
     private func received(_ message: ByteBuffer, heldBytes: Int, cameWith count: Int) -> Bool {
         let reader = state.withLock { state -> CheckedContinuation<ByteBuffer?, any Error>? in
             if let reader = state.reader {
@@ -108,7 +110,7 @@ extension MessagePipe.State {
 }
 
 extension ByteBuffer {
-    /// Returns a copy that does not retain a larger buffer.
+    /// Returns a copy of the readable bytes in new storage, so that a small slice does not keep a large buffer alive.
     fileprivate func compacted() -> ByteBuffer {
         var copy = ByteBuffer()
         copy.reserveCapacity(readableBytes)

@@ -4,23 +4,23 @@ import NIOCore
 
 /// Notifies a pipe's connection, from any thread, that it has work to do on its event loop.
 protocol MessagePort: AnyObject, Sendable {
-    /// Signals that `takeOutgoing` has output.
+    /// Tells the event loop that the pipe has messages to send, which it fetches with `MessagePipe.takeOutgoing`.
     func postOutgoing()
-    /// Signals that the reader has consumed this many bytes of the flow-control window.
+    /// Tells the event loop that this many bytes were read, so it can give them back to the flow-control window.
     func postConsumed(_ bytes: Int)
 }
 
 /// Carries the messages of one stream between a task and its connection's event loop, in both directions.
 ///
-/// The stream's window bounds the incoming side, because credit is returned only when a message is read.
-/// `highWaterBytes` and the HTTP/2 send queue bound the outgoing side, where `send` waits until there is room.
+/// Incoming messages are bounded by HTTP/2 flow control, because the peer may send more only as they are read. Outgoing
+/// messages are bounded by `highWaterBytes` and the HTTP/2 send queue: `send` waits until there is room.
 final class MessagePipe: Sendable {
     /// Writers wait while this many bytes are queued for the event loop.
     static let highWaterBytes = 64 * 1024
 
     struct Incoming: Sendable {
         var message: ByteBuffer
-        /// The flow-control credit that this message still holds.
+        /// The bytes of the HTTP/2 flow-control window that this message occupies until it is read.
         var heldBytes: Int
     }
 
@@ -38,7 +38,7 @@ final class MessagePipe: Sendable {
         var incomingEnd: Result<Void, GRPCError>?
         var reader: (id: UInt64, continuation: CheckedContinuation<ByteBuffer?, any Error>)?
         var credit = 0
-        /// The credit of a partial message, withheld while earlier messages are unread.
+        /// The flow-control bytes of an incomplete message, which are given back once all earlier messages are read.
         var heldOfPartial = 0
 
         var outgoing: [Outgoing] = []
@@ -62,7 +62,7 @@ final class MessagePipe: Sendable {
 
     let state = Locked(State())
     let port: any MessagePort
-    /// Credit is returned in batches of this size, so that small messages do not each wake the event loop.
+    /// Flow-control credit is given back only once this many bytes were read, so small messages rarely wake the loop.
     private let creditBytes: Int
 
     /// - Parameter window: the stream's flow-control window, in bytes.
@@ -116,7 +116,7 @@ final class MessagePipe: Sendable {
         var message: ByteBuffer?
     }
 
-    /// Returns nil if the reader must wait.
+    /// Takes the next message, or the stream's end (`Taken` with a nil `message`). Returns nil if neither has arrived.
     private func takeNow() throws -> Taken? {
         let (taken, credit) = try state.withLock { state throws -> (Taken?, Int) in
             if let first = state.incoming.popFirst() {
