@@ -4,7 +4,7 @@ import ApusResilience
 
 /// Records the decisions of a host's policy as metrics, once the host runs and its metrics registry is known.
 final class AdmissionRecorder: Sendable {
-    /// Boxes the metrics, so that each event copies one reference instead of a dozen.
+    /// Wraps the `PolicyMetrics` struct in a class, so that `record` copies one reference instead of all its fields.
     private final class Shared: Sendable {
         let metrics: PolicyMetrics
 

@@ -4,7 +4,7 @@ import Hummingbird
 struct AllowedMethods: Sendable {
     private let responder: RouterResponder<ServiceContext>
 
-    /// Builds a second router in which each path responds with its methods, so that paths resolve in the same way.
+    /// Builds a second router whose handlers return each path's methods, so that paths match as in the real router.
     init(_ routes: [Router<ServiceContext>.RouteDescription]) {
         var paths: [(path: RouterPath, methods: Set<String>)] = []
         for route in routes {

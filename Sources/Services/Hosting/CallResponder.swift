@@ -9,7 +9,7 @@ import NIOCore
 
 /// Wraps every RPC call, like `ServiceResponder` for HTTP: tracing, deadline, admission, errors, metrics and logs.
 final class CallResponder: MethodMiddleware {
-    /// The value of `wire` for in-process calls.
+    /// The protocol name (`wire`) that the metrics use for calls from within the same process.
     static let inProcess = "local"
 
     private let method: RPCSignature
@@ -21,7 +21,7 @@ final class CallResponder: MethodMiddleware {
     private let admission: Admission?
     private let metrics: RequestMetrics
     private let logger: Logger
-    /// The timer of successful calls. It is created lazily, so that an unused protocol has no series.
+    /// The timer of successful calls. It is created on first use, so that an unused protocol exports no empty metric.
     private let successTimer = Locked<Timer?>(nil)
 
     init(
@@ -56,7 +56,7 @@ final class CallResponder: MethodMiddleware {
 
     @inline(never)
     private func newSpan() -> TraceContext {
-        // A protocol that propagates traces has already begun a span. An in-process call needs a new child span.
+        // For a call over the network, the protocol's server has begun the span. An in-process call needs its own.
         var span = wire == Self.inProcess ? TraceContext.next() : TraceContext.current ?? .root()
         // For JSON-RPC the current span covers a whole batch, so each call starts its own trace.
         if wire == "json-rpc" { span = .root() }
@@ -79,14 +79,15 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Rethrow a gRPC error to keep its details, unless it claims that no work began: this host did begin the call.
+        // Rethrow a `GRPCError` unchanged, to keep its details. The exception is an error from a downstream call that
+        // is marked "not processed": this handler did run, so the caller must not take a retry to be safe.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 
     @inline(never)
     private func ended(in span: TraceContext, status: Int, _ detail: String?, since start: MonotonicTime) {
         let took = TimeSource.continuous.now() - start
-        // A stream is not kept as a slow trace just because it lasted long.
+        // Spans are also recorded for being slow. Streams are exempt from that rule, because they are long by nature.
         let isKept =
             (method.streaming == .none || span.isSampled || status >= 500)
             && span.end(after: took, hasFailed: status >= 500) {
@@ -104,10 +105,10 @@ final class CallResponder: MethodMiddleware {
         return timer
     }
 
-    /// Thrown inside `policy.run` once a stream is admitted. Returning would record the check as a call's latency.
+    /// Thrown to leave `policy.run` once it admits a stream. A normal return would be recorded as a very fast call.
     private struct Admitted: Error {}
 
-    /// Checks that `policy` admits a stream, and runs it outside `policy`: a stream could hold a permit for days.
+    /// Checks that `policy` admits a streaming call, then runs the call outside it so as not to hold a permit for days.
     @inline(never)
     private func admittedStream(_ call: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer {
         do {
@@ -123,7 +124,7 @@ final class CallResponder: MethodMiddleware {
         let timeout = ownTimeout ?? settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
-        // The policy enforces the caller's deadline, so the host's timeout is redundant if it expires later.
+        // `policy.run` enforces the caller's deadline, so usually the host's `timeout` is needed only if it ends first.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

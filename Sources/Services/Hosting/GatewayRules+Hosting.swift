@@ -5,7 +5,7 @@ import HTTPTypes
 import Hummingbird
 
 extension GatewayRules {
-    /// Hides gRPC reflection from clients that came through a gateway route that matches every path.
+    /// Hides gRPC reflection from clients that came through a gateway's catch-all route. It must be exposed by name.
     struct ReflectionGuard: GRPCServerMiddleware {
         func began(_ head: inout GRPCRequestHead) throws {
             guard head.path.utf8.starts(with: "grpc.reflection.".utf8), GatewayRules(head)?.isCatchAll == true else {
@@ -19,7 +19,7 @@ extension GatewayRules {
 
     init?(_ request: Request) { self.init(request.headers[values: Self.field]) }
 
-    /// Throws 404 if the request came through a gateway route that matches every path, to hide built-in endpoints.
+    /// Throws 404 if the request came through a gateway's catch-all route, which must not expose paths like `/metrics`.
     static func requireNamedRoute(_ request: Request) throws(Problem) {
         if GatewayRules(request)?.isCatchAll == true { throw .notFound("There is no resource at this path.") }
     }

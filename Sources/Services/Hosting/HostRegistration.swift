@@ -19,7 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // With `sharedRegistry`, the lease outlives this host, so deregister a partition's host even if cancelled.
+        // A shared registry keeps renewing its lease after this host stops, so the entry would never expire. Therefore
+        // a host that serves a partition always removes its entry, even if it is cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -44,8 +45,9 @@ struct HostRegistration: Service {
         if partition == nil {
             try await registry.deregister(instance)
         } else {
-            // Mark the entry as draining, and let it expire with the lease. If it were deleted, the registry could
-            // mistake the handover of the partition for an outage, and enter self-preservation mode.
+            // Mark the entry as draining and let it expire with its lease, instead of deleting it. Clients take entries
+            // that vanish together without draining for a registry outage, and keep using them (see
+            // `SelfPreservation`). That must not happen when a partition moves to another process.
             var draining: ServiceInstance = labelled(instance)
             draining.isDraining = true
             try await registry.register(draining)
@@ -54,7 +56,7 @@ struct HostRegistration: Service {
         try? await Task.sleep(for: delay)
     }
 
-    /// Registers the instance again whenever the partition's label changes, until the task is cancelled.
+    /// Updates the registry entry whenever the metadata that describes the host's partition changes, until cancelled.
     private func follow(_ partition: PartitionAnnouncement, as instance: ServiceInstance) async throws {
         var last: ServiceInstance = instance
         for await _ in partition.changes() {

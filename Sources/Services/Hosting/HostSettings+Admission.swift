@@ -2,11 +2,11 @@ import ApusCoordination
 public import ApusResilience
 
 extension HostSettings {
-    /// The initial configuration of the host's admission policy.
+    /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
-    /// Services handle fast and slow requests side by side, so latency may double before the concurrency limit falls.
-    /// It never falls below `minConcurrentRequests`. With `maxWaitingRequests`, this policy has only the rate limit,
-    /// and the host limits concurrency in the queues that follow it.
+    /// Latency may double before the concurrency limit falls, since a service mixes fast and slow requests. The limit
+    /// never falls below `minConcurrentRequests`. If `maxWaitingRequests` is set, the policy has only the rate limit,
+    /// and the host's request queues limit the concurrency instead.
     public var admission: ResiliencePolicy.Configuration {
         let settings = clamped
         guard settings.maxWaitingRequests == 0 else { return ResiliencePolicy.Configuration(rateLimit: rateLimit) }
@@ -22,7 +22,7 @@ extension HostSettings {
         var settings = self
         settings.clamp("maxConcurrentRequests", \.maxConcurrentRequests, into: HostKey.concurrency)
         settings.clamp("minConcurrentRequests", \.minConcurrentRequests, into: HostKey.concurrency)
-        // Lowering only the maximum also lowers the minimum, without a warning.
+        // If the maximum was set below the minimum, lower the minimum too. This does not deserve a warning.
         settings.minConcurrentRequests = min(settings.minConcurrentRequests, settings.maxConcurrentRequests)
         settings.clamp("maxWaitingRequests", \.maxWaitingRequests, into: Self.waitingRequests)
         settings.clamp("maxConnections", \.maxConnections, into: Self.connections)

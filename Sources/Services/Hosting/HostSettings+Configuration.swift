@@ -32,11 +32,11 @@ extension HostSettings {
     /// Reads the settings in `config`; the others keep their defaults.
     ///
     /// Keys: `host`, `port`, `rpcPort`, `advertisedHost`, `zone`, `allowedHosts`, `allowedOrigins`, `trustedProxies`,
-    /// `maxBodyBytes`, `maxHeaderBytes`, `maxTargetBytes`,
-    /// `maxConcurrentRequests`, `minConcurrentRequests`, `maxWaitingRequests`, `maxRequestsPerSecond`, `maxRequestBurst`,
-    /// `maxConnections`, `requestTimeoutSeconds`, `readTimeoutSeconds`, `idleTimeoutSeconds`, `deregistrationDelaySeconds`,
-    /// `drainTimeoutSeconds`, `leaseTTLSeconds`, `logLevel`, `configNamespace`, `configEnvironment`, `configTags`,
-    /// `configSnapshotFolder`, `tlsCertFile`, `tlsKeyFile`, `tlsClientCaFile`. Empty values are ignored, and so are
+    /// `maxBodyBytes`, `maxHeaderBytes`, `maxTargetBytes`, `maxConcurrentRequests`, `minConcurrentRequests`,
+    /// `maxWaitingRequests`, `maxRequestsPerSecond`, `maxRequestBurst`, `maxConnections`, `requestTimeoutSeconds`,
+    /// `readTimeoutSeconds`, `idleTimeoutSeconds`, `deregistrationDelaySeconds`, `drainTimeoutSeconds`,
+    /// `leaseTTLSeconds`, `logLevel`, `configNamespace`, `configEnvironment`, `configTags`, `configSnapshotFolder`,
+    /// `tlsCertFile`, `tlsKeyFile`, `tlsClientCaFile`. Empty values are ignored, and so are
     /// those that Kubernetes sets (`APUS_PORT=tcp://…` for a service called `apus`). An invalid value is reported in
     /// `warnings`, and the default applies.
     public init(_ config: ConfigReader) {
@@ -73,7 +73,7 @@ extension HostSettings {
         reader.read("deregistrationDelaySeconds", into: &deregistrationDelay)
         reader.read("drainTimeoutSeconds", into: &drainTimeout)
         reader.read("leaseTTLSeconds", in: Self.leaseSeconds, into: &leaseTTLSeconds)
-        // This is the spelling that the environment provider maps to APUS_LEASE_TTL_SECONDS.
+        // Read the key in this spelling too, because only this one maps to the variable APUS_LEASE_TTL_SECONDS.
         reader.read("leaseTtlSeconds", in: Self.leaseSeconds, into: &leaseTTLSeconds)
         if let text = reader.text("logLevel") {
             if let level = Logger.Level(rawValue: text.lowercased()) {
@@ -102,8 +102,8 @@ extension HostSettings {
         let name: (String) -> String
         var warnings: [String] = []
 
-        /// Returns the trimmed value, or nil if it is empty. Also returns nil for a port that Kubernetes sets for a
-        /// service of the same name, whatever the prefix of the variables.
+        /// Returns the trimmed value, or nil if it is empty. It also returns nil for a value like `tcp://10.0.0.1:80`,
+        /// which Kubernetes puts in `NAME_PORT` for each of its services and which is not meant as a setting.
         func text(_ key: String) -> String? {
             let text = config.string(forKey: ConfigKey([key]))?.trimmingCharacters(in: .whitespacesAndNewlines)
             guard let text, !text.isEmpty else { return nil }

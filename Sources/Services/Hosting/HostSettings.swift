@@ -15,15 +15,15 @@ public struct HostSettings: Sendable {
     }
     /// TLS for `port`, with HTTP/2 and HTTP/1.1 by ALPN; nil for plaintext, where HTTP/2 needs prior knowledge.
     public var tls: ServerTLS?
-    /// A second port that serves only the host's `RPCService`s, by Apus's frames protocol, gRPC, net/rpc, and JSON-RPC
-    /// over TCP. 0 selects any free port, and nil disables it. `authenticate` applies to this port, but the router's
-    /// middleware does not.
+    /// A second port that serves only the host's `RPCService`s, by frames (Apus's own RPC protocol), gRPC, Go's
+    /// net/rpc, and JSON-RPC over TCP. 0 selects any free port, and nil disables it. `authenticate` applies to this
+    /// port, but the router's middleware does not.
     public var rpcPort: Int?
     /// Whether calls on `rpcPort` begin on the event loop of their connection. That saves two hops between threads, but
     /// a handler that computes for long holds up other connections.
     public var callsOnEventLoop = false
     /// Whether an HTTP/1 request that arrives complete begins on the event loop of its connection. That saves the hops
-    /// between threads, but a handler that blocks or computes for long before it first waits holds up other connections.
+    /// between threads, but a handler that blocks or computes for long before it first waits stalls other connections.
     /// Once a handler has waited, the later requests of its connection begin on the global pool.
     ///
     /// Such a handler does not inherit the task-local values of `ServiceHost.run`. Hummingbird's
@@ -35,8 +35,8 @@ public struct HostSettings: Sendable {
     public var advertisedHost: String?
     /// The data centre or rack of this instance, which is stored in the service registry.
     public var zone: String?
-    /// The partition of a partitioned service that this host serves. The host's registry entry tracks its label.
-    /// `deregistrationDelay` is then at most 50 ms, because the partition has no owner until all its hosts have stopped.
+    /// The partition of a partitioned service that this host serves, which is published in the host's registry entry.
+    /// It caps `deregistrationDelay` at 50 ms, because no other process can take the partition until this host stops.
     public var partition: PartitionAnnouncement?
     /// Further domain names that a plaintext request over the loopback may have as its `Host`; others get 403, which
     /// prevents DNS rebinding. `*` stands for any text, as in `*.shop.example`. See docs/guides/network/security.md.
@@ -57,8 +57,8 @@ public struct HostSettings: Sendable {
     public var maxHeaderBytes = 16 * 1024
     /// The maximum size of a request target. A longer one is rejected with 414.
     public var maxTargetBytes = 8 * 1024
-    /// The maximum number of concurrent requests, 1 to 100,000; further ones get 503 with Retry-After. Below it, the
-    /// limit adapts to how many run without queueing for long, and the least important requests are rejected first.
+    /// The maximum number of concurrent requests, 1 to 100,000; further ones get 503 with Retry-After. The host lowers
+    /// the actual limit when latency rises, and rejects the requests with the lowest priority first.
     public var maxConcurrentRequests = 256
     /// The lower bound of the adaptive limit, 1 to `maxConcurrentRequests`; set both to the same value for a fixed
     /// limit.
@@ -84,7 +84,7 @@ public struct HostSettings: Sendable {
     public var deregistrationDelay = Duration.milliseconds(100)
     /// How long running requests have to complete at a graceful shutdown; then they are cancelled.
     public var drainTimeout = Duration.seconds(10)
-    /// How long a dead process stays registered; at least 1.
+    /// How long the registry still lists an instance after its process has died, in seconds; at least 1.
     public var leaseTTLSeconds: Int64 = 10
     /// The log level that `ServiceHost.runService` sets for the process.
     public var logLevel = Logger.Level.info
@@ -101,30 +101,31 @@ public struct HostSettings: Sendable {
     /// host runs it.
     public var configCenter: ConfigCenter?
 
-    /// The host's membership in the mesh, set by `join` in `ApusMesh`.
+    /// The host's connection to the service mesh, if any. It is set by `join` in the module `ApusMesh`.
     package var mesh: HostMesh?
     /// The response to `GET /openapi.json`; nil to generate it from the host's RPC services.
     package var openAPIDocument: [UInt8]?
 
-    /// A service registry that the hosts of a process share, and that the caller runs. Other machines read its store,
-    /// so a host that registers a loopback address also records the network in which that address is valid.
+    /// A service registry that all hosts of a process share; whoever sets it must run it. Other machines may read its
+    /// entries, so a host that registers a loopback address also records the network in which that address is valid.
     package var sharedRegistry: ServiceRegistry?
 
-    /// Returns the CORS headers for an origin: none if it is not allowed, and nil if the router's middleware decides.
+    /// Returns the CORS headers for an origin. They are empty if it is not allowed; nil leaves it to the middleware.
     package var corsHeaders: (@Sendable (_ origin: String) -> HTTPFields?)?
     /// Replaces the explanation in the 403 for a request from another origin.
     package var foreignOriginDetail: String?
 
-    /// The routes with their own limits, keyed by `RequestRules.key`. They require `requestsOnEventLoop` to be off.
+    /// The body limits and timeouts of single routes, keyed by `RequestRules.key`. `requestsOnEventLoop` must be off.
     package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]
     /// Whether HTTP/1 requests for RPC methods bypass Hummingbird's request loop, which makes connections much cheaper.
-    /// They run on the global pool. No middleware may watch the connection: see `DirectBodies`.
+    /// Middleware must then not use `consumeWithInboundCloseHandler`, which would report a disconnect immediately.
     package var servesMethodsDirectly: Bool = false
     /// Whether dates in the JSON of responses have milliseconds.
     package var hasMillisecondDates: Bool = false
     /// The number of proxies in front of the host that append to `X-Forwarded-For`.
     package var trustedProxies: Int = 0
-    /// Whether the `RequestRules` middleware limits body sizes, because the connection knows neither routes nor CORS.
+    /// Whether body sizes are checked by the `RequestRules` middleware instead of the connection. This is needed if the
+    /// limit depends on the route, or if the 413 response needs CORS headers.
     var limitsBodiesInRouter: Bool { !routeLimits.isEmpty || corsHeaders != nil }
     var needsRequestRules: Bool { hasMillisecondDates || limitsBodiesInRouter }
 

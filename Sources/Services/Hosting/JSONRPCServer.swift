@@ -11,7 +11,8 @@ public import ServiceLifecycle
 /// Serves `RPCService`s by JSON-RPC 2.0 over TCP. Requests are consecutive JSON texts, optionally separated by
 /// newlines. Each response ends with a newline, and is sent as soon as it is ready.
 ///
-/// Run it beside a `ServiceHost`, or as one of its `services`. It has no middleware and admits every call: keep it inside your network.
+/// Run it beside a `ServiceHost`, or as one of its `services`. It has no middleware and admits every call, so keep it
+/// inside your network.
 public struct JSONRPCServer: Service {
     private let responder: JSONRPCResponder
     private let settings: HostSettings

@@ -49,11 +49,11 @@ final class LiveSettings: Sendable {
         try? await Deadline.within(Self.fetchTimeout) { try await self.fetched.value }
     }
 
-    /// Reads the current log level on every use, because a `Logger` is a value that would keep its initial level.
+    /// A log handler that looks up the host's log level on each use, so that existing `Logger`s follow level changes.
     private struct Handler: LogHandler {
         let live: LiveSettings
         var shared: Logger.Metadata
-        /// Stored outside `shared`, so that setting it for each request does not copy the dictionary.
+        /// The request ID. It is kept out of the `shared` metadata, so that setting it does not copy that dictionary.
         var requestID: Logger.Metadata.Value?
         var metadataProvider: Logger.MetadataProvider?
         var ownLevel: Logger.Level?

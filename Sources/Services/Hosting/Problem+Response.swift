@@ -12,7 +12,7 @@ extension Problem {
         for (name, value) in headers {
             if let name = HTTPField.Name(name) { fields[name] = value }
         }
-        // `encodeQuickly` gives the same bytes as `encoded()`, and an overloaded host sends many problems.
+        // Try the faster encoder first, because an overloaded host sends many problems. Both give the same bytes.
         let json: [UInt8] = (try? JSONCoding.encodeQuickly(self)) ?? encoded()
         return Response(
             status: HTTPResponse.Status(code: status), headers: fields,

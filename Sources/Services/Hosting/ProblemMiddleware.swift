@@ -1,7 +1,7 @@
 package import Hummingbird
 
-/// The first middleware of every router. It intercepts errors before the router turns them into responses in its own
-/// format. It also decodes path parameters, because a separate middleware would copy the request and context.
+/// The first middleware of every router. It wraps errors in `Thrown`, so that Hummingbird does not turn them into its
+/// own error responses. It also percent-decodes path parameters, which saves the cost of a second middleware.
 package struct ProblemMiddleware: RouterMiddleware {
     package typealias Context = ServiceContext
 

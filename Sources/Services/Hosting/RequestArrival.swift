@@ -7,7 +7,7 @@ import HTTPTypes
 struct RequestArrival: Sendable {
     let start: MonotonicTime
     let deadline: Deadline
-    /// Whether the caller's deadline is so short that missing it says nothing about the service's load.
+    /// Whether the caller allowed so little time that a missed deadline must not count as a sign of overload.
     let isHurried: Bool
     /// Whether the request bypasses Hummingbird's request loop. If so, `RequestGate` cancels its task at the deadline.
     let isDirect: Bool
@@ -37,7 +37,7 @@ struct RequestArrival: Sendable {
         isHurried = deadline.remaining(at: start) < min(ServiceResponder.minFairTimeout, timeout)
         self.isDirect = isDirect
         self.priority = priority.flatMap { RequestPriority(headerValue: $0.lowercased()) } ?? .normal
-        // Equivalent to `TraceContext.received`, but allocates no array.
+        // Continue the caller's trace, or start a new one. This does what `TraceContext.received` does, but faster.
         trace = (parents == 1 ? TraceContext(traceparent: parent, tracestate: states)?.child() : nil) ?? .root()
     }
 }

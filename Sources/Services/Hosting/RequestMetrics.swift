@@ -2,7 +2,7 @@ import ApusObservability
 import ApusPrimitives
 import CoreMetrics
 
-/// The metrics that every host has.
+/// The request and RPC metrics that every `ServiceHost` records.
 struct RequestMetrics: Sendable {
     private struct Series: Hashable {
         let route: String
@@ -37,7 +37,7 @@ struct RequestMetrics: Sendable {
         registry.describe(Self.callDuration, as: .timer, "Duration of calls on the RPC port, by method.")
     }
 
-    /// - Parameter route: the route's pattern and never the path itself, so that clients cannot create series.
+    /// - Parameter route: the route's pattern, never the actual path, or clients could create unlimited metric series.
     func record(route: String?, method: String, status: Int, took: Duration) {
         let series = Series(route: route ?? "none", method: method, status: status)
         timers.withLock { timers in

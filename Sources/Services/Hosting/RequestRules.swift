@@ -8,7 +8,7 @@ import NIOCore
 /// A middleware that provides the client's address and the JSON date format to handlers, and limits request bodies to
 /// `ServiceContext.maxUploadSize`.
 package struct RequestRules: RouterMiddleware, RPCMiddleware {
-    /// The client of the current request or call.
+    /// The IP address of the client of the current HTTP request or RPC call.
     @TaskLocal package static var clientAddress: IPAddress?
     static let forwardedFor: HTTPField.Name = HTTPField.Name("x-forwarded-for")!
 
@@ -36,7 +36,8 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
             if count.withLock({ $0 }) <= limit { return chunk } else { throw Problem.payloadTooLarge(limit: limit) }
         }
         if length == nil, request.method == .get {
-            // Hummingbird can report a closed connection only through a body that has not been wrapped.
+            // Read the body now instead of wrapping it in `counting`. Hummingbird cannot report a disconnect through a
+            // wrapped body, and a GET handler that streams its response may need that.
             _ = try await request.collectBody(upTo: limit)
         } else if length == nil {
             request.body = RequestBody(asyncSequence: request.body.map(counting))

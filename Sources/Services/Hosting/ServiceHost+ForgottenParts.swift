@@ -2,10 +2,10 @@ import ApusObservability
 import ApusRuntime
 
 extension ServiceHost {
-    /// Makes the host unready while a component with a `PartMonitor`, such as a saga coordinator, was created in this
-    /// process but has not been run or has not migrated its database.
+    /// Fails the readiness check while the program has created a component, such as a saga coordinator, but has not run
+    /// it or has not migrated its database. Each such component has a `PartMonitor` that detects this.
     ///
-    /// Call it only for the sole host of a process, because otherwise the components might belong to another host.
+    /// Call this only if the process has no other host, because it checks all components of the process.
     func watchForgottenParts() {
         watch { PartMonitor.all }
     }

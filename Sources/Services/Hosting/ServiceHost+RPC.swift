@@ -37,7 +37,7 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // Check the gateway's path rules only if its route matches every path. Other routes allow this path.
+                // Apply the gateway's path rules only behind a catch-all route. A specific route has allowed this path.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {
@@ -59,7 +59,7 @@ extension ServiceHost {
                 }
             }
         }
-        // There are no .proto files if protobuf cannot represent a type. That is logged when the RPC port opens.
+        // Serve the .proto files. There are none if protobuf cannot represent a type, which `grpcServices` logs.
         for (name, text) in describesProto ? (try? ProtoFiles(services))?.texts ?? [:] : [:] {
             router.get(RouterPath(name)) { request, _ in
                 try GatewayRules.requireNamedRoute(request)

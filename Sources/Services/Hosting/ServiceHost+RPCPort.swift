@@ -34,12 +34,12 @@ extension ServiceHost {
         let mesh = settings.mesh
         server.mutualTLS = mesh?.tls
         if settings.callsOnEventLoop { server.handlers = .eventLoop }
-        // Use the long idle timeout, because net/rpc clients may connect long before their first call.
+        // Allow a new connection to be silent for long, as Go's net/rpc clients send nothing until their first call.
         server.handshakeTimeout = settings.idleTimeout
 
         var limits = NetRPCSettings()
         limits.maxMessageBytes = settings.maxBodyBytes
-        // Stay below `minConcurrentRequests`, so that one busy connection gets back-pressure instead of rejections.
+        // Keep one connection's calls below the host's concurrency limit, so that excess calls wait instead of failing.
         limits.maxCalls = max(1, settings.minConcurrentRequests * 3 / 4)
         limits.stalledOutputTimeout = settings.readTimeout
         limits.handlersOnEventLoop = settings.callsOnEventLoop
@@ -84,7 +84,8 @@ extension ServiceHost {
             wanted: ServiceAddress(host: settings.host, port: server.port), address: rpcAddress)
     }
 
-    /// Returns a function that gives each connection a server: a shared one, or a new one if calls depend on the peer.
+    /// Returns a function that provides the server for a connection. All connections share one server, unless its
+    /// middleware needs the peer's address or mesh identity.
     private func perConnection<Server: Sendable>(
         _ services: [RPCService], _ make: @escaping @Sendable ([RPCService]) -> Server
     ) -> @Sendable (any NIOCore.Channel) throws -> Server {
@@ -115,7 +116,7 @@ extension ServiceHost {
             }
         }
         all.append(rpcHealth.service)
-        // Messages that were generated elsewhere have no descriptors here, but their methods can still be called.
+        // If no descriptors can be built for the message types, reflection omits them. The methods remain callable.
         let descriptors = (try? ProtoFiles(described).descriptors).map { [$0] } ?? []
         let reflection = try GRPCReflection(services: all, descriptors: [StandardDescriptors.bytes] + descriptors)
         return all + reflection.services
@@ -124,7 +125,7 @@ extension ServiceHost {
     static func serve(
         _ responder: JSONRPCResponder, on channel: any NIOCore.Channel, _ settings: HostSettings, _ logger: Logger
     ) throws {
-        // `nc` half-closes the connection once it has sent everything, and still reads.
+        // Keep the connection open after the client stops sending: tools like `nc` do so and then read the response.
         try channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true)
         try channel.pipeline.syncOperations.addHandlers(
             IdleStateHandler(allTimeout: TimeAmount(settings.idleTimeout)),

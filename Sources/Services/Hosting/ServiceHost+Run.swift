@@ -19,10 +19,11 @@ public import ServiceLifecycle
 public import UnixSignals
 
 extension ServiceHost {
-    /// The maximum number of connections waiting to be accepted. The kernel drops further ones, and clients retry only
-    /// after a second. By then a gateway has timed out and regards the instance as down.
+    /// The maximum number of connections waiting to be accepted. It is high because the kernel drops further ones and
+    /// TCP retries only after a second, by which time a gateway has timed out and regards the instance as down.
     private static let listenBacklog = 4_096
-    /// The maximum accepts per event loop tick. With NIO's default of 4, health checks wait behind a connection burst.
+    /// The maximum number of connections accepted in one event loop iteration. With NIO's default of 4, a burst of new
+    /// connections is accepted so slowly that health checks have to wait behind it.
     private static let maxAcceptsPerTick: Int = 64
 
     /// Serves until graceful shutdown.
@@ -73,7 +74,8 @@ extension ServiceHost {
         all.append(registration)
         do {
             let group: ServiceGroup = ServiceGroup(configuration: .init(services: all.named, logger: logger))
-            // Handlers must not inherit `PartitionRoute.current`. Bind nil only if needed: every task copies a binding.
+            // Clear the task-local `PartitionRoute`, or all calls made by handlers would go to the partition that it
+            // names. Skip this if it is already nil, because a binding adds a cost to every new task.
             if PartitionRoute.current == nil {
                 try await group.run()
             } else {
@@ -134,11 +136,11 @@ extension ServiceHost {
         let channel = ServiceChannel(
             responder: responder, tls: tls, directBodies: directBodies, directRoutes: directRoutes,
             connections: connections, logger: logger)
-        // Accept in-process connections only if requests may begin on the gateway's event loop and need no TLS.
+        // A gateway in this process can connect without a socket, but only with `requestsOnEventLoop` and no TLS.
         let inProcess =
             directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
-        // The connection limit is checked only between batches of accepts, so a low limit needs small batches.
+        // `maxConnections` is checked only after each batch of accepts, so keep the batch small relative to it.
         let accepts: Int = min(max(settings.maxConnections / 64, 4), Self.maxAcceptsPerTick)
         let server = Server(
             childChannelSetup: channel,
@@ -183,7 +185,7 @@ extension ServiceHost {
     }
 }
 
-/// Runs a service of the host so that its spans, log lines and calls count as the host's.
+/// Runs a background service of the host, and labels its spans, logs and calls with the host's name and instance ID.
 private struct OwnedService: Service, CustomStringConvertible {
     let service: any Service
     let origin: SharedOrigin

@@ -53,8 +53,8 @@ public struct ServiceHost: Service {
     var services: [any Service] = []
 
     /// - Parameters:
-    ///   - id: with the same ID after a restart, the instance immediately replaces its predecessor in the registry; nil
-    ///     for `APUS_INSTANCE` if the settings come from the environment, or else a new one.
+    ///   - id: the instance ID. If it is the same after a restart, the instance immediately replaces its old registry
+    ///     entry. Nil uses `APUS_INSTANCE` if the settings come from the environment, or else generates an ID.
     ///   - store: where to register, and where the settings are; the caller runs it.
     ///     Nil for a private store in memory, which the host runs.
     ///   - settings: by default from the environment (`APUS_PORT` and so on).
@@ -165,7 +165,7 @@ public struct ServiceHost: Service {
     }
 }
 
-/// The metrics registry of a host, determined when it runs: the process's own may be set up after the host was created.
+/// Picks a host's metrics registry at each use, because the process may set up its registry after creating the host.
 struct MetricsSource: Sendable {
     let given: PrometheusRegistry?
     private let fallback = PrometheusRegistry()

@@ -35,7 +35,7 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
 
     /// Rejects a body that is not uncompressed UTF-8 JSON. One without a content type is assumed to be JSON.
     static func checkMediaType(of request: Request) throws {
-        // Looking a field up by name joins its values, which is slow.
+        // Check for plain `application/json` in one pass first, because looking up header fields by name is slower.
         var (types, isPlain) = (0, true)
         for field in request.headers {
             if field.name == .contentType {
@@ -78,7 +78,7 @@ extension Request {
         try await ServiceJSON.decode(type, from: self, limit: context.maxUploadSize, strictly: true)
     }
 
-    /// Decodes the body like `decodeStrictly`, and several times as fast if it has only strings and integers.
+    /// Decodes the body like `decodeStrictly`, but several times as fast if the JSON has only strings and integers.
     public func decodeQuickly<Value: Decodable>(as type: Value.Type, context: some RequestContext) async throws
         -> Value
     {

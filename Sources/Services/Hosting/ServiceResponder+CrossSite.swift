@@ -4,12 +4,13 @@ import Hummingbird
 import NIOCore
 
 extension HostSettings {
-    /// The name that an application's development gateway puts in `Via`. That gateway checks `Host`, but not `Origin`.
+    /// The name that the gateway used in local development puts in the `Via` header. That gateway validates `Host`, so
+    /// the service need not, but the service must still validate `Origin`.
     package static let developmentGateway: String = "apus-dev"
 }
 
 extension Request {
-    /// Whether the development gateway is the only proxy. The `Via` value begins with the client's HTTP version.
+    /// Whether `Via` names only the development gateway, as in "1.1 apus-dev". The leading HTTP version is skipped.
     var isBehindOwnGateway: Bool {
         headers[.via]?.drop { $0 != " " }.dropFirst().elementsEqual(HostSettings.developmentGateway) == true
     }
@@ -28,8 +29,8 @@ extension ServiceResponder {
         }
     }
 
-    /// Adds CORS headers to an error response, which bypasses the middleware, so that the calling page can read it.
-    /// `known` holds the headers if the cross-site check has already determined them.
+    /// Adds CORS headers to an error response, so that the calling web page may read it. Errors do not pass through the
+    /// CORS middleware, which would add them. `known` holds the headers if they have already been computed.
     func addCORSHeaders(_ known: HTTPFields?, to response: inout Response, of request: Request) {
         guard let origin = request.headers[.origin], !response.headers.contains(.accessControlAllowOrigin),
             let headers = known ?? settings.current.corsHeaders?(origin)

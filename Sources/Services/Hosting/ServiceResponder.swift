@@ -40,7 +40,8 @@ final class ServiceResponder: Sendable {
     private static let unmatched = "NotFound"
     /// The paths that bypass admission control, because an overloaded service must still report that it is alive.
     static let unlimitedPaths = ["/livez", "/readyz", "/metrics"]
-    /// Missing a deadline shorter than this does not lower the concurrency limit; otherwise any client could lower it.
+    /// A request that misses a deadline shorter than this does not count as a sign of overload. Otherwise any client
+    /// could lower the concurrency limit by sending deadlines that nothing can meet.
     static let minFairTimeout = Duration.milliseconds(500)
 
     init(_ host: ServiceHost, metrics: RequestMetrics, time: TimeSource = .continuous) {
@@ -96,7 +97,7 @@ final class ServiceResponder: Sendable {
         return result
     }
 
-    /// Gives a request the timeout of its route, and returns its body limit.
+    /// Applies the timeout of the request's route, if it has one, to `arrival`. Returns the route's body size limit.
     private func applyLimits(
         of request: Request, to arrival: inout RequestArrival, _ source: ApplicationRequestContextSource,
         _ control: ConnectionControl
@@ -185,7 +186,7 @@ final class ServiceResponder: Sendable {
                 }
             }
         } catch let rejection as ResilienceError {
-            // The handler may have thrown the rejection of another policy, which is passed on.
+            // Convert only a rejection by the host's own `policy`. One from a policy inside the handler is rethrown.
             if let problem = Problem(refusal: rejection, of: policy) { throw problem }
             throw rejection
         }
@@ -196,7 +197,7 @@ final class ServiceResponder: Sendable {
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {
-            // Register this task before checking the deadline, so that an alarm in between still cancels the task.
+            // Register this task for cancellation first, so that it cannot miss a deadline timer that fires meanwhile.
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             return try await deadline.runInCurrentTask(on: time) {
@@ -235,7 +236,7 @@ final class ServiceResponder: Sendable {
     }
 
     private func problem(of error: any Error, _ request: Request, _ context: ServiceContext) async -> Problem {
-        // Unwrap the internal error type of Hummingbird's CORS middleware, which reports 500 for unknown errors.
+        // Hummingbird's CORS middleware wraps errors in an internal type that turns a `Problem` into 500. Unwrap it.
         if error is any HTTPResponseError, String(describing: type(of: error)) == "EditedHTTPError",
             let inner = Mirror(reflecting: error).descendant("originalError") as? any Error,
             let fields = Mirror(reflecting: error).descendant("additionalHeaders") as? HTTPFields
@@ -269,7 +270,7 @@ final class ServiceResponder: Sendable {
     private func response(_ problem: Problem, to request: Request, context: ServiceContext) -> Response {
         var problem = problem
         if problem.instance == nil { problem.instance = "urn:trace:\(context.trace.traceID)" }
-        // Log a 5xx of a sampled trace as a notice, because the trace's span records only the status.
+        // A trace span has only the status, so for a 5xx in a sampled trace, log the detail at a level that is visible.
         context.logger.log(
             level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
             "rejected",

@@ -37,7 +37,7 @@ struct SettingsFollower: Service {
             }
         }
         guard valid != before else { return }
-        // A policy that was updated in code stays until the config center changes the policy's settings.
+        // Update the policy only if its own settings changed, so as not to undo a `policy.update` made by the program.
         if policy(valid) != policy(before) { host.policy.update(policy(valid)) }
         let settings = settings(valid)
         host.live.update(settings, logLevel: valid[.logLevel] == nil ? nil : settings.logLevel)

@@ -5,7 +5,7 @@ import Logging
 package import NIOCore
 import ServiceLifecycle
 
-/// A host in a simulation: its HTTP handler and its server for the frames RPC protocol, which share one port.
+/// A `ServiceHost` in a simulation: its HTTP handler and its RPC server, which share one simulated port.
 package struct SimulatedHost: Sendable {
     package let id: String
     package let frames: FrameServer
@@ -13,7 +13,7 @@ package struct SimulatedHost: Sendable {
     package let respond: @Sendable (Request, any NIOCore.Channel) async -> Response
 }
 
-/// Gives every `ServiceHost` in a simulation a port in place of its sockets.
+/// A simulated network, which gives each `ServiceHost` a port number and serves it without real sockets.
 package protocol SimulatedListener: AnyObject, Sendable {
     /// Returns a new port, on which `host` is served in the current process.
     func open(_ host: SimulatedHost) -> Int

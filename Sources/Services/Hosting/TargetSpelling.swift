@@ -112,7 +112,7 @@ enum ParameterDecoding {
             })
     }
 
-    /// - Parameter separator: divides a value with several segments. Within a segment it stays escaped.
+    /// - Parameter separator: the "/" between the segments of a multi-segment value. An escaped "/" stays escaped.
     private static func decoded(_ value: Substring, separator: String?) -> Substring {
         guard let separator else { return (String(value).removingPercentEncoding ?? String(value))[...] }
         return value.components(separatedBy: separator).map {

@@ -1,7 +1,7 @@
 import ApusRPC
 import ApusSiteHealth
 
-/// The methods that every site endpoint serves.
+/// The built-in RPC methods of a `SiteEndpoint`, the server through which other sites and operators reach a site.
 enum EndpointMethods {
     struct Nothing: Codable {}
 

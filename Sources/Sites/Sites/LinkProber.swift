@@ -4,7 +4,8 @@ import ApusResilience
 import ApusSiteHealth
 import Logging
 
-/// Probes one endpoint on its `ProbeSchedule`, and opens or closes the connection for calls according to the results.
+/// Sends health probes to one site endpoint, and opens or closes the separate connection for calls based on the
+/// results.
 struct LinkProber: Sendable {
     private struct State {
         var schedule: ProbeSchedule
@@ -24,7 +25,7 @@ struct LinkProber: Sendable {
         await withDiscardingTaskGroup { group in
             var wasUsable = false
             while !Task.isCancelled {
-                // While this site simulates an outage, probe only its own endpoints, to learn when that drill ends.
+                // During a simulated outage (`.fail` drill), probe only this site's endpoints, to learn when it ends.
                 if network.drill == .fail, link.endpoint.site != network.local {
                     await closeAll()
                 } else {
@@ -53,8 +54,9 @@ struct LinkProber: Sendable {
         return due
     }
 
-    /// Closes the connection for calls if the endpoint is silent, and returns whether the endpoint is usable. A silent
-    /// endpoint stays usable only while it still counts as reachable and no other endpoint of its site is responsive.
+    /// Returns whether the endpoint is usable, and closes the connection for calls when it stops being so. An endpoint
+    /// whose probe responses are overdue stays usable only while it still counts as reachable and no other endpoint of
+    /// its site responds on time.
     private func updateCallConnection(wasUsable: Bool) async -> Bool {
         let siblings = network.links.map(\.endpoint).filter { $0.site == link.endpoint.site }
         let (isPrompt, isUsable) = network.state.withLock { state in
@@ -87,8 +89,8 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // The silence ended on a new connection, so TCP is probably still in retransmission backoff on the older
-            // connections. That includes the connection for calls, so replace it.
+            // The endpoint responds again after an outage, and on a new connection. The older connections are probably
+            // still stalled by TCP's retransmission backoff, so replace the connection that carries calls.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

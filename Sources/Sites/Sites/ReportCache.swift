@@ -3,8 +3,8 @@ import ApusKV
 import ApusPrimitives
 import ApusResilience
 
-/// Keeps each other site's latest report, so that a dead site's unreplicated keys can still be listed. A report is
-/// persisted when its site stops responding.
+/// Keeps each other site's latest `SiteReport`, so that an operator can still see which keys a dead site had not
+/// replicated. A report is persisted when its site stops responding.
 struct ReportCache: Sendable {
     private struct Stored: Codable {
         var report: SiteReport

@@ -30,13 +30,13 @@ public struct SiteAddress: Sendable, Hashable, CustomStringConvertible {
     public var description: String { HostPort(host: host, port: port).description }
 }
 
-/// One location that runs the whole system.
+/// One location, such as a data centre, that runs a complete copy of the application.
 public struct Site: Sendable, Equatable {
     /// The site's name, which is a DNS label in lowercase.
     public var name: String
     /// The URLs for clients, one for each gateway, without a trailing slash.
     public var urls: [String]
-    /// The addresses for other sites, one for each endpoint.
+    /// The addresses at which other sites connect to this site, one for each of its `SiteEndpoint`s.
     public var links: [SiteAddress]
     /// The IPv4 and IPv6 addresses that DNS returns for it.
     public var addresses: [String]

@@ -6,7 +6,7 @@ import ApusResilience
 import ApusSiteHealth
 
 extension SiteEndpoint {
-    /// The methods that are still served during a `.fail` drill. Probes are accepted only from this site's processes.
+    /// The methods still served during a simulated outage (`.fail` drill). Only this site's processes may probe then.
     private static let drillMethods = [
         EndpointMethods.probe.signature, EndpointMethods.status.signature, EndpointMethods.drill.signature,
     ].map(\.name)
@@ -63,7 +63,7 @@ extension SiteEndpoint {
         return sites
     }
 
-    /// Passes a store's error on to the operator, instead of hiding it behind a 500.
+    /// Runs `body`, and turns an error of the store into a 503 that shows its text, instead of an opaque 500.
     private func usingStore<Value>(_ body: () async throws -> Value) async throws -> Value {
         do {
             return try await body()

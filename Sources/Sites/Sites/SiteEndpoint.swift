@@ -9,7 +9,8 @@ import ApusSiteHealth
 public import Logging
 public import ServiceLifecycle
 
-/// A site endpoint. It serves probes, drills and exposed methods, and replicates the settings and the registry.
+/// The server through which other sites and operators reach this site. It serves health probes, failover drills and the
+/// application's exposed methods, and replicates the settings and the service registry.
 ///
 /// A site may have several endpoints that share one store, each in a process with a running `SiteNetwork`. The site is
 /// alive while any of them is.
@@ -22,13 +23,14 @@ public final class SiteEndpoint: Service {
     struct State {
         var report: (value: SiteReport, asked: MonotonicTime)?
         var drill: StoredDrill?
-        /// The number of times that this endpoint has stored a drill. `readDrill` uses it to discard an outdated read.
+        /// The number of drill commands that this endpoint has stored. If it changes while `readDrill` reads the store,
+        /// the value read may be outdated and is discarded.
         var orders = 0
         var knowsDrill = false
         var lastReady: MonotonicTime?
     }
 
-    /// A site whose report takes longer than this is not ready.
+    /// The site counts as not ready if its health check takes longer than this, or if its last result is older.
     private static let reportTimeout = Duration.seconds(5)
 
     let network: SiteNetwork
@@ -81,7 +83,7 @@ public final class SiteEndpoint: Service {
         }
         defer { network.announce(nil, drill: state.withLock { $0.drill?.drill }, of: endpoint) }
         try await runUntilShutdown { [self] in
-            // Read the stored drill first, or a site that restarts during a simulated outage would send a heartbeat.
+            // Load the drill first, so that a restart during a simulated outage does not announce the site as up.
             try? await readDrill()
             announce()
             try await withThrowingDiscardingTaskGroup { group in
@@ -105,7 +107,8 @@ public final class SiteEndpoint: Service {
         }
     }
 
-    /// The site's latest health report, with its ages updated and the progress of `settings` and `registry` added.
+    /// The site's latest health report. Its replication lags are increased by the age of the report, and the
+    /// replication progress of `settings` and `registry` is added.
     var currentReport: SiteReport {
         let (last, knowsDrill) = state.withLock { ($0.report, $0.knowsDrill) }
         var report = last?.value ?? SiteReport(isReady: false)
@@ -135,7 +138,8 @@ public final class SiteEndpoint: Service {
         logger.notice(drill.map { "started the drill '\($0.rawValue)'" } ?? "ended the drill")
     }
 
-    /// The key of the stored drill. It names the site, so that a site restored from another site's backup has no drill.
+    /// The store key of the current drill. It includes the site's name, so that restoring another site's backup here
+    /// does not start that site's drill.
     private var drillKey: Bytes { Bytes("apus/sites/drills/\(endpoint.site)") }
 
     private var watchedPrefixes: [Bytes] {

@@ -7,8 +7,8 @@ import Foundation
 /// The secret that all sites share. Any holder is trusted as a site and as an operator.
 public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
-    /// The first bytes of a new key, `apus+tls` in Base64; the other 208 bits are random. A key without this prefix may
-    /// come from a release before TLS (see `predatesTLS`). Those releases can also read a key with the prefix.
+    /// The bytes that begin every new key (`apus+tls` in Base64); the other 208 bits are random. They distinguish new
+    /// keys from those of the releases before TLS (see `predatesTLS`). Those releases also accept new keys.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
 
     let secret: SymmetricKey
@@ -38,7 +38,7 @@ public struct SiteKey: Sendable, Equatable {
     /// Whether the key may be from a release whose links had no TLS.
     var predatesTLS: Bool { !secret.withUnsafeBytes { $0.starts(with: Self.prefix) } }
 
-    /// The pre-shared key of TLS. It is derived, so that no two protocols use the same key.
+    /// The pre-shared key for TLS. It is derived from `secret`, so that it differs from the legacy handshake's key.
     var tlsKey: [UInt8] {
         HKDF<SHA256>.deriveKey(
             inputKeyMaterial: secret, info: Array("apus site link tls".utf8), outputByteCount: Self.byteCount

@@ -2,7 +2,7 @@ import ApusDocuments
 import ApusSiteHealth
 import ApusText
 
-/// All sites and their key: the file `sites.yaml`, which is the same at every site.
+/// The list of all sites and their shared secret key, as in the file `sites.yaml`, which is the same at every site.
 public struct SiteMap: Sendable, Equatable {
     /// The maximum number of sites. It is low because every process probes every endpoint, and each response has a
     /// record of every endpoint.
@@ -17,8 +17,8 @@ public struct SiteMap: Sendable, Equatable {
     /// The key that callers try when an endpoint rejects `key`. A rotation first puts the new key here, and later swaps
     /// it with `key`.
     public var secondaryKey: SiteKey?
-    /// Whether links may use the handshake of the releases before TLS, for a rolling upgrade. Nil allows it only if the
-    /// key was not created by this release's `SiteKey()` or `apus site key`.
+    /// Whether connections between sites may use the handshake of the releases before TLS, for a rolling upgrade. With
+    /// nil, it is allowed only if `key` is in the format of those releases.
     public var legacyHandshake: Bool?
 
     /// - Parameter key: by default a new one.

@@ -43,7 +43,7 @@ extension SiteEndpoint {
                 let labels: [(String, String)] = [("site", endpoint.site), ("store", copy.store)]
                 Gauge.set("apus_site_unreplicated_keys", labels, to: Double(copy.uncopiedCount))
                 for peer in copy.peers {
-                    // A peer that was never reached must not appear current, so use the time since the start.
+                    // A peer that was never reached has no `age`. Use our uptime, because 0 would mean up to date.
                     let lag: Duration = peer.age ?? network.time.now() - start
                     Gauge.set("apus_site_replication_lag_seconds", labels + [("peer", peer.name)], to: lag.seconds)
                 }
@@ -53,7 +53,6 @@ extension SiteEndpoint {
 }
 
 extension Gauge {
-    /// Sets the gauge to `value`, or leaves it unchanged if `value` is nil.
     fileprivate static func set(_ name: String, _ labels: [(String, String)], to value: Double?) {
         if let value { Gauge(label: name, dimensions: labels).record(value) }
     }

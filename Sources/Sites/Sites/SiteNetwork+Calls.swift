@@ -59,7 +59,7 @@ extension SiteNetwork {
                 (reason, wasSent) = (failure.description, wasSent || failure.wasSent)
                 if failure.wasSent, method.signature.effect == .other { break }
             } catch var problem as Problem where wasSent {
-                // Remove the "unprocessed" header, because an endpoint that was tried earlier may have run the call.
+                // Remove the header that marks the call as unprocessed, as an endpoint tried earlier may have run it.
                 problem.headers[ServiceResponse.unprocessedHeader] = nil
                 throw problem
             }
@@ -74,8 +74,9 @@ extension SiteNetwork {
         state.withLock { state in state.failures.filter { $0.key.site == site }.min { $0.key < $1.key }?.value }
     }
 
-    /// Returns the endpoint of `site` to try next. It prefers the endpoint that was used last while that one responds
-    /// promptly, because replication cursors refer to one endpoint's in-memory state.
+    /// Returns the endpoint of `site` to try next. It keeps to the endpoint used last as long as that responds
+    /// promptly, because each endpoint numbers its changes separately, so switching restarts replication from the
+    /// beginning.
     private func nextLink(of site: String, except tried: [DoorID]) -> EndpointLink? {
         let untried = links.filter { $0.endpoint.site == site && !tried.contains($0.endpoint) }
         return state.withLock { state in

@@ -11,7 +11,7 @@ extension SiteNetwork {
     /// needed, because a call to an unreachable site fails without sending anything.
     func repeating(_ what: String, every interval: Duration? = nil, _ work: () async throws -> Void) async {
         let task = PeriodicTask(what, time: time, logger: logger) { [settings] _ in interval ?? settings.interval }
-        // The probes have already logged why a site is unavailable.
+        // Do not log a 503, which means that a site is unavailable: `LinkProber` has already logged the reason.
         await task.run(work, ignoring: { ($0 as? Problem)?.status == 503 })
     }
 }

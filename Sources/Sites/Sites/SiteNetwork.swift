@@ -18,7 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// When the probe that reported `drill` was sent, or the distant future if this process's endpoint sets it.
+        /// When the probe whose response set `drill` was sent; responses to earlier probes are ignored. It is the
+        /// distant future if a `SiteEndpoint` in this process sets `drill`, so that no probe overrides it.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

@@ -3,7 +3,7 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 
-/// Admits, queues or rejects the requests of one kind, in a host that sets `HostSettings.maxWaitingRequests`.
+/// Admits, queues or rejects the requests of one `Kind`. It is used only if `HostSettings.maxWaitingRequests` is set.
 final class Admission: Sendable {
     /// A category of requests. Each has its own concurrency limit and queue, so that none starves another.
     enum Kind: Hashable {
@@ -16,17 +16,18 @@ final class Admission: Sendable {
     struct Terms {
         var deadline: Deadline? = .current
         var priority: RequestPriority = .current
-        /// Whether the caller's deadline is so short that missing it says nothing about the service's load.
+        /// Whether the caller allowed so little time that a missed deadline must not count as a sign of overload.
         let isHurried: Bool
     }
 
     private typealias Request = Waiter<ConcurrencyLimit.Permit?>
     private typealias Queue = AdmissionQueue<Request>
 
-    /// The concurrency limit may grow while requests take less than this, since larger batches cost less per request.
+    /// The concurrency limit may grow while requests take less than this, because concurrent requests can share work,
+    /// such as a database write, which makes each of them cheaper.
     private static let targetLatency: Duration = .milliseconds(250)
     private static let initialLimit: Int = 256
-    /// The maximum number of rejections that are being delayed concurrently.
+    /// The maximum number of 503 responses that are held back at one time to slow down clients that retry too fast.
     private static let maxDelayed: Int = 10_000
 
     private let kind: Kind
@@ -50,7 +51,8 @@ final class Admission: Sendable {
     }
 
     private static func configuration(of kind: Kind, _ settings: HostSettings) -> ConcurrencyLimit.Configuration {
-        // Uploads get a fixed limit, as their latency depends on the client, and a low one, as they use much memory.
+        // Uploads get a fixed limit, because their latency depends on the client and says nothing about the load. The
+        // limit is low, because uploads use much memory.
         let maxLimit: Int = kind == .upload ? settings.maxConcurrentRequests / 4 : settings.maxConcurrentRequests
         return ConcurrencyLimit.Configuration(
             initialLimit: initialLimit, minimumLimit: kind == .upload ? maxLimit : settings.minConcurrentRequests,
@@ -118,7 +120,7 @@ final class Admission: Sendable {
         let start: MonotonicTime = time.now()
         let deadline: MonotonicTime = terms.deadline?.expires ?? start + Queue.maxRetryAfter
         let halfway: MonotonicTime = start + (deadline - start) / 2
-        // A client that retries too early waits here, outside the queue, for the rest of its `Retry-After`.
+        // If the client retries before its last `Retry-After` has passed, it first waits here, outside the queue.
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
@@ -131,7 +133,7 @@ final class Admission: Sendable {
                 record(.admitted(waited: time.now() - start))
                 return permit
             }
-            // A client that has half-closed the connection has most likely disconnected. If not, it can retry.
+            // The client closed its side while queued, so it has probably left. If it still reads, it gets the 503.
             release(permit, .ignored, isAbandoned: true, on: time)
         }
         try await reject(client, on: connection, delayingUntil: halfway, on: time)

@@ -8,8 +8,8 @@ import DequeModule
 struct AdmissionQueue<Request: AnyObject> {
     struct Rejection {
         let retryAfter: Duration
-        /// Whether requests are rejected too fast to spread their retries over `maxRetryAfter`, as when clients ignore
-        /// `Retry-After`.
+        /// Whether so many requests are being rejected that their retries can no longer be spread over `maxRetryAfter`.
+        /// This happens when clients ignore `Retry-After`.
         let isFlood: Bool
     }
 
@@ -22,7 +22,7 @@ struct AdmissionQueue<Request: AnyObject> {
 
     static var maxRetryAfter: Duration { .seconds(5) }
     private static var windowLength: Duration { .milliseconds(500) }
-    /// `Retry-After` spreads retries out to this fraction of the throughput, so that rejecting them again stays cheap.
+    /// `Retry-After` is chosen so that rejected requests return at no more than this fraction of the throughput.
     private static var retryShare: Double { 0.25 }
 
     var limit: ConcurrencyLimit
@@ -32,9 +32,9 @@ struct AdmissionQueue<Request: AnyObject> {
     /// The keys of `clients`, in the order in which they are served.
     private var rotation: Deque<Int> = []
     private var window: Window?
-    /// Requests per second; nil until it has been measured.
+    /// The measured number of requests that finish per second; nil until the first measurement is complete.
     private var throughput: Double?
-    /// Whether the queue is LIFO. Set while clients give up early, because the oldest request is probably abandoned.
+    /// Whether the newest request runs first. Set while many clients disconnect, as old requests are then likely stale.
     private var servesNewest: Bool = false
     private var nextRetry: MonotonicTime = .zero
 
@@ -59,11 +59,13 @@ struct AdmissionQueue<Request: AnyObject> {
         let maxWait: Duration = remaining - min(max(remaining / 5, (limit.latency ?? .zero) * 2), remaining / 2)
         let own: Int = clients[client]?.count ?? 0
         let ahead: Int = servesNewest ? 0 : min(waiting, (own + 1) * clients.count)
-        // Skip this estimate for a short queue, because `throughput` may have been measured during an earlier stall.
+        // Reject the request if the `ahead` requests before it would take longer than `maxWait`. A short queue is
+        // exempt, because `throughput` may be too low if it was measured during an earlier stall.
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {
-            // The first condition saves the search when no other client can have two more requests than this one.
+            // The queue is full, so evict a request of the client with the most, if it has at least two more than this
+            // client. The first condition only skips the search when no such client can exist.
             guard waiting - own - (clients.count - min(own, 1)) > own,
                 let longest = rotation.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
                 let count = clients[longest]?.count, count > own + 1
@@ -93,7 +95,7 @@ struct AdmissionQueue<Request: AnyObject> {
     mutating func release(
         _ permit: ConcurrencyLimit.Permit, _ outcome: ConcurrencyLimit.Outcome, isAbandoned: Bool, at now: MonotonicTime
     ) -> Int? {
-        // Restart the throughput measurement while `limit` is lowered to probe the latency, which slows batched work.
+        // Throughput is unusually low while `limit` is lowered to measure the base latency, so restart the count.
         if limit.isProbing, window != nil { window = Window(start: now) }
         window?.ended += 1
         if isAbandoned { window?.abandoned += 1 }

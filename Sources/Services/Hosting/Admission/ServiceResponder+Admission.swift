@@ -10,8 +10,8 @@ extension ServiceResponder {
     /// A request with a longer body counts as an upload.
     private static let maxSmallBodyBytes: Int = 16 << 10
 
-    /// Whether `policy` has a rate limit, a bulkhead or load shedding. These must apply before the admission queue, so
-    /// `servesMethodsDirectly`, which queues a request before `policy` sees it, is then not used.
+    /// Whether `policy` has a rate limit, a bulkhead or load shedding. If so, `servesMethodsDirectly` is ignored: these
+    /// limits must apply before the admission queue, but that setting queues a request before `policy` sees it.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
@@ -26,7 +26,8 @@ extension ServiceResponder {
         let length: Int? = request.headers[.contentLength].flatMap { Int($0) }
         var isUpload: Bool = false
         if let length, length > 0 {
-            // Read a small body now, so that a slow sender holds no permit, unless the route has its own timeout.
+            // Read a small body before queuing, so that a slow sender does not hold a concurrency permit. A large body,
+            // or one whose route has its own timeout (`waitsForBody`), is left unread and queued as an upload.
             isUpload = length > min(Self.maxSmallBodyBytes, context.maxUploadSize) || control.waitsForBody
             if !isUpload { _ = try await request.collectBody(upTo: length) }
         } else if length == nil {
@@ -42,9 +43,9 @@ extension ServiceResponder {
         ) { try await routed(request, context) }
     }
 
-    /// Calls `reply` with nil once a direct request is admitted, or with the error if it is rejected.
+    /// Queues a request that bypasses Hummingbird's loop. Calls `reply` with nil once admitted, or with the rejection.
     ///
-    /// The request waits before `respond` allocates its async frames, which are most of a request's memory.
+    /// Queuing here, before `respond` is called, saves memory: a waiting request holds none of its large async frames.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,
@@ -80,8 +81,8 @@ extension ServiceResponder {
 
     private static func isRead(_ head: HTTPRequest) -> Bool { [.get, .head, .options].contains(head.method) }
 
-    /// Returns the client's key for fair queuing. The headers are not verified, but a client that varies them only gets
-    /// first-come, first-served order.
+    /// Returns the key that identifies a client for fair queuing. The headers are not verified, but a client that
+    /// forges a new key for each request gains no more than a first-come, first-served queue would give it.
     private static func client(of head: HTTPRequest, at address: SocketAddress?) -> Int {
         let fields: HTTPFields = head.headerFields
         return (fields[.authorization] ?? fields[RequestRules.forwardedFor] ?? address?.ipAddress).hashValue

@@ -29,7 +29,7 @@ final class ConnectionControl: Sendable {
     /// Whether the client can no longer receive a response.
     var isGone: Bool { state.withLock { $0.isGone } }
 
-    /// Whether the client has disconnected or half-closed the connection, which most clients do only when they leave.
+    /// Whether the client has disconnected or closed its sending side, which usually also means that it has left.
     var hasEnded: Bool { state.withLock { $0.isGone || $0.hasInputEnded } }
 
     /// The client that `Admission` last rejected on this connection, and the time at which its `Retry-After` ends.
@@ -44,13 +44,13 @@ final class ConnectionControl: Sendable {
         set { state.withLock { $0.waitsForBody = newValue } }
     }
 
-    /// The task that runs requests that bypass the connection's task. The connection's task awaits it before ending.
+    /// The task that runs handlers outside Hummingbird's request loop. The connection waits for it before ending.
     var directTask: Task<Void, Never>? {
         get { state.withLock { $0.directTask } }
         set { state.withLock { $0.directTask = newValue } }
     }
 
-    /// Stores the response to a `DirectRequest`, for the connection's task to write instead of running a handler.
+    /// Stores a finished handler's response of large or unknown length, for Hummingbird's request loop to stream.
     func handOver(_ response: Response) { state.withLock { $0.response = response } }
 
     func takeResponse() -> Response? { state.withLock { $0.response.take() } }
@@ -66,7 +66,7 @@ final class ConnectionControl: Sendable {
 
     func endHandler() { state.withLock { $0.task = nil } }
 
-    /// Cancels the handler if it has this deadline, so that a late alarm cannot cancel the next request's handler.
+    /// Cancels the running handler, but only if `deadline` is its own: a late timer must not cancel the next request.
     func deadlinePassed(_ deadline: MonotonicTime) {
         state.withLock { if $0.deadline == deadline { $0.task?.cancel() } }
     }

@@ -10,8 +10,9 @@ import NIOPosix
 
 /// Creates the `Request` values for direct requests, which bypass Hummingbird's per-connection request loop.
 ///
-/// Hummingbird's `consumeWithInboundCloseHandler` traps unless a request's original body was created by that loop. So
-/// every direct request starts from `ancestor`, a body that the loop created on a channel that is now closed.
+/// Hummingbird's `consumeWithInboundCloseHandler` traps unless the `Request` was initialized with a body from that
+/// loop. So `init` runs the loop once on a dummy channel to get such a body, `ancestor`. Each direct request is
+/// initialized with `ancestor`, and is then given its real body.
 struct DirectBodies: Sendable {
     private let ancestor: RequestBody
 

@@ -21,10 +21,10 @@ enum DirectReply: Sendable {
     case whole(HTTPResponse, body: ByteBuffer?, trailers: HTTPFields?)
     /// A response of large or unknown length, which the connection's task writes with back-pressure.
     indirect case stream(Response, to: HTTPRequest)
-    /// The body threw an error.
+    /// Producing the response body threw an error, so the connection must be closed.
     case broken
 
-    /// The size limit of a `whole` body.
+    /// The largest response body that is sent as `.whole`. A larger body is sent as `.stream`.
     static let maxBodyBytes = 64 << 10
 
     var hasFailed: Bool {
@@ -40,7 +40,7 @@ enum DirectReply: Sendable {
             self = .stream(response, to: request)
             return
         }
-        // Hummingbird exposes the bytes of a body only to a writer.
+        // Hummingbird's response body cannot be read, only written to a writer, so write it to one that collects it.
         let collector = Collector()
         do {
             try await response.body.write(collector)

@@ -3,12 +3,12 @@ import HummingbirdCore
 
 /// Recognizes the requests that can only reach a method of an `RPCService`, for `HostSettings.servesMethodsDirectly`.
 ///
-/// Such a method neither watches its connection nor has its own timeout, so it can bypass Hummingbird's request loop.
+/// These requests may bypass Hummingbird's request loop, as RPC methods do not need it to notice a closed connection.
 struct DirectRoutes: Sendable {
-    /// The paths of the routes that must not be served directly, split into segments and keyed by HTTP method.
+    /// The path patterns of the routes that need Hummingbird's request loop, split into segments, by HTTP method.
     private var others: [Substring: [[Substring]]] = [:]
 
-    /// - Parameter keys: the `RequestRules.key` of every route that must not be served directly.
+    /// - Parameter keys: the `RequestRules.key` of every route that needs Hummingbird's request loop.
     init(excluding keys: [String]) {
         for key in keys {
             let path: Substring = key.drop { $0 != "/" }

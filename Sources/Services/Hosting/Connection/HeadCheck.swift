@@ -27,7 +27,7 @@ enum HeadCheck {
                         }
                         count += 1
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
-                        // Remove and append, since assigning an equal field would keep the old case of its name.
+                        // Do not assign in place: `HTTPFields` would keep the old upper or lower case of an equal name.
                         if count < fields.count { fields.removeSubrange(count..<fields.count) }
                         fields.append(HTTPField(name: name, value: value.text))
                         count += 1
@@ -52,7 +52,7 @@ enum HeadCheck {
             default:
                 guard let name = HTTPField.Name(head.name(at: index)) else { continue }
                 let value = head.value(at: index)
-                // The size that the field would have in HTTP/1.1.
+                // Count the field as HTTP/1.1 would, with 4 bytes for ": " and CRLF, so that the same limit applies.
                 fieldBytes += name.rawName.utf8.count + value.utf8.count + 4
                 fields.append(HTTPField(name: name, value: value))
             }
@@ -115,7 +115,7 @@ enum HeadCheck {
         }
     }
 
-    /// Percent-encodes non-ASCII bytes, because `curl` sends a query as it was typed.
+    /// Percent-encodes the non-ASCII bytes of a request target, which clients such as `curl` send unencoded.
     private static func escaped(_ target: UnsafeRawBufferPointer) -> String {
         guard target.contains(where: { $0 >= 0x80 }) else { return target.text }
         return target.map { $0 < 0x80 ? String(Unicode.Scalar($0)) : "%" + String($0, radix: 16, uppercase: true) }

@@ -6,7 +6,7 @@ import ServiceLifecycle
 
 /// Accepts the connections of a gateway in the same process, which need no socket and no system calls.
 final class InProcessListener: Sendable {
-    /// The maximum number of connections that wait for their task to begin. Further ones use a socket.
+    /// The maximum number of accepted connections that are not yet being served. Beyond it, the gateway uses a socket.
     private static let maxWaiting = 1024
 
     private let service: ServiceChannel
@@ -48,7 +48,7 @@ final class InProcessListener: Sendable {
         }
     }
 
-    /// Accepts no more connections, and ends each after its current request.
+    /// Stops accepting connections, and closes each open connection after its current request.
     func stop() {
         let address = state.withLock { state in
             state.isStopped = true

@@ -5,7 +5,7 @@ import NIOCore
 /// It has no half-closure: closing either direction ends the connection, after the other end has read what was written.
 // Safe: mutable state is accessed only on the event loop, to which the pipeline dispatches every call.
 final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
-    /// An end is not writable while its peer has more unread bytes than this.
+    /// The channel stops being writable while the other end has more than this many bytes that it has not read.
     static let maxUnreadBytes = 64 << 10
 
     let eventLoop: any EventLoop
@@ -16,7 +16,7 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
 
     private let address: SocketAddress
     private let closePromise: EventLoopPromise<Void>
-    /// Nil once either end has closed.
+    /// The other end of the connection; nil once either end has closed.
     private var peer: MemoryChannel?
     private var unread: ByteBuffer?
     private var isReadWanted = true
@@ -34,7 +34,7 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
         self.address = address
         eventLoop = loop
         closePromise = loop.makePromise()
-        // Create the lazy pipeline now, because other threads may access it later.
+        // Initialize the lazy `pipeline` now, because a first access from several threads would be a data race.
         _ = pipeline
     }
 
@@ -74,7 +74,7 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
         }
     }
 
-    /// Whether there is something to deliver. After the peer has closed, the remaining bytes need no `read` call.
+    /// Whether bytes or the end of the stream can be passed on. Once the peer has closed, this waits for no `read`.
     private var canDeliver: Bool { isActive && (peer == nil || isReadWanted && unread != nil) }
 
     /// Schedules a delivery. It is never immediate, so that a write does not call back into the writer.

@@ -10,13 +10,13 @@ import NIOHTTPTypes
 /// Serves direct requests, which go from the event loop straight to their handler, bypassing the connection's task.
 /// `HostSettings.requestsOnEventLoop` and `servesMethodsDirectly` enable them.
 extension RequestGate {
-    /// The continuation of an idle task from `startWorker`. Resume it with the next request, or nil to end the task.
+    /// A worker task (see `startWorker`) that waits for a request. Resume it with the next request, or nil to end it.
     typealias IdleWorker = UnsafeContinuation<DirectRequest?, Never>
 
     /// Returns whether a request can bypass the connection's task, which requires that its whole body has been read.
     ///
-    /// The connection's task is still needed if the client is not reading its responses, to wait until the channel is
-    /// writable, and for server-sent events, whose handler may observe the connection (see `DirectBodies`).
+    /// The connection's task is still needed in two cases: if the client is not reading, as only that task waits for
+    /// the channel to be writable; and for server-sent events, as only there can a handler notice a disconnect.
     func isDirect(
         _ head: RequestHead, _ request: HTTPRequest, bufferedBytes: Int, _ context: ChannelHandlerContext
     ) -> Bool {
@@ -33,8 +33,9 @@ extension RequestGate {
 
     /// Starts the handler on the event loop, or in the connection's worker task if an earlier handler has suspended.
     ///
-    /// The handler and then the response are queued, so a busy loop reads all requests, runs all handlers, and writes all
-    /// responses. System calls between the handlers would evict their code from the processor's caches.
+    /// The handler and its response are each scheduled instead of run inline. A busy event loop thus reads all
+    /// requests, then runs all handlers, then writes all responses, with no system calls in between to evict the CPU's
+    /// caches.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
         guard service.directRoutes == nil else { return startOnPool(request, context) }
@@ -50,7 +51,7 @@ extension RequestGate {
         setAlarm(for: request)
     }
 
-    /// Runs the handler in a new task on the global pool. A reused task would retain a stack for each idle client.
+    /// Runs the handler in a new task on the global pool. Reusing a task would keep its stack while the client is idle.
     private func startOnPool(_ request: DirectRequest, _ context: ChannelHandlerContext) {
         let loop: any EventLoop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
@@ -75,7 +76,7 @@ extension RequestGate {
         if case .finished = direct { return }
         control.directTask = task
         hasWaited = true
-        // Set the deadline alarm only now, so that a handler that never suspends does not pay for a timer.
+        // Only now that the handler has suspended does it need a deadline timer. Other handlers save that cost.
         setAlarm(for: request)
     }
 
@@ -86,8 +87,9 @@ extension RequestGate {
 
     /// Starts a task that serves one request after the other on the global pool.
     ///
-    /// Handlers that suspend move to the pool anyway. A new task for each request would allocate and free a whole
-    /// stack, which costs several times as much as the thread hop.
+    /// A handler that suspends resumes on the global pool anyway, so starting it on the event loop gains little.
+    /// Reusing one task avoids allocating a stack for each request, which costs several times as much as switching
+    /// threads.
     private func startWorker(with first: DirectRequest, _ context: ChannelHandlerContext) {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
@@ -97,7 +99,7 @@ extension RequestGate {
             var next = first.withLock { $0.take() }
             while let request = next.take() {
                 let reply = await service.reply(to: consume request, on: channel, control: control, peer: peer)
-                // Cancellation is permanent, so the next request needs another task.
+                // A cancelled task stays cancelled, so end this worker. The next request starts a new one.
                 if Task.isCancelled {
                     return loop.execute { bound.value.gate.completed(reply, by: nil, bound.value.context) }
                 }
@@ -108,10 +110,9 @@ extension RequestGate {
         }
     }
 
-    /// Ends the worker if it waits for a request.
     func stopIdleWorker() { idleWorker.take()?.resume(returning: nil) }
 
-    /// Sends a handler's reply. `worker` is the task that ran the handler, or nil if that task has ended.
+    /// Sends a handler's reply. `worker` is the handler's task if it now waits for another request, or nil if it ends.
     private func completed(_ reply: DirectReply, by worker: IdleWorker?, _ context: ChannelHandlerContext) {
         if case .waiting(let alarm) = direct { alarm.cancel() }
         if worker == nil { control.directTask = nil }

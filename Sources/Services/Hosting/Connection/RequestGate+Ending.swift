@@ -6,8 +6,8 @@ import NIOSSL
 extension RequestGate {
     /// Closes the connection once the output has been written.
     ///
-    /// - Parameter lingers: whether the client may still be sending. Closing a socket with unread input would reset it,
-    ///   and the client would lose the response.
+    /// - Parameter lingers: whether to keep reading and discarding input for a while, in case the client is still
+    ///   sending. Closing a socket with unread input would reset it, and the client would lose the response.
     func finish(_ context: ChannelHandlerContext, lingers: Bool = true) {
         guard !isFinishing else { return }
         isFinishing = true
@@ -29,21 +29,22 @@ extension RequestGate {
         }
     }
 
-    /// Extends the lingering close while the client is still sending, because it may read the response only afterwards.
+    /// Postpones the close when more input arrives, because a client may read the response only after it has sent all.
     func extendLinger(_ context: ChannelHandlerContext) {
         guard let lingeringSince else { return }
         let now = NIODeadline.now()
         expire(in: LingeringClose.deadline(afterInputAt: now, respondedAt: lingeringSince) - now, context)
     }
 
-    /// Closes immediately. Bypasses TLS if its `close_notify` would make a truncated body appear complete.
+    /// Closes the connection immediately. If only the close marks the end of the response body (`resetsOnClose`), this
+    /// skips TLS's `close_notify`, which would make the truncated body appear complete.
     func abort(_ context: ChannelHandlerContext, promise: EventLoopPromise<Void>? = nil) {
         let tls = resetsOnClose ? try? context.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self) : nil
         (tls ?? context).close(mode: .all, promise: promise)
     }
 
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
-        // The connection's task closes the output when its stream ends, but the client may still be reading.
+        // The request loop closes the output when it is done. Close gracefully, as the client may still be reading.
         if mode == .output, exchange == nil { finish(context) }
         // If `finish` has not been called, a response was aborted or the service is being cancelled.
         guard isFinishing else { return abort(context, promise: promise) }
@@ -53,14 +54,14 @@ extension RequestGate {
 
     // MARK: Time
 
-    /// Sets the timeout for the client's next step.
+    /// Gives the client `delay` for whatever the connection now waits for, such as a request. Then `expired` is called.
     func expire(in delay: TimeAmount, _ context: ChannelHandlerContext) {
         let now = NIODeadline.now()
         expires = now + delay
         schedule(at: min(now + delay, now + limits.readTimeout), context)
     }
 
-    /// Schedules `timer` for `moment`, unless it is due earlier. If it fires before `expires`, it reschedules itself.
+    /// Sets `timer` to `moment`, unless it is due earlier. If it fires before `expires`, it is set again for then.
     private func schedule(at moment: NIODeadline, _ context: ChannelHandlerContext) {
         if timer != nil, timerFires <= moment { return }
         guard context.channel.isActive else { return }
@@ -79,7 +80,7 @@ extension RequestGate {
         switch reading {
         case .head: fail(.headTimeout, context)
         case .body where !isReadWanted || control.waitsForBody:
-            // The client is not at fault: the handler has not consumed the buffered body, or has its own timeout.
+            // Do not time out: either the handler has not yet read the buffered body, or its route has its own timeout.
             expire(in: limits.readTimeout, context)
         case .body: fail(.bodyTimeout, context)
         case .idle, .paused, .discarding: abort(context)

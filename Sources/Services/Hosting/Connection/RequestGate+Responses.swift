@@ -15,11 +15,10 @@ extension RequestGate {
         reading = .discarding
         service.rejected(problem)
         context.fireErrorCaught(problem)
-        // The host responds with the problem, unless the handler had already begun its response.
+        // The handler's error now becomes the response, unless one has already begun. Limit how long that may take.
         expire(in: limits.readTimeout, context)
     }
 
-    /// Responds with `problem`, and ends the connection.
     func reject(_ problem: Problem, _ context: ChannelHandlerContext) {
         let problem = service.rejected(problem)
         var exchange = Exchange()
@@ -108,7 +107,7 @@ extension ByteBuffer {
         writeString("HTTP/1.1 \(status.code) \(reason)\r\n")
     }
 
-    /// `HTTPField` guarantees that neither the name nor the value contains a line break.
+    /// Writes a header line. It needs no check for line breaks, because `HTTPField` cannot contain any.
     fileprivate mutating func write(_ field: HTTPField) {
         writeString(field.name.rawName)
         writeStaticString(": ")

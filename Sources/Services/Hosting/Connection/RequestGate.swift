@@ -5,7 +5,7 @@ import NIOCore
 import NIOHTTPTypes
 
 /// Converts between bytes and requests on a service's HTTP/1.1 connection, one request at a time. It handles size
-/// limits, timeouts, `Expect`, keep-alive, rejections as problems, and a lingering close.
+/// limits, timeouts, `Expect` and keep-alive, responds to invalid requests with a `Problem`, and closes gracefully.
 ///
 /// An invalid head is rejected here. Once a handler has the request, an error in the body reaches the handler as a
 /// thrown `Problem`, and the host responds with it.
@@ -23,11 +23,12 @@ final class RequestGate: ChannelDuplexHandler {
         let idleTimeout: TimeAmount
         /// The limit for buffered pipelined requests. Beyond it, reading pauses until they are processed.
         let pipelinedBytes = 64 << 10
-        /// How long a client has to read the last response. `LingeringClose` sets the limit if it is still sending.
+        /// How long a client has to read the last response before the connection closes, unless it is still sending.
         let lingerTimeout = TimeAmount.seconds(2)
         /// How long a response may still take after the client has half-closed the connection.
         let halfCloseGrace = TimeAmount.seconds(1)
-        /// Replaces `halfCloseGrace` if the caller sent a deadline. It is then a service, which closes only to give up.
+        /// The shorter `halfCloseGrace` for a request with a deadline header. Such a request comes from another
+        /// service, which closes its connection only when it has given up on the response.
         let serviceCloseGrace = TimeAmount.milliseconds(20)
 
         init(_ settings: HostSettings) {
@@ -42,7 +43,7 @@ final class RequestGate: ChannelDuplexHandler {
     enum Reading {
         /// No byte of the next request has arrived.
         case idle
-        /// A head is incomplete.
+        /// Part of the request line and headers has arrived, and the rest is awaited.
         case head
         /// The head was accepted, and the body is incomplete.
         case body
@@ -60,12 +61,12 @@ final class RequestGate: ChannelDuplexHandler {
         /// Whether the connection may be reused after this request.
         var isReusable = false
         var isFromService = false
-        /// Whether the response's body is sent.
+        /// Whether the response has a body. It has none for a HEAD request, or with a status such as 204.
         var hasBody = true
         var isChunked = false
     }
 
-    /// The progress of a request that bypasses the connection's task.
+    /// The progress of a direct request, whose handler is started from the event loop instead of Hummingbird's loop.
     enum Direct {
         /// The body is being read.
         case reading(HTTPRequest, body: ByteBuffer?)
@@ -73,7 +74,7 @@ final class RequestGate: ChannelDuplexHandler {
         case starting
         /// The handler has returned without suspending, and the response is queued on the event loop.
         case finished
-        /// The handler has left the event loop. The alarm cancels it at its deadline.
+        /// The handler runs on the global thread pool. The alarm is the timer that cancels it at its deadline.
         case waiting(TimeSource.Alarm)
     }
 
@@ -86,21 +87,21 @@ final class RequestGate: ChannelDuplexHandler {
     private var hasConversation: Bool = false
     var date = DateText()
     private var reader: RequestReader
-    /// The header fields of the latest request.
+    /// The header fields of the previous request, whose storage is reused for the next request.
     private var fields = HTTPFields()
 
     var reading = Reading.idle
     var exchange: Exchange?
     var direct: Direct?
-    /// Whether the handler of a direct request on this connection has ever suspended.
+    /// Whether a handler started on the event loop has ever suspended. Later requests then go to a worker task.
     var hasWaited = false
     var idleWorker: IdleWorker?
     var isDraining = false
     var inputEnded = false
     var isFinishing = false
-    /// When the lingering close began: all output is written, and only the end of the input is awaited.
+    /// When the last response was written. From then on, the connection only waits for the client to close its side.
     var lingeringSince: NIODeadline?
-    /// Set while a close-delimited response is not fully written, so that an abort resets the connection.
+    /// Set while writing a body that only the close delimits. An abort then sends a TCP reset, to show the truncation.
     var resetsOnClose: Bool = false
     /// Whether the consumer of the requests has asked for more input since the last read.
     var isReadWanted = false
@@ -134,7 +135,7 @@ final class RequestGate: ChannelDuplexHandler {
     /// Passes a request to Hummingbird's request loop, which runs the handler in the connection's task.
     func forward(_ head: HTTPRequest, _ context: ChannelHandlerContext) {
         do { try beginConversation(on: context.channel) } catch { return abort(context) }
-        // A new writer assumes that the channel is writable, so notify it if the channel is not.
+        // A request loop that was just started assumes that the channel is writable, so notify it if that is wrong.
         if !context.channel.isWritable { context.fireChannelWritabilityChanged() }
         context.fireChannelRead(wrapInboundOut(.head(head)))
     }
@@ -209,7 +210,7 @@ final class RequestGate: ChannelDuplexHandler {
         direct = .reading(head, body: body)
     }
 
-    /// Stops the timeout while the handler runs. A client that is not reading its response gets the read timeout.
+    /// Turns the timeout off while the handler runs, unless the output is blocked because the client is not reading.
     private func awaitResponse(_ context: ChannelHandlerContext) {
         if context.channel.isWritable { expires = nil } else { expire(in: limits.readTimeout, context) }
     }
@@ -249,7 +250,7 @@ final class RequestGate: ChannelDuplexHandler {
         case is ChannelShouldQuiesceEvent:
             isDraining = true
             if exchange == nil { finish(context, lingers: false) }
-        // The parser's limits cannot be changed, so if the limits differ, close the connection after the next response.
+        // The parser cannot adopt changed limits, so in that case close the connection after the next response.
         case let changed as Limits: isDraining = isDraining || changed != limits
         case is MutualPeer.RetireEvent: isDraining = true
         default: context.fireUserInboundEventTriggered(event)
@@ -262,10 +263,10 @@ final class RequestGate: ChannelDuplexHandler {
         if lingeringSince != nil { return context.close(mode: .all, promise: nil) }
         guard let exchange else { return finish(context) }
         if reading == .paused {
-            // A half-closed client may still read, so it gets a grace period; but most such clients are gone.
+            // A client that stops sending has probably left, but may still read. Cancel its handler after a delay.
             let grace = exchange.isFromService ? limits.serviceCloseGrace : limits.halfCloseGrace
             context.eventLoop.scheduleTask(in: grace) { [control] in control.clientDisconnected() }
-            // The connection's task does not know about a request that bypassed it, and would close the connection.
+            // Do not pass the event on while a `direct` request runs: the request loop would see no request, and close.
             if reader.bufferedBytes == 0, direct == nil {
                 context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
             }

@@ -30,7 +30,7 @@ extension HTTPResponse.Status {
     var allowsBody: Bool { code >= 200 && code != 204 && code != 304 }
 }
 
-/// The value of `Date`, formatted once a second.
+/// Caches the text of the `Date` response header, so that it is formatted only once a second.
 struct DateText {
     private var date: HTTPDate?
     private var text = ""

@@ -22,7 +22,8 @@ final class ServiceChannel: ServerChildChannel {
             self.control = control
             parts = try NIOAsyncChannel(
                 wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
-            // A stopping server drops newly accepted connections, and NIO traps if `parts` is freed before the close.
+            // Keep `parts` alive until the channel closes, because NIO traps if it is freed earlier. That would happen
+            // when a server that is stopping drops a connection that it has just accepted.
             channel.closeFuture.whenComplete { [parts] _ in withExtendedLifetime(parts) {} }
         }
     }
@@ -39,14 +40,14 @@ final class ServiceChannel: ServerChildChannel {
         let peer: MutualPeer?
     }
 
-    /// The maximum number of a connection's streams that wait for their task to begin. Further ones are rejected.
+    /// The maximum number of a connection's HTTP/2 streams that are not yet being served. Further streams are reset.
     private static let maxWaiting = 1024
 
     let responder: ServiceResponder
     let tls: TLSFront?
     /// Creates the requests that bypass Hummingbird's request loop; nil if no request may bypass it.
     let directBodies: DirectBodies?
-    /// The routes that `HostSettings.servesMethodsDirectly` serves directly; nil with `requestsOnEventLoop`.
+    /// The routes that may bypass Hummingbird's request loop; nil unless `HostSettings.servesMethodsDirectly` applies.
     let directRoutes: DirectRoutes?
     private let connections: OpenConnections
     private let logger: Logger

@@ -23,12 +23,12 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     private let closePromise: EventLoopPromise<Void>
     private var hasBody: Bool
     private var hasResponded = false
-    /// The latest chunk of the response body. It is held until the flush, so that the last chunk can end the stream.
+    /// The latest chunk of the response body. It is held back until a flush, so that the last can carry END_STREAM.
     private var unsent: ByteBuffer?
     private var bodyBytes = 0
     /// The number of bytes passed to the handler, but not yet returned to the client's flow-control window.
     private var unreadBytes = 0
-    /// The deadline for receiving the request; nil once no more of it is accepted.
+    /// The deadline for receiving the whole request; nil once the request is complete or has been rejected.
     private var readDue: MonotonicTime?
     /// The deadline for the client to read the pending output.
     private var writeDue: MonotonicTime?
@@ -59,7 +59,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
         bodyBytes += bytes.readableBytes
         unreadBytes += bytes.readableBytes
         guard bodyBytes <= limits.bodyBytes else { return fail(.bodyTooLarge) }
-        // Copied, because a slice of even one byte would retain the whole read buffer.
+        // Copy the bytes, because a slice of even one byte would keep the connection's whole read buffer in memory.
         if bytes.readableBytes > 0 {
             pipeline.fireChannelRead(HTTPRequestPart.body(ByteBuffer(bytes: bytes.readableBytesView)))
         }
@@ -68,7 +68,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
             pipeline.fireChannelRead(HTTPRequestPart.end(nil))
         }
         pipeline.fireChannelReadComplete()
-        // This call reaches `read0` once the handler has consumed the buffered part of the body.
+        // Ask for more input. The pipeline calls `read0` only once the handler has consumed the buffered body.
         pipeline.read()
     }
 

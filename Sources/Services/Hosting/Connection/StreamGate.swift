@@ -16,7 +16,7 @@ final class StreamGate: HTTP2Driver {
     private var date = DateText()
     private var fields = HTTP2Headers()
     private var isFlushDue = false
-    /// A lower bound of the deadlines of all streams.
+    /// When to check the streams for timeouts next. No stream has an earlier deadline.
     private var earliest = MonotonicTime.distantFuture
     private var idleUntil = MonotonicTime.distantFuture
 
@@ -28,7 +28,8 @@ final class StreamGate: HTTP2Driver {
         var configuration = HTTP2Configuration()
         configuration.maxConcurrentStreams = Self.maxStreams
         configuration.maxUnreadBytes = configuration.connectionWindow
-        // Set the codec's limits above `limits`, so that an oversized head gets an error response, not a stream reset.
+        // Give the HTTP/2 codec higher header limits than the host's own. The codec can only reset the stream, whereas
+        // the host's check sends an error response that explains the problem.
         configuration.limits.headerListBytes = 2 * (limits.headerBytes + limits.targetBytes)
         configuration.limits.headerBlockBytes += limits.headerBytes + limits.targetBytes
         super.init(role: .server, configuration: configuration, channel: channel)

@@ -24,8 +24,8 @@ extension HostMesh {
         }
     }
 
-    /// Applies the mesh's authorization policy to gRPC's standard services, such as reflection. It ignores tokens,
-    /// because it cannot wait for the keys that verify them.
+    /// Applies the mesh's authorization policy to gRPC's standard services, such as reflection. It ignores the caller's
+    /// bearer token: this check is synchronous, and so cannot fetch the keys that would verify the token.
     struct StandardGuard: GRPCServerMiddleware {
         let mesh: HostMesh
         /// The names of the host's `RPCService`s, which this guard skips because a `CallGuard` checks their calls.

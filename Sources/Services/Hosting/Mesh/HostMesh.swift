@@ -66,21 +66,21 @@ package struct HostMesh: Sendable {
     }
 
     package enum Verdict: Sendable {
-        /// A non-nil `target` replaces the request's target.
+        /// Allows the request, after removing and adding these headers. A non-nil `target` replaces its path and query.
         case allow(target: String?, removing: [String], adding: [(name: String, value: String)])
         case refuse(Problem)
     }
 
     let tls: MutualTLS
-    /// The service that keeps the certificate and the policy up to date.
+    /// The background service that keeps the host's mesh certificate and authorization policy up to date.
     let member: any Service
     let waitUntilReady: @Sendable () async throws -> Void
-    /// Whether the host may register with the identity of another service.
+    /// Whether the host may register under its name even if its certificate was issued to a different service.
     package var allowsOtherAccount = false
     /// Authorizes a call synchronously, or returns nil if the asynchronous `decide` is needed.
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict
-    /// Checks an allowed RPC call against the rules for the HTTP paths of the same method, and throws if they deny it.
+    /// Throws if the policy denies any of the HTTP paths, such as the REST path, that lead to the same RPC method.
     package var checkPaths: @Sendable (Call, [CallPath]) async throws -> Void = { _, _ in }
 
     package init(

@@ -2,18 +2,19 @@ import Foundation
 
 /// Tunes glibc's allocator; has no effect on other allocators. Call its methods before other threads allocate much.
 package enum Allocator {
-    // These are in malloc.h, which Swift's Glibc module leaves out.
+    // The `mallopt` parameters M_TOP_PAD and M_ARENA_MAX from malloc.h, which Swift's Glibc module does not export.
     private static let topPad: Int32 = -2
     private static let maxArenas: Int32 = -8
 
-    /// Makes all threads share one heap. Per-thread heaps are slow to reuse memory that other threads free, and grow by
-    /// single pages: a control plane member used 5% more memory, and spent 5% of its time in `mprotect`.
+    /// Makes all threads share one heap. Per-thread heaps are slow to reuse memory that other threads free, and grow
+    /// page by page. With them, a control plane server used 5% more memory and spent 5% of its time in `mprotect`.
     package static func useOneHeap() {
         set(maxArenas, to: 1)
         set(topPad, to: 1 << 20)
     }
 
-    /// Keeps per-thread heaps, but maps each in full. Growing them page by page takes 10% of a connection burst's time.
+    /// Keeps per-thread heaps, but maps each heap at its full size of 64 MiB up front. Growing them page by page took
+    /// 10% of the time when many connections arrived together.
     package static func mapWholeHeaps() { set(topPad, to: 64 << 20) }
 
     private static func set(_ parameter: Int32, to value: Int32) {

@@ -21,7 +21,7 @@ public func runServer(
     }
 }
 
-/// SIGHUP has two meanings: an operator asks for a reload, or the terminal was closed.
+/// Handles SIGHUP, which means either that an operator asks for a reload, or that the terminal was closed.
 package enum HangupSignal {
     private static let pollInterval: Duration = .milliseconds(250)
     /// A SIGHUP within this time before or after the loss of the terminal means that the terminal was closed.
@@ -51,8 +51,8 @@ package enum HangupSignal {
         }
     }
 
-    /// Sends SIGTERM if the terminal is lost around the time of a SIGHUP. A disowned job loses its terminal without a
-    /// signal, so it keeps running, and a later SIGHUP is a reload.
+    /// Sends SIGTERM to this process if it loses its terminal around the time of a SIGHUP. A job detached with the
+    /// shell's `disown` loses its terminal without a SIGHUP, so it keeps running.
     private static func stopWithTerminal(lastSignal: Locked<ContinuousClock.Instant?>) async throws {
         var lastSeen: ContinuousClock.Instant = .now
         while terminalError != ENXIO, terminalError != EIO {

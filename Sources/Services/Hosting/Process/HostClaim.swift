@@ -3,8 +3,8 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// A host's claim on the `PORT` and `APUS_INSTANCE` of its process, which keeps several hosts from colliding. It lasts as
-/// long as the host.
+/// Decides which of the `ServiceHost`s in a process gets the port in `PORT` and the ID in `APUS_INSTANCE`, so that no
+/// two hosts use the same value. Each host holds one claim for its lifetime.
 final class HostClaim: Sendable {
     private struct Entry {
         let token: ULID
@@ -25,7 +25,7 @@ final class HostClaim: Sendable {
         let token: ULID = ULID.fresh()
         let given: String? = id ?? settings.configCenter?.instance
         let variables: ProcessVariables = settings.processVariables
-        // Append a non-local address to the instance name, because supervisors on other machines use the same names.
+        // `APUS_INSTANCE` is unique only on one machine, so append the host's address if other machines can reach it.
         let address: String = settings.advertisedHost ?? settings.host
         let isLocal: Bool = SocketAddress.isLoopback(address) || ["0.0.0.0", "::"].contains(address)
         let instance: String? = variables.instance.map { isLocal ? $0 : "\($0)-\(address.replacing(":", with: "."))" }
@@ -46,7 +46,7 @@ final class HostClaim: Sendable {
         Self.entries.withLock { [token] entries in entries.removeAll { $0.token == token } }
     }
 
-    /// Gives this host precedence over those that were created before it.
+    /// Moves this host to the front, so that it gets `PORT` even if other hosts were created before it.
     func takePrecedence() {
         Self.entries.withLock { entries in
             entries = entries.filter { $0.token == token } + entries.filter { $0.token != token }

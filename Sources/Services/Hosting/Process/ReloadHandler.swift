@@ -37,7 +37,8 @@ public final class ReloadHandler: Service {
         self.init(name, isWatched: false, action: action)
     }
 
-    /// - Parameter isWatched: whether the files are also reloaded without a signal. If so, no gauge is recorded.
+    /// - Parameter isWatched: whether the files are also reloaded without SIGHUP. If so, the gauge for the last reload
+    ///   is not recorded, because it would miss those reloads.
     package init(_ name: String, isWatched: Bool, action: @escaping @Sendable () async throws -> Void) {
         self.name = name
         self.isWatched = isWatched
@@ -51,7 +52,7 @@ public final class ReloadHandler: Service {
         }
     }
 
-    /// Fails the reload if files that are read only at startup have changed, so that the operator knows to restart.
+    /// Creates a handler whose reload fails if any of `paths` has changed, to show that the process needs a restart.
     package convenience init(needingRestart paths: [String]) {
         let contents: [Data?] = paths.map { FileManager.default.contents(atPath: $0) }
         self.init("startup files") {
@@ -91,7 +92,7 @@ public final class ReloadHandler: Service {
 }
 
 extension Logger {
-    /// A copy that logs notices at any level, since the log is the only way to respond to a signal.
+    /// A copy of the logger that always logs notices, because only the log shows an operator what a signal did.
     var withNotices: Logger {
         var logger: Logger = self
         logger.logLevel = min(logLevel, .notice)

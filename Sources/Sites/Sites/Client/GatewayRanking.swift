@@ -31,7 +31,7 @@ struct GatewayRanking: Sendable {
     /// Whether the best gateway is healthy and has responded to a probe.
     var hasFavourite: Bool { order.first.map { entries[$0].tier == 0 && entries[$0].latency != nil } ?? false }
 
-    /// Records an outcome and ranks again. Only probes pass `probeTime`: other requests do not measure the network.
+    /// Records an outcome and re-ranks the gateways. Only probes pass `probeTime`, as other requests vary in duration.
     mutating func note(_ outcome: Outcome, of gateway: Int, probeTime: Duration? = nil) {
         if outcome == .failed {
             entries[gateway].penalty = Self.failurePenalty
@@ -44,7 +44,8 @@ struct GatewayRanking: Sendable {
         }
         let best = order[0]
         func rank(_ gateway: Int) -> (Int, Duration, Int) {
-            // Favour the current best, so that a user's requests do not alternate between sites with different data.
+            // Discount the latency of the current best gateway, so that small variations do not switch a user between
+            // sites, whose data may differ.
             let latency = entries[gateway].latency.map { gateway == best ? $0 * 0.8 - .milliseconds(2) : $0 }
             return (entries[gateway].tier, latency ?? .seconds(Int32.max), gateway)
         }

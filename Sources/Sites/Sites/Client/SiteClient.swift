@@ -67,7 +67,7 @@ public final class SiteClient: Sendable {
         try SiteGateway.check(request)
         let deadline = Deadline.current ?? Deadline(after: settings.timeout, from: time.now())
         probeIfDue()
-        // The first request waits for a probe, so that an unrepeatable request does not go to a silent site.
+        // Wait for the first probe results, so that a request that cannot be retried is not sent to a dead site.
         try? await Deadline.within(min(Self.probeTimeout, deadline.remaining(at: time.now()) / 2)) {
             try await measured.value
         }
@@ -123,7 +123,7 @@ public final class SiteClient: Sendable {
                 }
             }
         }
-        // Remove this gateway's "unprocessed" header if another attempt may have processed the request.
+        // The "unprocessed" header promises that a retry is safe. Remove it if any attempt may have taken effect.
         if mayHaveBegun { rejection?.headers.removeAll { $0.name.lowercased() == ServiceResponse.unprocessedHeader } }
         if let rejection { return rejection }
         throw SiteError(
@@ -137,7 +137,7 @@ public final class SiteClient: Sendable {
             state.nextProbes = time.now() + settings.probeInterval
             return gateways.indices.filter { state.probing.insert($0).inserted }
         }
-        // The tasks are detached, because the request must not wait for the probe of a silent gateway.
+        // Probe in detached tasks, so that the current request need not wait for an unresponsive gateway.
         for gateway in due { Task.detached { [self] in await probe(gateway) } }
     }
 

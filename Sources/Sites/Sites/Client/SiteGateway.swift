@@ -13,7 +13,7 @@ struct GatewayFailure: Error {
     let wasSent: Bool
 }
 
-/// One URL of a site.
+/// Sends HTTP requests to one gateway URL of a site.
 struct SiteGateway: Sendable {
     /// The HTTP client is shared by the whole process, so that no `SiteClient` needs a shutdown.
     private static let http: HTTPClient = .make {
@@ -27,7 +27,7 @@ struct SiteGateway: Sendable {
     let site: String?
     let maxResponseBytes: Int
 
-    /// Validates up front, so that an invalid request does not count as a gateway failure.
+    /// Validates a request before it is sent, so that an invalid request is not counted as a failure of the gateway.
     static func check(_ request: SiteRequest) throws(SiteError) {
         func isToken(_ text: String) -> Bool { !text.isEmpty && text.utf8.allSatisfy(tokenBytes.contains) }
         guard request.path.hasPrefix("/"), URL(string: "http://site\(request.path)") != nil else {

@@ -40,7 +40,7 @@ public struct SiteResponse: Sendable {
 public struct SiteClientSettings: Sendable {
     /// The timeout of a request without a `Deadline`.
     public var timeout = Duration.seconds(30)
-    /// After this long without a response, a repeatable request is hedged to the next gateway.
+    /// After this long without a response, a request that is safe to repeat is also sent to the next gateway.
     public var attemptTimeout = Duration.seconds(1)
     /// The interval between probes of each gateway, while requests are being made.
     public var probeInterval = Duration.seconds(1)

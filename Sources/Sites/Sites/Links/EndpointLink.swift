@@ -5,11 +5,11 @@ import ApusSiteHealth
 
 /// The connection for calls to one endpoint, which is reopened when it is lost. Probes use separate connections.
 final class EndpointLink: Sendable {
-    /// A connection is replaced if a call fails after this long and no response arrived on it meanwhile.
+    /// If a call fails after this long and its connection got no response at all meanwhile, the connection is replaced.
     private static let suspectAfter = Duration.seconds(2)
 
     private let dialer: LinkDialer
-    /// The last connection takes new calls; the others only finish their running calls.
+    /// The open connections, oldest first. The newest takes new calls, and the others only finish their running calls.
     private let connections = Locked<[LinkConnection]>([])
 
     init(_ dialer: LinkDialer) { self.dialer = dialer }
@@ -31,7 +31,7 @@ final class EndpointLink: Sendable {
         return try await connection.call(method, input)
     }
 
-    /// Connects ahead of the first call, which on a slow link would wait three round trips.
+    /// Connects in advance, so that the first call does not wait the three round trips that connecting takes.
     func prepare() { current().open() }
 
     /// Retires the current connection, so that later calls get a new one.

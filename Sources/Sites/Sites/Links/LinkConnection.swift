@@ -31,7 +31,7 @@ final class LinkConnection: Sendable {
     var isBusy: Bool { state.withLock { $0.calls > 0 } }
     var responses: Int { state.withLock { $0.responses } }
 
-    /// Starts the handshake once. The task is detached, because on a slow link it outlasts the first call's deadline.
+    /// Starts connecting, if it has not yet. The task is detached so that it survives the timeout of the first call.
     func open() {
         state.withLock { state in
             guard state.opening == nil, !state.isClosed else { return }
@@ -64,7 +64,7 @@ final class LinkConnection: Sendable {
         return try LinkMessage.decode(LinkMessage.output(of: response), blaming: 502)
     }
 
-    /// Closes once the calls in flight have completed.
+    /// Takes no more calls, and closes the connection once the calls in flight have completed.
     func retire() {
         state.withLock { $0.isRetired = true }
         closeIfDone()

@@ -3,15 +3,15 @@ import ApusSiteHealth
 
 /// Opens authenticated connections to one site endpoint. It always tries TLS first.
 ///
-/// An endpoint accepts one key. The caller tries each of its keys, so key rotation needs no protocol support.
+/// An endpoint accepts only one key. During a key rotation the caller has two, and simply tries both.
 struct LinkDialer: Sendable {
     let endpoint: DoorID
     let address: SiteAddress
     /// The keys to try; never empty.
     let keys: [SiteKey]
     let legacy: LegacyHandshake
-    /// The index of the key to try first. It is kept between attempts, because a probe may time out before a second
-    /// handshake completes.
+    /// The index in `keys` of the key to try first. It advances after a rejection and is kept for the next attempt,
+    /// because on a slow link an attempt may time out before it has tried the second key.
     private let preferred: Locked<Int> = Locked(0)
 
     /// - Throws: `LinkFailure`, `CancellationError`.

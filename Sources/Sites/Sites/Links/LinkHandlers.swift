@@ -41,7 +41,8 @@ final class LinkHandshakeObserver: ChannelInboundHandler {
         guard case TLSUserEvent.handshakeCompleted = event else { return context.fireUserInboundEventTriggered(event) }
         do {
             try completed()
-            // This event makes the RPC frame server send its greeting immediately, which saves a round trip.
+            // `completed` has added the RPC server to the pipeline. This event makes that server send its greeting
+            // without waiting for input from the client, which saves a round trip.
             context.fireChannelReadComplete()
         } catch {
             context.close(promise: nil)

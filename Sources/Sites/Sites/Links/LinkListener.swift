@@ -14,9 +14,10 @@ struct LinkListener: Sendable {
     /// The open connections; nil once the listener has stopped.
     private typealias Connections = Locked<LinkAdmission<any Channel>?>
 
-    /// The time limit for authentication, which allows two round trips of the slowest usable link and a retransmission.
+    /// The time that a new connection has to authenticate: enough for two slow round trips and a retransmission.
     static let authenticationTimeout = TimeAmount.seconds(5)
-    /// The limit of authenticated connections. Each calling process keeps three, and a few more on a slow link.
+    /// The maximum number of authenticated connections. Each calling process keeps two for probes and one for calls,
+    /// and a few more on a slow link.
     private static let maxAuthenticated = 2048
     private static let maxUnauthenticated = 512
     private static let backlog: Int32 = 4096

@@ -11,8 +11,8 @@ protocol LinkTransport: Sendable {
 }
 
 extension FrameSettings {
-    /// The settings of a link's calling side. The message limit is raised, because a page of a `CRDTStore` can be
-    /// several times the maximum size of a write.
+    /// The RPC settings for calling another site. The message size limit is raised, because a page of changes that a
+    /// `CRDTStore` replicates can be several times as large as the largest single write.
     static var ofLinkClient: FrameSettings {
         var settings = FrameSettings()
         settings.maxMessageBytes = 64 << 20

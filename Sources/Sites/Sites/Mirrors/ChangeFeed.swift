@@ -1,10 +1,11 @@
 import ApusPrimitives
 
-/// Publishes a table as numbered changes, which other sites read in pages. Only each key's latest change is kept, so
-/// an offline reader causes no backlog. The feed is in memory only, so restoring a store cannot bring back old numbers.
+/// Publishes a key-value table as numbered changes, which other sites read in pages. Only each key's latest change is
+/// kept, so an offline reader causes no backlog. The feed is never persisted, so restoring the site from a backup
+/// cannot make it reuse change numbers that readers have already seen.
 struct ChangeFeed: Sendable {
     struct Cursor: Sendable, Equatable {
-        /// Identifies the feed. A cursor from another feed restarts at the beginning.
+        /// The random ID of the feed. If it does not match the feed that is asked, reading restarts at the beginning.
         var feed: UInt64 = 0
         var number: UInt64 = 0
     }
@@ -26,7 +27,7 @@ struct ChangeFeed: Sendable {
         }
     }
 
-    /// Beyond this many tombstones, the feed drops them and makes its readers restart.
+    /// The maximum number of deleted keys to remember. Beyond it, they are dropped and all readers must start over.
     static let maxRemoved = 4096
 
     private var head = Cursor(feed: .random(in: 1 ... .max))

@@ -13,7 +13,7 @@ final class FeedExchange: Sendable {
     }
 
     private struct State {
-        /// Nil until the store has been read, so that readers do not mistake the table for an empty one.
+        /// This site's table; nil until the store has been read, so that other sites are not served an empty table.
         var feed: ChangeFeed?
         /// Set while the store cannot be read, so that an outdated feed is not served as current.
         var isStale = false

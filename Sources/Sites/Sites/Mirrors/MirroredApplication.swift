@@ -3,9 +3,9 @@ import ApusKV
 import ApusPrimitives
 import Crypto
 
-/// One application's settings in the store, their `SettingRecord`s, and the transactions that update both.
+/// Replicates one application's settings in this site's store, where a `SettingRecord` holds each setting's version.
 ///
-/// Every transaction is conditional on what was read, so any number of endpoints may share one store.
+/// A transaction succeeds only if its keys are unchanged since they were read, so several endpoints may share a store.
 struct MirroredApplication: Sendable {
     private struct Step {
         let entry: Bytes
@@ -14,7 +14,8 @@ struct MirroredApplication: Sendable {
         var incoming: SharedSetting?
     }
 
-    /// The keys of the overrides' timestamps and of published files. They must match those in `ConfigLayout`.
+    /// The key that holds the settings' write times, and the key prefix of config files. Both must match
+    /// `ConfigLayout`.
     private static let stamps: Bytes = ".written"
     private static let files: Bytes = ".files/"
 
@@ -24,7 +25,7 @@ struct MirroredApplication: Sendable {
     private var stored: StorePrefixCache
     private var records: [Bytes: SettingRecord] = [:]
     private var digests: [Bytes: Bytes] = [:]
-    /// When each override was written, as recorded by the `ConfigCenter`, in microseconds on this machine's clock.
+    /// When each setting was written, as the `ConfigCenter` recorded it, in microseconds on this machine's clock.
     private var written: [String: Int64] = [:]
 
     init(namespace: String) {
@@ -37,7 +38,7 @@ struct MirroredApplication: Sendable {
         stored = StorePrefixCache("apus/sites/settings/" + name)
     }
 
-    /// The settings whose `SettingRecord` matches their current value, by their key including the prefix `name`.
+    /// The settings to offer to other sites, by full key. A local change is left out until it has been given a version.
     var settings: [Bytes: SharedSetting] {
         records.reduce(into: [:]) { settings, pair in
             guard pair.value.digest == digests[pair.key] else { return }
@@ -59,7 +60,7 @@ struct MirroredApplication: Sendable {
         return true
     }
 
-    /// Returns the next transaction, or nil if all local changes are recorded and nothing in `others` is newer.
+    /// Returns a transaction that versions local changes or applies newer ones from `others`; nil if there are none.
     ///
     /// `others` has the other sites' newest versions. `wasWatched` means that the store was last read only moments ago,
     /// so a local change without a timestamp of its own must be recent.
@@ -81,8 +82,9 @@ struct MirroredApplication: Sendable {
         return steps.isEmpty ? nil : try transaction(steps, at: now)
     }
 
-    /// Returns the timestamp for a change made at this site. Unless `wasWatched`, a change that has no timestamp may
-    /// come from a restored backup, so it gets the lowest timestamp that still wins over the version that it replaced.
+    /// Returns the version timestamp for a change made at this site. A change with no recorded write time is taken to
+    /// be from now if the store was watched without a break (`wasWatched`). Otherwise it may come from a restored
+    /// backup, so it gets the lowest timestamp that is still above that of the version it replaced.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
@@ -109,7 +111,7 @@ struct MirroredApplication: Sendable {
         for var step in steps {
             if let incoming = step.incoming {
                 let value = try localized(incoming, at: step.entry, now)
-                // A running `ConfigCenter` ignores an override unless its timestamp has advanced, so advance it.
+                // A running `ConfigCenter` ignores a changed setting unless its write time is later, so advance it.
                 if !step.entry.hasPrefix(Self.files) {
                     step.record.written = max(now.machine, written[step.entry.text, default: 0] &+ 1)
                     written[step.entry.text] = step.record.written
@@ -121,14 +123,15 @@ struct MirroredApplication: Sendable {
             request.success.append(stored.write(step.entry, step.record.encoded))
         }
         if written != self.written {
-            // Write the timestamps before the overrides, as a config center does.
+            // Write the write times before the settings themselves, in the same order as `ConfigCenter` does.
             request.success.insert(values.write(Self.stamps, try ConfigLayout.encode(written)), at: 0)
         }
         return request
     }
 
-    /// Returns the value to store for another site's setting. For a published file, it raises `ConfigRelease.serial` (a
-    /// timestamp) and `version` above this site's values, or each `ConfigCenter` would revert the file as outdated.
+    /// Returns the value to store for a setting from another site. A config file is stored as a `ConfigRelease`, which
+    /// has a timestamp (`serial`) and a `version`. Both are raised above those of the release that it replaces, because
+    /// a `ConfigCenter` would otherwise take the file for an outdated copy and revert it.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }
         let old = release(values.entries[entry]?.value, at: entry)

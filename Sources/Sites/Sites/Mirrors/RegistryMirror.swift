@@ -15,7 +15,7 @@ struct RegistryMirror: Sendable {
         exchange = FeedExchange(EndpointMethods.registry, network: network)
     }
 
-    /// The replication progress. It lists no unreplicated keys, because instances are useless once their site is lost.
+    /// The replication progress. It lists no unreplicated keys, because a lost site's instances need not be recovered.
     var progress: ReplicationProgress { ReplicationProgress(store: "registry", peers: exchange.peers) }
 
     func run() async {
@@ -33,7 +33,8 @@ struct RegistryMirror: Sendable {
         var cache = StorePrefixCache(SiteMirror.instancePrefix(of: site))
         var settled: ChangeFeed.Cursor?
         await network.repeatingWhileActive("replicating the registry of \(site)") {
-            // Read the store before fetching, so that newer data from another endpoint of this site is not overwritten.
+            // Read the store before fetching. If another endpoint of this site stores newer data during the fetch, the
+            // conditional `write` below then fails instead of overwriting it.
             if try await cache.refresh(from: store) { settled = nil }
             let fetched = try await exchange.fetch(from: site)
             if settled != fetched.cursor {

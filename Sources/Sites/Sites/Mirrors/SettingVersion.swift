@@ -4,9 +4,9 @@ import ApusPrimitives
 struct SettingVersion: Sendable, Comparable {
     /// The time of the change in microseconds on the `SharedClock`; always greater than that of the replaced change.
     var stamp: Int64
-    /// Where the change was made.
+    /// The name of the site at which the change was made.
     var site: String
-    /// A random tie-breaker, because a restored site may give the same stamp to two changes.
+    /// A random tie-breaker, because a site that was restored from a backup may give two changes the same `stamp`.
     var salt: UInt32
 
     static func < (left: Self, right: Self) -> Bool {
@@ -47,7 +47,7 @@ extension SharedSetting {
     }
 }
 
-/// The metadata stored for each setting: its version, and its digest at that version. It remains after a deletion.
+/// The version of a setting, with a hash of its value to detect later changes. It is kept after the setting is deleted.
 struct SettingRecord: Sendable {
     var version: SettingVersion
     /// The value's digest, or nil if the setting is deleted.

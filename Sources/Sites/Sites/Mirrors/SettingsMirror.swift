@@ -18,7 +18,7 @@ struct SettingsMirror: Sendable {
     private struct Work {
         var applications: [MirroredApplication]
         var clock: SharedClock
-        /// For each other site, the feed position that the last `round` merged. Nil if that call did not complete.
+        /// How far the last `round` merged each other site's changes; nil if it failed, so that all is compared again.
         var settled: [String: ChangeFeed.Cursor]?
     }
 
@@ -101,7 +101,7 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Read the clock after the store. Otherwise a change made in between would get too early a timestamp.
+            // Read the clock anew after each read of the store, so that no change that was read is later than `now`.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

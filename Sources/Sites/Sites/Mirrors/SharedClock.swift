@@ -5,8 +5,8 @@ import ApusResilience
 import ApusSiteHealth
 import Foundation
 
-/// The wall clock of the site that is furthest ahead. Every site can compute it from the offsets that probes measure,
-/// so changes during a partition are ordered correctly even if the clocks are wrong.
+/// A clock that all sites agree on: the wall clock of the site that is furthest ahead. Each site computes it from the
+/// clock offsets that probes measure, so changes made during a partition are ordered correctly despite clock skew.
 struct SharedClock: Sendable {
     /// One moment on both the shared clock and this machine's clock, in microseconds since 1970.
     struct Reading: Sendable {
@@ -17,11 +17,11 @@ struct SharedClock: Sendable {
         init(lead: Int64) { shared = machine &+ lead }
     }
 
-    /// Clock offsets up to this many microseconds count as zero, and changes of an offset up to it are not stored.
+    /// In microseconds. A smaller clock offset counts as zero, and a smaller change of an offset is not persisted.
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes
-    /// Each other site's clock offset, in microseconds. It is persisted in case of a restart during a partition.
+    /// Each other site's clock offset, in microseconds. It is persisted, as it cannot be measured during a partition.
     private var stored: [String: Int64]?
 
     init(site: String) { key = Bytes("apus/sites/clocks/\(site)") }

@@ -3,7 +3,7 @@ import ApusKV
 public import ApusPrimitives
 import Foundation
 
-/// Selects what an endpoint replicates between the sites' `CoordinationStore`s. It should be the same everywhere.
+/// Selects what a `SiteEndpoint` replicates between the sites' `CoordinationStore`s. Use the same value at all sites.
 public struct SiteMirror: Sendable {
     let namespaces: [String]
     let registry: Bool
@@ -17,7 +17,8 @@ public struct SiteMirror: Sendable {
         (self.namespaces, self.registry) = (namespaces, registry)
     }
 
-    /// Returns the key prefix of the instances copied from `site`. `<service>/<id>` follows. Load balancers ignore it.
+    /// Returns the key prefix for the service instances copied from `site`. Each key continues with `<service>/<id>`.
+    /// Load balancers do not read these keys, so no calls go to these instances.
     public static func instancePrefix(of site: String) -> Bytes { Bytes("apus/sites/services/\(site)/") }
 
     /// Returns the last replicated instances of another site. They are kept while that site is down.

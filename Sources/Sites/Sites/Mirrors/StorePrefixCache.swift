@@ -3,10 +3,10 @@ import ApusKV
 import ApusPrimitives
 import ApusResilience
 
-/// A cache of the keys with a prefix, refreshed by polling. Unlike a watch, it notices when the store is restored.
+/// Caches the store's keys under one prefix. It polls, because a watch would miss a restore of the store from a backup.
 struct StorePrefixCache: Sendable {
     static let timeout = Duration.seconds(5)
-    /// The maximum keys in one transaction. Each may need a second write for its `SettingRecord`, and etcd allows 128.
+    /// The maximum number of keys in one transaction. Each key may take two operations, and etcd allows 128 in all.
     static let batchKeys = 48
     /// The maximum bytes of values in a transaction, unless it has only one key.
     static let batchBytes = 512 * 1024

@@ -18,7 +18,7 @@ public struct DoorStatus: Sendable, Codable {
     /// The health report of the endpoint's own site, including the replication progress of settings and registry.
     public var report: SiteReport
     public var lastReports: [LastReport]
-    /// The error of a failing probe, by site.
+    /// The error of the last probe, for each site that this endpoint currently fails to probe.
     public var failures: [String: String]
     /// The endpoint's use of the pre-TLS handshake. Nil if the endpoint runs a release that predates TLS.
     var legacyHandshake: LegacyHandshakeStatus?

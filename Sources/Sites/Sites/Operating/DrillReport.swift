@@ -17,10 +17,10 @@ public struct DrillReport: Sendable, Codable {
     public var previousDrillMilliseconds: Int64?
     /// The time until all other responding sites saw the site's new `SiteCondition`; nil on timeout.
     public var agreedMilliseconds: Int64?
-    /// The time until a draining site had replicated everything, or a returning one had caught up in both directions.
-    /// Nil on timeout, and for `fail`.
+    /// The time until a draining site had replicated all its changes, or until a site returning to service and the
+    /// other sites had caught up with each other. Nil on timeout, and for a `.fail` drill.
     public var copiedMilliseconds: Int64?
-    /// The site's unreplicated keys when the command took effect.
+    /// The keys that the site had not yet replicated to another site when the drill command took effect.
     public var delayed: [Keys] = []
     /// The site's unreplicated keys when this report was completed.
     public var uncopied: [Keys] = []

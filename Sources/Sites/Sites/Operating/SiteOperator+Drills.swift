@@ -46,8 +46,8 @@ extension DrillReport {
     /// Updates the report from `survey`. `sinceOrder` is the time from the drill command to the start of that survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // Other sites get no reports during a `fail` drill, so use their last report only if it is newer than the
-            // drill command.
+            // The site no longer responds, so estimate its lost keys from the last report that another site kept.
+            // Ignore a report from before the drill command: it may be much older, as a `.fail` drill blocks reports.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -63,7 +63,8 @@ extension DrillReport {
             if !status.report.isReady {
                 copying.append("\(site) is not ready, so its report may omit unreplicated keys")
             }
-            // Requests still arrive until all other sites have seen that this site is draining.
+            // An empty backlog is not final yet: new writes arrive until all other sites know that this site is
+            // draining.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
             // The returning site cannot replicate its keys if no other site is alive.

@@ -5,7 +5,7 @@ import ApusSiteHealth
 
 /// Queries the status of all site endpoints, and runs failover drills. It needs the `SiteKey`, and belongs to no site.
 public struct SiteOperator: Sendable {
-    /// The timeout for one endpoint: four round trips of a slow link, and some retransmissions.
+    /// The timeout of a call to one endpoint. It allows four round trips on a slow link, and some retransmissions.
     private static let timeout = Duration.seconds(6)
 
     let map: SiteMap

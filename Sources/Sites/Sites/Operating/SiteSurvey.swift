@@ -5,7 +5,7 @@ public import ApusSiteHealth
 public struct SiteSurvey: Sendable, Codable {
     public struct Entry: Sendable, Codable {
         public var name: String
-        /// The condition as the sites with a majority see it, or else as the site sees itself.
+        /// The site's condition as seen by another site that reaches a majority, or else as the site sees itself.
         public var condition: SiteCondition
         /// The status of the site's first responding endpoint, if any.
         public var status: DoorStatus?

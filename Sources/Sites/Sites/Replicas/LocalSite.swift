@@ -16,7 +16,7 @@ public struct LocalSite: Sendable {
         others = network.otherSites
     }
 
-    /// Suspends background work while all sites are idle.
+    /// The tracker of changes at all sites, which background loops use to pause while nothing changes.
     public var activity: SiteActivity { network.activity }
 
     /// The other sites that respond to probes from here.
@@ -44,10 +44,10 @@ public struct LocalSite: Sendable {
         .unavailable("The site \(name) \(reason). Try another site.", policy: "site", retryAfter: .seconds(1))
     }
 
-    /// Returns the other site that should do the work on a key, or nil if this site should.
+    /// Returns the name of the site that should handle requests for `key`, or nil if that is this site.
     ///
-    /// The work belongs to `home` while that site accepts work. Otherwise it goes to a substitute, which is the same
-    /// for all sites that have the same view.
+    /// This is the site `home` as long as it is up. Otherwise a substitute is chosen by a hash of `key`, so that all
+    /// sites that agree on which sites are up choose the same substitute.
     public func destination(of key: String, home: String) -> String? {
         let candidates: [String] = (open + (isDraining ? [] : [name])).sorted()
         guard !candidates.isEmpty else { return nil }

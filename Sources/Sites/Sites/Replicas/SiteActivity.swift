@@ -2,18 +2,18 @@ import ApusChannels
 public import ApusPrimitives
 import ApusResilience
 
-/// Suspends the background work of a process while all sites are idle, and resumes it when anything changes at any site.
+/// Suspends the background work of a process while all sites are idle, and resumes it when data changes at any site.
 ///
-/// A process reports its changes in its probes, and the site endpoints relay them in their responses, so a change wakes
-/// every process within two probe intervals. The sites count as idle only while all are up and respond promptly,
-/// because a report could be lost otherwise.
+/// Each process flags its recent changes in the health probes that it sends to the site endpoints, which repeat the
+/// flag in their responses to all other processes. So a change wakes every process within two probe intervals. The
+/// sites count as idle only while all are up and respond promptly, because a flag could otherwise be lost.
 public final class SiteActivity: Sendable {
     /// Runs the iterations of one background loop, and suspends them while the sites are idle.
     public struct Gate: Sendable {
         fileprivate let activity: SiteActivity
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
-        /// Runs `work` after `SiteActivity.wait(since:)`. An error keeps the process's loops awake, so that they retry.
+        /// Waits while the sites are idle, then runs `work`. If it throws, the loops stay awake so that it is retried.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {
@@ -31,7 +31,7 @@ public final class SiteActivity: Sendable {
     private struct State {
         /// The time of the last change in this process.
         var recorded: MonotonicTime
-        /// When a probe last reported a change to an endpoint of this process.
+        /// When a probe from any process last reported a change to the `SiteEndpoint` in this process.
         var relayed: MonotonicTime
         /// When this process was last woken, for any reason.
         var woken: MonotonicTime
@@ -41,7 +41,7 @@ public final class SiteActivity: Sendable {
         var wakeUp: Signal<Void>?
     }
 
-    /// The longest suspension. A loop then runs anyway, to find changes that were never reported.
+    /// The longest time that an idle loop is suspended. It then runs anyway, to find changes that were never reported.
     public static let resyncInterval: Duration = .seconds(60)
 
     /// How long probes keep reporting a change, and how long loops keep running after that. It spans several probes.
@@ -79,7 +79,8 @@ public final class SiteActivity: Sendable {
         try Task.checkCancellation()
     }
 
-    /// Returns how outdated data may be that a loop using a `Gate` fetched `age` ago. Time spent idle does not count.
+    /// Returns the replication lag of a copy of another site's data that was fetched `age` ago. Time in which all sites
+    /// were idle does not count, because the data did not change then.
     public func lag(ofCopyAged age: Duration) -> Duration {
         state.withLock { state in
             let now: MonotonicTime = time.now()
@@ -89,10 +90,10 @@ public final class SiteActivity: Sendable {
         }
     }
 
-    /// Whether a probe should report a change.
+    /// Whether this process has changed data recently, which its outgoing probes then report.
     var hasOwnChange: Bool { state.withLock { time.now() - $0.recorded < linger } }
 
-    /// Whether the response to a probe should report a change.
+    /// Whether this or another process has changed data recently, which the responses to probes then report.
     var hasKnownChange: Bool { state.withLock { time.now() - max($0.recorded, $0.relayed) < linger } }
 
     /// Records a change that a probe has reported.
@@ -101,7 +102,7 @@ public final class SiteActivity: Sendable {
         wake()
     }
 
-    /// Wakes only this process's loops. Reporting a received change to the other sites would keep all awake forever.
+    /// Wakes this process's loops without notifying other sites, which would otherwise keep waking each other forever.
     func wake() {
         let wakeUp: Signal<Void>? = state.withLock { state in
             let now: MonotonicTime = time.now()

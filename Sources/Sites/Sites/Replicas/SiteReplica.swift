@@ -14,12 +14,12 @@ public import ServiceLifecycle
 /// A database cannot detect that it was restored from a backup. So after each start, an instance first fetches from a
 /// majority of the sites, which recovers its own changes since the backup. Run it as a service, next to the store.
 public final class SiteReplica: Service {
-    /// The name of a replica, with the methods by which other services of its site call it.
+    /// Names a replica, and provides the RPC methods by which other services of the same site call it.
     public struct ID: Sendable {
         fileprivate let component: String
         fileprivate let service: String
 
-        /// Both names become part of the names of the methods.
+        /// Creates an ID whose RPC methods belong to the service `<application>.Site.<component>`.
         public init(application: String, component: String) {
             self.component = component
             service = "\(application).Site.\(component)"
@@ -39,7 +39,7 @@ public final class SiteReplica: Service {
         public let progress: ReplicationProgress
     }
 
-    /// The longest wait of `admit` and `catchUp`.
+    /// The longest time that `admit` waits for the replica to be ready, and that `catchUp` waits for other sites.
     public static let timeout: Duration = .seconds(3)
     private static let startupTimeout: Duration = .seconds(10)
     private static let pollInterval: Duration = .milliseconds(100)
@@ -63,7 +63,7 @@ public final class SiteReplica: Service {
     /// - Parameters:
     ///   - store: has `site.network.peers()` as its peers.
     ///   - load: returns the load of the instance, from 0 to 1.
-    ///   - prepare: runs once the store has caught up, and is repeated until it succeeds. The replica is ready after that.
+    ///   - prepare: runs once the store has caught up, and is repeated until it succeeds. The replica is then ready.
     public init<Value: CRDT>(
         _ store: CRDTStore<Value>, id: ID, at site: LocalSite, logger: Logger,
         load: @escaping @Sendable () async throws -> Double = { 0 },
@@ -87,10 +87,11 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Returns a service to run instead of the store. It replicates in the same way, except while the sites are idle.
+    /// Returns a service to run instead of the `CRDTStore`. It replicates likewise, but pauses while all sites are
+    /// idle.
     ///
-    /// Each update of the store wakes all sites. An update by a process without this service wakes them only with the
-    /// site's next `SiteReport`, which must therefore include the replica's `State.progress`.
+    /// Each update of the store wakes all sites. If another process updates the data without running this service, the
+    /// sites wake only when a `SiteReport` shows unreplicated keys, so include `State.progress` in that report.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)
@@ -113,7 +114,7 @@ public final class SiteReplica: Service {
     /// Whether the store has caught up and `prepare` has succeeded. It never becomes false again.
     public var isReady: Bool { isOpen.withLock { $0 } }
 
-    /// Whether the store has caught up with a majority of the sites and, during the first 10 s, with every reachable site.
+    /// Whether the store has caught up with a majority of the sites and, in the first 10 s, with every reachable site.
     public var hasCaughtUp: Bool {
         if isReady { return true }
         let peers = caughtUpPeers()
@@ -121,8 +122,8 @@ public final class SiteReplica: Service {
         return peers.isSuperset(of: site.reachable) || TimeSource.continuous.now() - created > Self.startupTimeout
     }
 
-    /// Fetches the changes of all reachable sites, within `timeout`. Their errors are ignored, so that they do not open
-    /// a circuit breaker at this site.
+    /// Fetches the changes of all reachable sites, within `timeout`. Errors are ignored, so that another site's failure
+    /// does not open the circuit breaker of the local service that calls this method.
     public func catchUp() async {
         let reachable = site.reachable
         await withDiscardingTaskGroup { group in

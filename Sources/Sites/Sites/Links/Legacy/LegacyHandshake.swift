@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusSiteHealth
 import Logging
 
-/// Decides whether this process may use the handshake of the releases before TLS, and reports every use of it.
+/// Controls and logs the use of the legacy handshake, with which older releases encrypted site links instead of TLS.
 final class LegacyHandshake: Sendable {
     private struct State {
         /// The endpoints whose latest connection has the legacy handshake.
@@ -33,7 +33,7 @@ final class LegacyHandshake: Sendable {
         if isOn { logger?.warning("the legacy handshake between sites is on; \(Self.turnOff)") }
     }
 
-    /// Connects with the legacy handshake, after the endpoint responded to a TLS handshake in another protocol.
+    /// Connects with the legacy handshake. Called after a TLS attempt has shown that the endpoint does not speak TLS.
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
     func connect(to endpoint: DoorID, at address: SiteAddress, key: SiteKey) async throws -> any LinkTransport {

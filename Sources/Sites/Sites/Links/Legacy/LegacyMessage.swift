@@ -1,13 +1,13 @@
 import ApusRPC
 
-/// The messages of the legacy handshake, whose frames are in plaintext. Each `LinkMessage.call` carries a call number
-/// and the encrypted message, and its response is encrypted with the same number as the nonce.
+/// The messages of the legacy (pre-TLS) protocol between sites, which encrypts only the payload of each RPC frame. A
+/// request carries a call number and the encrypted message. That number is the nonce of both request and response.
 enum LegacyMessage {
-    /// The endpoint that responds to a greeting.
+    /// Identifies the endpoint that accepted the connection. It is sent encrypted in the handshake's response.
     struct Identity: Codable {
         var site: String
         var index: Int
-        /// Nil if the endpoint's release predates TLS. The value is authenticated, so nobody can force a downgrade.
+        /// Whether the endpoint supports TLS; nil in older releases. It is authenticated, to prevent downgrade attacks.
         var speaksTLS: Bool?
     }
 

@@ -3,9 +3,9 @@ import ApusRPC
 import Logging
 import NIOCore
 
-/// The responding side of one connection with the legacy handshake.
+/// The server side of one connection between sites that uses the legacy handshake instead of TLS.
 ///
-/// A greeting can be replayed, so the caller counts as authenticated only after its first encrypted call.
+/// An attacker can replay a handshake message, so the caller is authenticated only by its first encrypted call.
 struct LegacySession: Sendable {
     private struct State {
         var cipher: LinkCipher?

@@ -2,8 +2,8 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 
-/// The calling side of the legacy handshake. It trusts only authenticated data, and sends no deadline or trace context,
-/// which would be in plaintext.
+/// The client side of a connection between sites that uses the legacy handshake instead of TLS. Only the payloads are
+/// encrypted, so it ignores what else the peer sends, and sends no deadline or trace context.
 struct LegacyTransport: LinkTransport {
     /// The peer's frame limit, less space for the header, the call number and the cipher's authentication tag.
     private static let maxMessageBytes = FrameSettings().maxMessageBytes - 64
@@ -13,7 +13,7 @@ struct LegacyTransport: LinkTransport {
     private let cipher: LinkCipher
     private let lastNumber = Locked<UInt64>(0)
 
-    /// Connects, but only if the endpoint's authenticated identity says that it has no TLS.
+    /// Connects with the legacy handshake. Fails if the endpoint says that it supports TLS, to prevent a downgrade.
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
     static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> LegacyTransport {
@@ -56,7 +56,7 @@ struct LegacyTransport: LinkTransport {
         do {
             sealed = try await client.call(LinkMessage.call, request.bytes)
         } catch is Problem {
-            // This error is not authenticated, so its status and text are ignored.
+            // Errors are not encrypted and could be forged, so do not pass on this error's status or text.
             if Deadline.current?.hasPassed(at: TimeSource.continuous.now()) == true {
                 throw Problem.timeout("The deadline passed before there was a response.")
             }

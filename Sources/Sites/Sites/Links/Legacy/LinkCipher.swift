@@ -2,7 +2,7 @@ import ApusPrimitives
 import Crypto
 import Foundation
 
-/// The keys of one connection, one for each direction.
+/// Encrypts the messages of one legacy (pre-TLS) connection between sites, with one key for each direction.
 ///
 /// They derive from an X25519 exchange and the shared key, so a recorded connection can be neither replayed nor
 /// decrypted with a key stolen later. A call's number is the nonce of its request and its response, which ties each
@@ -18,7 +18,7 @@ struct LinkCipher: Sendable {
 
         init(_ key: SiteKey) { self.key = key }
 
-        /// The version, the public key, and the proof that this side has the shared key.
+        /// The handshake message: the version, the public key, and an HMAC that proves possession of the shared key.
         var greeting: [UInt8] {
             let text = [Self.version] + secret.publicKey.rawRepresentation
             return text + HMAC<SHA256>.authenticationCode(for: text, using: key.secret)
@@ -48,7 +48,7 @@ struct LinkCipher: Sendable {
     let sending: SymmetricKey
     let receiving: SymmetricKey
 
-    /// `number` is the nonce, and must never be reused.
+    /// Encrypts a message. `number` is the nonce, and must never be used twice with the same key.
     func seal(_ message: [UInt8], number: UInt64) throws -> [UInt8] {
         let box = try ChaChaPoly.seal(message, using: sending, nonce: Self.nonce(number))
         return box.combined.withUnsafeBytes { Array($0.dropFirst(12)) }
@@ -72,7 +72,7 @@ struct LinkCipher: Sendable {
     }
 }
 
-/// The call numbers that a connection has used. Calls can be reordered, so a counter would not suffice.
+/// Detects replayed calls by their numbers. Calls can arrive out of order, so the highest number alone is not enough.
 struct ReplayWindow {
     /// The window size, which is well above the number of calls that a connection allows in flight.
     static let size: UInt64 = 8192
