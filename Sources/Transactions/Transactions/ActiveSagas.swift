@@ -2,7 +2,7 @@ import ApusChannels
 import ApusPrimitives
 import DequeModule
 
-/// Tracks the sagas that hold one of a coordinator's slots: the running ones, and new ones that are about to run.
+/// Tracks the running and starting sagas of a coordinator. Each holds one of the `limit` slots that cap concurrency.
 struct ActiveSagas: Sendable {
     var limit: Int
     private(set) var sagas: [String: SagaProgress] = [:]
@@ -12,16 +12,16 @@ struct ActiveSagas: Sendable {
     var nextDue: MonotonicTime?
     /// Whether the database should be queried for due sagas.
     var needsPoll = false
-    /// Whether more sagas may be due than there were free slots. New sagas must not overtake them.
+    /// Whether due sagas may be waiting in the database for a free slot. A new saga must then queue behind them.
     var hasBacklog = true
     /// The number of slots reserved for the sagas that a running `SagaStore.claim` is about to return.
     private var claiming = 0
     /// New sagas that this coordinator claimed in the commit that created them, and that are not running yet.
     private var ready: [ClaimedSaga] = []
     /// Incremented when `SagaCoordinator.session()` starts and when it ends, so it is odd while the coordinator runs.
-    /// A saga that was admitted under an earlier value is not executed from memory.
+    /// If it changes while a new saga is being committed, that saga loses its slot and is claimed from the database.
     private var session = 0
-    /// The number of slots that running `withCapacity` calls have reserved. Only other such calls wait for them.
+    /// The number of slots reserved by `withCapacity` calls. They delay other `withCapacity` calls, but never a saga.
     private var reservations = 0
     private var waiters = Deque<Waiter<Void>>()
 
@@ -46,7 +46,7 @@ struct ActiveSagas: Sendable {
         for saga in takeReady() { sagas[saga.record.id] = nil }
     }
 
-    /// Gives a new saga a slot, unless it has to queue.
+    /// Gives a new saga a slot so that it can run immediately, unless it has to queue in the database.
     ///
     /// - Returns: the current `session` number, to pass to `hand(over:isCreated:of:)`; nil if the saga has to queue.
     mutating func admit(_ saga: ClaimedSaga) -> Int? {
@@ -56,9 +56,9 @@ struct ActiveSagas: Sendable {
         return session
     }
 
-    /// Queues an admitted saga for execution, or frees its slot if it was not created.
+    /// Adds a saga that `admit` accepted to `ready`. Frees its slot instead if it was not created, or `session` is old.
     ///
-    /// - Returns: whether the coordinator has to be notified.
+    /// - Returns: whether the caller has to wake the coordinator's main loop.
     mutating func hand(over saga: ClaimedSaga, isCreated: Bool, of session: Int) -> Bool {
         guard isCreated, session == self.session else { return leave(saga.record.id, hasEnded: true) }
         ready.append(saga)
@@ -67,7 +67,7 @@ struct ActiveSagas: Sendable {
 
     mutating func takeReady() -> [ClaimedSaga] { exchange(&ready, with: []) }
 
-    /// Reserves slots for up to `due` sagas, replacing the previous reservation.
+    /// Reserves free slots for up to `due` sagas that are about to be claimed, and returns how many it reserved.
     mutating func setAside(_ due: Int) -> Int {
         claiming = max(0, min(due, limit - ids.count))
         return claiming
@@ -78,8 +78,8 @@ struct ActiveSagas: Sendable {
         for saga in sagas { self.sagas[saga.record.id] = saga.progress }
     }
 
-    /// - Parameter hasEnded: true avoids a query for due sagas, because the end of a saga makes no other saga due.
-    /// - Returns: whether the coordinator has to be notified.
+    /// Frees the slot of the saga `id`, and returns whether the caller has to wake the coordinator's main loop. A saga
+    /// that has not ended will be due again, so the database must then be polled for the next due time.
     mutating func leave(_ id: String, hasEnded: Bool) -> Bool {
         sagas[id] = nil
         needsPoll = needsPoll || !hasEnded || hasBacklog || isStopping
@@ -87,9 +87,9 @@ struct ActiveSagas: Sendable {
     }
 }
 
-/// The state of `SagaCoordinator.withCapacity`.
+/// The slot reservations with which `SagaCoordinator.withCapacity` makes callers wait until a new saga could run.
 extension ActiveSagas {
-    /// Always true while the coordinator is not running: no saga ends, so waiting for a free slot is pointless.
+    /// Whether a caller may proceed. It always may if the coordinator is stopping or stopped, as waiting cannot help.
     private var hasCapacity: Bool { !hasBacklog && room > reservations || isStopping || session % 2 == 0 }
 
     mutating func reserve(evenIfFull: Bool) -> Bool {
@@ -105,7 +105,7 @@ extension ActiveSagas {
         waiters.append(waiter)
     }
 
-    /// Returns the waiters that now have a reservation, and must be resumed.
+    /// Reserves a slot for each waiting caller while there is capacity. Returns those callers, which must be resumed.
     mutating func grantReservations() -> [Waiter<Void>] {
         var granted: [Waiter<Void>] = []
         while hasCapacity, let waiter = waiters.popFirst() {

@@ -1,11 +1,11 @@
-/// The range of due times that `SagaStore.claim` searches while sagas are queuing, when it is called frequently.
+/// Narrows the range of due times that `SagaStore.claim` searches during a backlog, when it is called frequently.
 ///
-/// While another session holds a snapshot, PostgreSQL keeps the index entries of every saga that has ended since, and a
-/// search of all due times scans them all. So only one claim per second does a complete search, which finds the sagas
-/// that the windowed searches miss: those whose due time was already old when they were committed.
+/// While another PostgreSQL session holds a snapshot, the index keeps the entries of every saga that has ended since,
+/// and a search of all due times scans them all. So only one claim per second searches all due times. That search finds
+/// the sagas that the narrow searches miss, whose due time was already old when they were committed.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
-    /// The interval between complete searches, and the margin on both sides of a windowed search.
+    /// The interval between searches of all due times, and also the margin added to each end of a narrowed range.
     private static let spanMilliseconds: Int64 = 1_000
 
     private var completeAt: Int64?

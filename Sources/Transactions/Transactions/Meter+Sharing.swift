@@ -1,7 +1,7 @@
 import Metrics
 
 extension Meter {
-    /// Changes the gauge by `change`. The coordinators and workers of a process share gauges, so none may set a value.
+    /// Adds `change` to the gauge. Several coordinators or workers may share it, so `set` would erase their counts.
     func add(_ change: Int) {
         if change < 0 { decrement(by: Double(-change)) } else { increment(by: Double(change)) }
     }

@@ -1,4 +1,4 @@
-/// Observes the steps, handlers and jobs of an application in a simulation, and cancels its sagas.
+/// The hook through which a simulation observes an application's saga steps, handlers and jobs, and cancels its sagas.
 package protocol PartSimulator: AnyObject, Sendable {
     /// Registers a saga step, handler or job under a descriptive name, such as "the job 'purge'".
     func declare(_ part: String)

@@ -1,8 +1,8 @@
 public import ApusResilience
 
 extension Saga {
-    /// A try-confirm-cancel transaction: all branches are tried at the same time; then either all are confirmed, or all are
-    /// cancelled. It is registered, started and shown like any saga.
+    /// Returns a try-confirm-cancel (TCC) transaction: all branches are tried at the same time; then either all are
+    /// confirmed, or all are cancelled. It is registered, started and shown like any saga.
     ///
     /// The decision to confirm is on disk before the first confirm, and no cancel follows it.
     ///
@@ -21,12 +21,12 @@ extension SagaStep {
     /// - Parameters:
     ///   - retry: the number of attempts of the try, and the delays.
     ///   - timeout: for each attempt of the try, the confirm or the cancel.
-    ///   - deadline: no attempt of the try begins later than this after the first; the transaction is cancelled instead.
+    ///   - deadline: how long after its first attempt the try may still be retried. Then the transaction is cancelled.
     ///   - endRetry: the delays of the confirm and the cancel, which are retried forever; `maxAttempts` is ignored.
     ///   - classify: decides whether the try is retried after an error.
-    ///   - confirmStep: the name of the confirm in the status; by default `<name>/confirm`. It is stored with each saga.
+    ///   - confirmStep: the confirm's name in the status; by default `<name>/confirm`. It is stored with each saga.
     ///   - reserve: reserves everything that the confirm will need, or throws `SagaAbort`.
-    ///   - confirm: cannot reject the transaction: it is retried whatever it throws.
+    ///   - confirm: completes what `reserve` has reserved. It cannot fail the transaction: every error is retried.
     ///   - cancel: runs for each branch whose try has begun, even if the try was rejected or never arrived. It does not
     ///     wait for the compensations of other steps.
     public static func tcc(
@@ -43,7 +43,7 @@ extension SagaStep {
         return step
     }
 
-    /// The confirm of a TCC branch as a step of its own.
+    /// The separate saga step that runs the confirm of this try-confirm-cancel branch; nil for any other step.
     var confirmation: SagaStep? {
         guard let confirm else { return nil }
         var step = SagaStep(

@@ -8,15 +8,15 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     /// The name is stored with each saga, so do not change it while stored sagas use it.
     public let name: String
     public let steps: [SagaStep<State>]
-    /// The steps of a stage run concurrently. The last stage holds the confirms, if there are any.
+    /// The steps, grouped into stages whose steps run concurrently. The last stage holds the confirms of TCC branches.
     let stages: [[SagaStep<State>]]
-    /// The initial step records of a new saga.
+    /// The stored form of each step before it has run. Every new saga starts with a copy of this array.
     let records: [SagaStepRecord]
-    /// Set it if the steps only read the state. The state is then not encoded between them, and changes are dropped.
+    /// Set it if the steps only read the state. The state is then encoded only once, and any change to it is lost.
     public var hasFixedState = false
     /// Replaces `JSONEncoder` for the state of a new saga with `hasFixedState`. It must return JSON for `State`.
     public var encodeFixedState: (@Sendable (State) -> [UInt8])?
-    /// When the progress is saved. `decisions` requires `hasFixedState`; `SagaCoordinator.register` traps without it.
+    /// When progress is saved. `.decisions` requires `hasFixedState`; `SagaCoordinator.register` traps otherwise.
     public var checkpoints = SagaCheckpoints.everyStep
 
     /// - Parameter steps: at least one, with distinct names. A stored saga keeps the list of steps with which it
@@ -55,9 +55,10 @@ public struct SagaCheckpoints: Hashable, Sendable {
     /// Each attempt is saved before it begins.
     public static let everyStep = SagaCheckpoints(name: "everyStep")
 
-    /// A single save marks the coming steps as "may have run", up to the first confirm or step without a compensation.
+    /// Saves once for several steps. That save marks them all as "may have run", up to but excluding the first step
+    /// that cannot be undone: a TCC confirm, or a step without a compensation.
     ///
-    /// The saga saves again before that step, after a failure or a wait, after a step with `SagaContext.atCommit`, at
+    /// The saga saves again before such a step, after a failure or a wait, after a step with `SagaContext.atCommit`, at
     /// its end, and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`). After a crash it repeats all steps
     /// since the last save, even those that had succeeded. If it then fails, it compensates every marked step.
     public static let decisions = SagaCheckpoints(name: "decisions")
@@ -84,9 +85,9 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     /// Whether the step is known never to change the state.
     package var onlyReadsState: Bool = false
     var role: SagaStepRole?
-    /// The confirm that belongs to this step, if it is a try.
+    /// The name and code of this step's confirm operation; nil unless the step is the try of a TCC branch.
     var confirm: (name: String, body: Body)?
-    /// The name of the try that belongs to this step, if it is a confirm.
+    /// The name of the TCC branch that this step confirms; nil unless the step is a confirm.
     var branch: String?
     /// Throws if the JSON is not a valid payload for the step's signal. Nil unless the step waits for a signal.
     var checkSignal: (@Sendable ([UInt8]) throws -> Void)?
@@ -94,8 +95,9 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
 
     /// - Parameters:
     ///   - retry: the number of attempts of the action (three by default), and the delays. An attempt that a restart
-    ///     interrupts does not count. Neither does one whose call could not be sent (no instance, connection refused, open
-    ///     breaker), until `deadline`, or for 60 s without one, unless `classify` returns `.stop` for it.
+    ///     interrupts does not count. An attempt whose call could not be sent (no instance, connection refused, open
+    ///     breaker) does not count either, until `deadline`, or for 60 s if `deadline` is nil. It does count if
+    ///     `classify` returns `.stop` for its error.
     ///   - timeout: for each attempt of the action or the compensation; sets their `Deadline.current`.
     ///   - deadline: no attempt of the action is scheduled later than this after the first; the saga is compensated
     ///     instead. An attempt that was already scheduled still runs, however late, if no coordinator was running. nil:
@@ -132,8 +134,8 @@ extension RetryPolicy {
 public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
     /// Human-readable; stored in the saga's status.
     public let reason: String
-    /// Whether the service would also reject a late duplicate of the call. If not, this step is compensated or
-    /// cancelled too, which blocks the duplicate. Nil counts as true for an action, and as false for a try.
+    /// Whether the called service would also reject a late duplicate of the call. If false, the aborted step is itself
+    /// compensated, so that a duplicate cannot take effect. Nil means true for an action, and false for a TCC try.
     public let isFinal: Bool?
 
     public init(_ reason: String) {
@@ -149,8 +151,8 @@ public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
 
 /// Thrown by a step that has to wait for something, such as its position in a queue. It runs again after `pause`.
 ///
-/// It is not a failure: it uses no retry budget, and the attempts count from 1 again. The step's `deadline` applies. A
-/// step that has waited is compensated if it fails, so that it can leave the queue.
+/// Waiting is not a failure: it uses no retry budget, and attempts count from 1 again. The step's `deadline` still
+/// applies. If the step fails after waiting, its compensation runs, for example to give up its position in the queue.
 public struct SagaWait: Error, Hashable, Sendable {
     /// Human-readable; shown in the step's status meanwhile.
     public let reason: String

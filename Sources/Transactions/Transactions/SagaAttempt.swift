@@ -5,7 +5,7 @@ import Logging
 
 /// One attempt at a step or at its compensation.
 ///
-/// It is a class, and its synchronous parts are not inlined, so that the frames of its asynchronous functions stay small.
+/// It is a class, and its synchronous methods are not inlined, to keep the frames of its async methods small.
 final class SagaAttempt: Sendable {
     let work: SagaMachine.Work
     let context: SagaContext
@@ -38,7 +38,7 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // The time is read before the signal, so a timeout means that there was still no signal at a later moment.
+            // The time is read before the signal is looked up, so a signal sent before the timeout is never missed.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -59,7 +59,7 @@ final class SagaAttempt: Sendable {
         self.context = context
     }
 
-    /// Whether only this process has written the state, so that it has no fields from another version of the program.
+    /// Whether the saga has run in memory since its creation, so that no other program version added state fields.
     var hasOwnState: Bool { saga.begun != nil }
 
     /// Returns the state that the attempt starts from.
@@ -73,7 +73,7 @@ final class SagaAttempt: Sendable {
         }
     }
 
-    /// - Parameter task: the current task, if the step's timeout may cancel it; with nil the step gets a task of its own.
+    /// - Parameter task: the current task, which the step's timeout may cancel. If nil, the step runs in a new task.
     /// - Throws: `CancellationError`, only when the saga's task was cancelled.
     func run(in task: DeadlineTask? = nil) async throws -> SagaMachine.Outcome {
         try await TelemetryRecorder.isOn ? runInSpan(in: task) : runMeasured(in: task)
@@ -131,7 +131,8 @@ final class SagaAttempt: Sendable {
         try await CrashScope.within(crashScope) { try await operation.body(self) }
     }
 
-    /// Runs a signal step. A timeout counts only if no signal has arrived meanwhile, and then blocks later signals.
+    /// Runs a step that waits for a signal. If the wait times out, the signal is closed so that later senders are
+    /// rejected. If the signal turns out to have arrived just before that, the step runs again to receive it.
     @inline(never)
     private func receiveSignal() async throws -> SagaMachine.Outcome {
         do {
@@ -158,7 +159,7 @@ final class SagaAttempt: Sendable {
         case let abort as SagaAbort: return .aborted(reason: SagaState.message(abort.reason), isFinal: abort.isFinal)
         case let wait as SagaWait: return .waits(reason: SagaState.message(wait.reason), pause: wait.pause)
         default:
-            // Only the coordinator cancels a step. Any other `CancellationError` is a failure of the step.
+            // A `CancellationError` stops the saga only if its task was cancelled. Otherwise it is a failed attempt.
             if isCancelled { throw CancellationError() }
             return error is CancellationError ? .failed(message: "cancelled", decision: .retry) : failure(error)
         }

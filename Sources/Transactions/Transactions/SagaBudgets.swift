@@ -1,9 +1,7 @@
 import ApusPrimitives
 import ApusResilience
 
-/// The retry budgets of a coordinator: one for each step, and one for each step's compensation.
-///
-/// Their number is bounded by the steps of the registered sagas.
+/// The retry budgets of a coordinator: one for each step of a registered saga, and one for each step's compensation.
 final class SagaBudgets: Sendable {
     private struct Key: Hashable {
         let saga: String
@@ -31,7 +29,6 @@ final class SagaBudgets: Sendable {
         }
     }
 
-    /// Records a successful attempt, which adds to the budget.
     func succeeded(_ saga: String, _ step: String, isCompensation: Bool, at now: MonotonicTime) {
         change(Key(saga: saga, step: step, isCompensation: isCompensation)) { $0.recordCall(at: now) }
     }
@@ -42,7 +39,7 @@ final class SagaBudgets: Sendable {
             budget.withdraw(at: now) ? nil : budget.shortage(at: now).retryAfter ?? Self.longestWait
         }
         guard case .some(.some(let wait)) = wait else { return nil }
-        // A success in the meantime may refill the budget sooner.
+        // The wait is capped, because a successful attempt of another saga may refill the budget sooner.
         return min(wait, Self.longestWait)
     }
 

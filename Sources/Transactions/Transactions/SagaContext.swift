@@ -9,7 +9,7 @@ public enum SagaOperation: String, Hashable, Sendable, Codable, CaseIterable {
 
 /// Passed to each action, compensation, try, confirm and cancel.
 public struct SagaContext: Sendable, Hashable {
-    /// The inputs of a timer, or of a step that waits for a signal. Times are in milliseconds since 1970.
+    /// The data with which a timer or signal step decides whether to keep waiting. Times are Unix milliseconds.
     struct Waiting: Sendable, Hashable {
         var since: Int64 = 0
         var now: Int64 = 0

@@ -38,7 +38,7 @@ extension SagaCoordinator {
     @usableFromInline
     func releaseCapacity() { changeCapacity { $0.releaseReservation() } }
 
-    /// Applies a change that may free capacity, and resumes the callers that get it.
+    /// Applies `change` to `active`, and then resumes the `withCapacity` callers for which a slot has become free.
     func changeCapacity<Value>(_ change: (inout ActiveSagas) -> Value) -> Value {
         let (value, granted) = active.withLock { (change(&$0), $0.grantReservations()) }
         for waiter in granted { waiter.answer(.success(())) }

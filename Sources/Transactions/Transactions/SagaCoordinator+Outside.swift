@@ -9,10 +9,10 @@ extension SagaCoordinator {
 
     /// Sends a signal to a saga. It is on disk when this returns, and is kept until the saga gets to its step.
     ///
-    /// - Returns: false if the saga has already received this signal. The first payload is kept, unless it cannot be
-    ///   decoded and has made the saga stuck.
-    /// - Throws: `SagaError`: `notFound`; `wrongPhase` if the saga no longer waits for it; `invalidArgument` for a payload
-    ///   above `maxSignalBytes`. Or `SQLError`.
+    /// - Returns: false if the saga has already received this signal. The earlier payload is then kept. The exception
+    ///   is a payload that made the saga stuck because it could not be decoded: the new payload replaces it.
+    /// - Throws: `SagaError`: `notFound`; `wrongPhase` if the saga no longer waits for the signal; `invalidArgument`
+    ///   for a payload above `maxSignalBytes`. Or `SQLError`.
     @discardableResult
     public func send<Payload>(_ signal: SagaSignal<Payload>, _ payload: Payload, to id: String) async throws -> Bool {
         let json = try SagaState.encode(payload)
@@ -65,8 +65,8 @@ extension SagaCoordinator {
 
     /// Runs `writes` in the transaction that resolves a step through this coordinator, by `resolve` or in the console.
     ///
-    /// Use it for the changes to the coordinator's database that the step itself would have made. If it throws, the step is not
-    /// resolved.
+    /// Use it to make the changes to the coordinator's database that the step itself would have made. If `writes`
+    /// throws, the step is not resolved.
     public func onResolve(
         _ writes: @escaping @Sendable (_ step: String, _ sagaID: String, any SQLConnection) throws -> Void
     ) {
@@ -95,7 +95,7 @@ extension SagaCoordinator {
         for observer in observers.withLock({ $0 }) { try observer.resolved?(step, id, connection) }
     }
 
-    /// Reports an intervention that has been committed.
+    /// Counts and logs an operator's action on the saga `id` after its commit, and wakes the coordinator.
     func intervened(_ intervention: RunIntervention, in id: String, of name: String) {
         let kind: RunAction.Kind = intervention.action.kind
         let step: String = intervention.action.step ?? ""

@@ -7,7 +7,7 @@ import Logging
 import ServiceLifecycle
 
 extension SagaCoordinator {
-    /// The claims could not be renewed in time, so another coordinator may have them.
+    /// This coordinator failed to renew its claims in time, so another coordinator may have taken over its sagas.
     private struct ClaimsExpired: Error {}
 
     /// Runs sagas until a graceful shutdown (see `Settings.shutdownTimeout`), or until the task is cancelled.
@@ -17,7 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // If `run` is called again after the shutdown has begun, one more `session()` still finishes the sagas.
+            // If `run` is called again after a graceful shutdown has begun, it runs one more `session()`, so that the
+            // remaining sagas still get a chance to finish.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -34,7 +35,7 @@ extension SagaCoordinator {
             self.changeCapacity { $0.stoppingSince = $0.stoppingSince ?? now }
             self.wake()
         }
-        // A new task is not cancelled with `run`, so the claims are released instead of having to expire.
+        // The claims are released in a new task, which works even if `run` was cancelled, so they need not expire.
         await Task { await self.releaseClaims() }.value
     }
 
@@ -43,8 +44,9 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The time until which a shutdown still claims and finishes sagas. A third of the timeout covers the default
-    /// retries of a step, and ends before the claims of other coordinators expire.
+    /// The time until which a graceful shutdown keeps claiming and running sagas; nil before the shutdown. It is a
+    /// third of `shutdownTimeout`. By default that is long enough for a step's retries, and too short for the claims of
+    /// other coordinators to expire, which would give this one more sagas to finish.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
@@ -52,7 +54,7 @@ extension SagaCoordinator {
     /// Whether the shutdown has passed `finishingEnd`, so that each saga must stop as soon as its progress is saved.
     var mustLeave: Bool { finishingEnd.map { time.now() >= $0 } ?? false }
 
-    /// Takes over earlier claims, and runs sagas until the coordinator stops or loses its claims.
+    /// Takes back the earlier claims of `owner`, then runs sagas until the coordinator stops or loses its claims.
     private func session() async throws {
         let taken = try await store.takeOver(names, at: clock.now())
         if taken.claims > 0 || taken.stuck > 0 {
@@ -116,7 +118,7 @@ extension SagaCoordinator {
                 return active.room > 0
             }
             execute(found.sagas, in: &group)
-            // Without a free slot, the next execution that finishes triggers a query.
+            // More sagas are due. If no slot is free, querying can wait: a saga that frees its slot triggers a query.
             if hasBacklog { return hasRoom ? time.now() : later }
             return min(later, nextDue ?? later)
         } catch {
@@ -128,13 +130,13 @@ extension SagaCoordinator {
         }
     }
 
-    /// Saves the sagas whose progress has been unsaved for `maxUnsavedTime`. Doing so once per poll needs no timer per
-    /// step, and bounds the extra saves when overload makes every saga slow.
+    /// Saves the sagas whose progress has been unsaved for `maxUnsavedTime`. It is called once per poll interval, which
+    /// avoids a timer for each step, and limits the number of extra saves when overload makes every saga slow.
     private func saveSlowSagas(in group: inout ThrowingDiscardingTaskGroup<any Error>) {
         let limit = clock.now() - settings.maxUnsavedTime.milliseconds
         for progress in active.withLock({ Array($0.sagas.values) }) {
             guard let unsaved = progress.takeUnsaved(since: limit) else { continue }
-            // Nothing depends on this save, and the execution's own next save reports a database failure.
+            // Errors are ignored: this save only refreshes the status, and the saga's next regular save logs failures.
             group.addTask { try? await self.store.save(unsaved) }
         }
     }
@@ -159,7 +161,7 @@ extension SagaCoordinator {
         _ = wakeUps.trySend(())
     }
 
-    /// Returns when the loop is notified, at `moment`, or when the task is cancelled.
+    /// Waits until `wakeLoop` is called, `moment` is reached, or the task is cancelled.
     private func waitForWakeUp(until moment: MonotonicTime) async {
         try? await select {
             receive(from: wakeUps) { _ in }
@@ -191,7 +193,7 @@ extension SagaCoordinator {
                     if store.database.sharedPoll == nil {
                         try await store.renew(ids, until: expiry)
                     } else if !ids.isEmpty {
-                        // The deadline is needed because other components can exhaust the shared connection pool.
+                        // This needs a timeout, because other components can exhaust the shared connection pool.
                         try await Deadline.within(valid - start, on: time) { try await store.renew(ids, until: expiry) }
                     }
                     valid = start + settings.claimTTL

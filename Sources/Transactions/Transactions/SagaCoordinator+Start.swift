@@ -55,7 +55,8 @@ extension SagaCoordinator {
         }
     }
 
-    /// Creates a saga through `commit`, which either commits `insertion` and returns nil, or returns why it did not.
+    /// Creates a saga with a commit that the caller makes. `commit` must either execute and commit the INSERT statement
+    /// that `insertion` builds and return nil, or return the reason why it did not create the saga.
     package func start<State, Reason>(
         _ saga: Saga<State>, id: String, state: State,
         committing commit: (_ insertion: @escaping @Sendable () -> SQLQuery) async throws -> Reason?
@@ -68,12 +69,12 @@ extension SagaCoordinator {
     }
 
     private enum Start {
-        /// The saga has one of this coordinator's slots, and runs from memory once its row is committed.
+        /// The saga may run without queuing. It starts from memory as soon as its row is committed.
         case admitted(ClaimedSaga, session: Int)
         case queued(id: String, hasTrace: Bool)
     }
 
-    /// Creates a saga if `commit` inserts its row and returns nil.
+    /// Creates a saga. `commit` must insert the given row and return nil, or return the reason why it did not.
     func create<State, Reason>(
         _ saga: Saga<State>, id: String, state: State, commit: (SagaStore.NewRow) async throws -> Reason?
     ) async throws -> Reason? {
@@ -121,7 +122,8 @@ extension SagaCoordinator {
             state: try saga.encodeFixedState?(state) ?? SagaState.encode(state), createdAt: clock.wall())
     }
 
-    /// Begins the saga in memory. Returns nil if no saga with these steps is registered, or the `SagaGate` rejects it.
+    /// Starts the state machine of a new saga in memory, so that the saga can be inserted as already claimed. Returns
+    /// nil if the saga has to queue instead: no matching definition is registered, or the `SagaGate` rejects it.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?, trace: TraceContext?) -> ClaimedSaga? {
         guard let definition = definitions.withLock({ $0[record.name] }) else { return nil }
         var machine = machine(for: record, of: definition)

@@ -22,30 +22,30 @@ public final class SagaCoordinator: Service {
         public var maxConcurrent = 64
         /// How long a claim lasts without renewal; then another coordinator takes the saga over.
         public var claimTTL: Duration = .seconds(10)
-        /// How often to query the database for sagas that are due without a `wake`.
+        /// How often to query the database for due sagas, in addition to the queries that `wake` triggers.
         public var pollInterval: Duration = .seconds(1)
-        /// The longest time of a graceful shutdown. In the first third the coordinator finishes sagas, because the
-        /// program's next version may not be able to. In the rest, running steps finish and are saved.
+        /// The time limit of a graceful shutdown. In its first third the coordinator keeps running sagas, since the
+        /// program's next version may not support them. After that, running steps finish but no new ones begin.
         public var shutdownTimeout: Duration = .seconds(10)
         /// How long ended sagas stay visible.
         public var retention: Duration = .seconds(7 * 86_400)
         /// The maximum number of ended sagas that one transaction deletes; at least 1.
         public var purgeBatch = 500
-        /// The retry budget of each step, and a separate one for its compensation; nil is unlimited. It counts
-        /// successful attempts as calls. While a service is down, its steps are retried at the floor rate, however many
-        /// sagas wait. Once it is up, the rate doubles with each success.
+        /// The retry budget that each step, and separately each compensation, has across all sagas; nil is unlimited.
+        /// Only successful attempts add to it. So while a service is down, its step is retried `floorPerSecond` times a
+        /// second, however many sagas wait. Once it is up, each success allows `share` more retries.
         public var retryBudget: RetryBudget.Configuration? = RetryBudget.Configuration(share: 2, floorPerSecond: 10)
         /// A compensation, cancel or confirm that is still being retried this long after its first attempt is overdue:
         /// it is reported, and listed for an operator. The retries continue.
         public var overdueAfter: Duration = .seconds(60)
-        /// Progress whose save was skipped (`Saga.checkpoints`) is saved at the first poll after this time, so that the stored
-        /// status of a slow saga shows the step that it is waiting for.
+        /// How long progress may stay unsaved when `Saga.checkpoints` skips saves. The next poll then saves it, so that
+        /// the stored status of a slow saga shows the step that it is waiting for.
         public var maxUnsavedTime: Duration = .milliseconds(500)
 
         public init() {}
     }
 
-    /// Creates the saga tables. Apply them with `SQLDatabase.migrate` first; they have their own group.
+    /// Creates the saga tables. Apply them with `SQLDatabase.migrate` first. They form a separate migration group.
     public static let migrations: [SQLMigration] = SagaStore.migrations
 
     /// An optional migration, after `migrations`, that stores progress compactly and needs fewer index entries.
@@ -168,7 +168,7 @@ public final class SagaCoordinator: Service {
         return logger
     }
 
-    /// Whether a new saga would have to queue here.
+    /// Whether a new saga would have to queue, because `maxConcurrent` sagas are running or others are already queuing.
     public var isSaturated: Bool { active.withLock { $0.hasBacklog || $0.room <= 0 } }
 
     /// Returns nil if there is no such saga, or if it was purged.
@@ -176,10 +176,10 @@ public final class SagaCoordinator: Service {
         try await store.status(of: id, known: Set(names), at: clock.now())
     }
 
-    /// Returns the status of a saga that this coordinator is running, without a query; nil for all others, such as one that queues,
-    /// waits for a retry or has ended.
+    /// Returns the status of a saga that this coordinator is running, without a query. Returns nil for any other saga,
+    /// such as one that queues, waits for a retry or has ended.
     ///
-    /// It includes steps whose save was skipped, and which would run again after a crash. A final phase is always on disk.
+    /// The status may include unsaved steps, which would run again after a crash. A final phase is always on disk.
     public func runningStatus(of id: String) -> SagaStatus? {
         active.withLock { $0.sagas[id] }?.status(owner: owner)
     }

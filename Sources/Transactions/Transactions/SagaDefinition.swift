@@ -10,7 +10,7 @@ final class SagaDefinition: Sendable {
 
     /// The action of a step, or its compensation.
     final class Operation: Sendable {
-        /// The value of `SagaContext.step`. A confirm uses the name of its try.
+        /// The name passed as `SagaContext.step`: the step's own name or, for a TCC confirm, the name of its try step.
         let branch: String
         let timeout: Duration
         let classify: @Sendable (any Error) -> RetryDecision
@@ -34,7 +34,7 @@ final class SagaDefinition: Sendable {
     let actions: [String: Operation]
     let compensations: [String: Operation]
     let skipping: SagaMachine.Skipping
-    /// Decodes the state once for all steps. Returns nil without `Saga.hasFixedState`, or if decoding fails.
+    /// Decodes a state that no step changes, once for all steps. Returns nil without `hasFixedState`, or on an error.
     let fixedState: @Sendable ([UInt8]) -> (any Sendable)?
     private let checkState: @Sendable ([UInt8]) throws -> Void
 
@@ -64,7 +64,7 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // Without a compensation, nothing could undo the effect of an earlier attempt.
+                // A step without a compensation can be cancelled only before its first attempt, which may take effect.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }
@@ -81,7 +81,8 @@ final class SagaDefinition: Sendable {
         checkState = { _ = try SagaState.decode($0) as State }
     }
 
-    /// Returns why this version of the program cannot continue a saga; nil if it can, or if the state is damaged.
+    /// Returns why this version of the program cannot continue the stored saga, or nil if it can. A state that is not
+    /// valid JSON also gives nil, because that is damage which no other version could read either.
     func obstacle(for record: SagaRecord) -> String? {
         if let mismatch = record.mismatch(with: plans) { return mismatch }
         do {
@@ -93,7 +94,7 @@ final class SagaDefinition: Sendable {
         }
     }
 
-    /// Returns whether a step can run out of attempts or time, or an operator can still cancel the saga there.
+    /// Returns whether the saga can still be rolled back at `step`: by a failure of that step, or by an operator.
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -115,7 +116,8 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // A decoded set is encoded in a different order, which would look like a change made by this step.
+            // The step's changes are found by comparing JSON. The baseline is encoded anew rather than taken from the
+            // stored bytes, where a `Set` may have another order that would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

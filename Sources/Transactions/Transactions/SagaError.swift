@@ -1,11 +1,11 @@
-/// The reason why a signal or an intervention was rejected. Nothing was changed, and a retry would be rejected too.
+/// The reason why a signal or an operator's action was rejected. Nothing was changed, and retrying does not help.
 public struct SagaError: Error, Hashable, Sendable, CustomStringConvertible {
     public struct Code: Hashable, Sendable {
         public let name: String
 
         /// There is no such saga, or it has no such step.
         public static let notFound = Code(name: "notFound")
-        /// The saga or the step is not at a point where this can be done.
+        /// The current phase of the saga or the step does not allow the requested operation.
         public static let wrongPhase = Code(name: "wrongPhase")
         public static let invalidArgument = Code(name: "invalidArgument")
     }

@@ -6,16 +6,16 @@ import Logging
 
 /// Runs one claimed saga: performs the actions of its state machine, and feeds the results back to it.
 ///
-/// Only one task uses it at a time. Its decisions are synchronous and not inlined, so that the frames of its
-/// asynchronous functions stay small: a task allocates memory for frames beyond its first kilobyte.
+/// Only one task uses it at a time. The logic lives in synchronous functions that are not inlined, so that the frames
+/// of the asynchronous functions stay small: a task allocates extra memory for frames beyond its first kilobyte.
 final class SagaExecution {
-    /// The result of an attempt, or of a timer that runs while other attempts do.
+    /// The result of a child task: an attempt has finished, or the timer for a parallel step's retry has fired.
     private enum Report: Sendable {
         case finished(SagaAttempt, SagaMachine.Outcome)
         case woke(for: Int64)
     }
 
-    /// The next thing to wait for.
+    /// The next asynchronous operation that `drive` has to perform.
     private enum Next {
         case save(SagaStore.Save, revision: Int)
         /// Run this attempt in the current task, because no other attempt runs at the same time.
@@ -24,7 +24,8 @@ final class SagaExecution {
         case leave(hasEnded: Bool)
     }
 
-    /// A successful attempt whose `atCommit` writes go into the next save, and the machine to restore if they fail.
+    /// A successful attempt whose `atCommit` writes go into the next save. If the writes fail, the state machine is
+    /// reset to `before`, and the attempt is handled again as a failure.
     private final class Writing {
         let attempt: SagaAttempt
         let writes: [SagaWrite]
@@ -43,7 +44,7 @@ final class SagaExecution {
     let definition: SagaDefinition
     let coordinator: SagaCoordinator
     let fixedState: (any Sendable)?
-    /// The `atCommit` writes of all attempts that have not been reported yet.
+    /// The writes that running attempts have registered with `SagaContext.atCommit`. Each takes its own when it ends.
     let writes = Locked<[SagaWrite]>([])
     private(set) var crashes = CrashLog.History()
     private var machine: SagaMachine
@@ -52,7 +53,7 @@ final class SagaExecution {
     private var writing: Writing?
     /// The result of an attempt whose timeout cancelled the task that ran `drive`. The next `drive` call handles it.
     private var pendingReport: Report?
-    /// Nil until the execution has finished.
+    /// Whether the saga has reached a final phase; nil while this execution is still running.
     private var hasEnded: Bool?
 
     init(_ saga: ClaimedSaga, definition: SagaDefinition, coordinator: SagaCoordinator) {
@@ -153,7 +154,7 @@ final class SagaExecution {
         return try step(.saved(revision: revision), at: now, in: &group)
     }
 
-    /// - Parameter revision: nil if the claim was lost.
+    /// Reports a finished save to the state machine. `revision` is nil if nothing was saved because the claim was lost.
     @inline(never)
     private func saved(_ save: SagaStore.Save, revision: Int?, in group: inout Group) throws -> Next {
         writing = nil
@@ -204,7 +205,7 @@ final class SagaExecution {
         return machine.step(event, at: now, using: &random)
     }
 
-    /// Passes an event to the machine and carries out its actions, of which a save is always the last.
+    /// Passes `event` to the state machine and carries out the returned actions. A save is always the last action.
     private func step(_ event: SagaMachine.Event, at now: Int64, in group: inout Group) throws -> Next {
         let actions = feed(event, at: now)
         if machine.hasUnsavedProgress { saga.progress.skippedSave(of: machine, at: now) }
@@ -250,14 +251,14 @@ final class SagaExecution {
     private func makeSave(_ claim: SagaMachine.Claim) throws -> SagaStore.Save {
         saga.progress.beginSave()
         var record = machine.recordToSave
-        // The end time is converted to wall-clock time, because it is only displayed and no wait depends on it.
+        // The saga's clock may be `lead` ahead of the wall clock. The end time is no due time, so it uses wall time.
         record.endedAt = record.endedAt.map { $0 - coordinator.clock.lead }
         return try SagaStore.Save(
             record, token: saga.fencingToken, claim: claim, writesState: record.state != storedState,
             writes: writing?.writes ?? [], in: coordinator.store)
     }
 
-    /// Retries until the database responds, because the saga must not proceed before the save.
+    /// Writes `save`, retrying until the database responds. Returns false if the claim on the saga was lost.
     ///
     /// - Throws: `SagaWriteError` or `CancellationError`.
     private func store(_ save: SagaStore.Save) async throws -> Bool {
@@ -304,7 +305,7 @@ final class SagaExecution {
             coordinator.metrics.ended(record)
             let status = SagaStatus(record, fencingToken: saga.fencingToken)
             for observer in coordinator.observers.withLock({ $0 }) { observer.ended?(status) }
-            // Failures use `notice`: a program may hide lower levels, and no other line reports an aborted step.
+            // A failed saga uses `notice`, since lower levels may be hidden and nothing else logs a `SagaAbort`.
             let level: Logger.Level = record.phase == .succeeded ? .debug : .notice
             guard coordinator.logger.logLevel <= level else { return }
             logger.log(

@@ -2,7 +2,7 @@ public import ApusSQL
 
 /// Reads and retries the sagas of a database without running them, for tools that do not have their definitions.
 ///
-/// Unlike a `SagaCoordinator`, it reports the stored phase of a saga that is not registered in this process.
+/// A `SagaCoordinator` reports a saga as stuck if it lacks the definition. An inspector reports the stored phase.
 public struct SagaInspector: Sendable {
     private let store: SagaStore
     private var known: Set<String>?
@@ -14,7 +14,7 @@ public struct SagaInspector: Sendable {
         store = SagaStore(database: database, owner: "", run: "", clock: clock)
     }
 
-    /// Creates an inspector that reports a saga as stuck if `coordinator` lacks its definition, as `coordinator` does.
+    /// Creates an inspector that shows the same status as `coordinator`: a saga that it has not registered is stuck.
     package init(_ coordinator: SagaCoordinator) {
         store = coordinator.store
         known = Set(coordinator.names)

@@ -1,7 +1,7 @@
 import ApusResilience
 
 extension SagaMachine {
-    /// The definition of a step.
+    /// The settings of a step that the state machine needs, without the step's code.
     struct Plan: Sendable {
         let hasCompensation: Bool
         let retry: RetryPolicy
@@ -9,10 +9,11 @@ extension SagaMachine {
         /// The time after the action's first attempt beyond which no further attempt is scheduled.
         var deadline: Duration?
         var role: SagaStepRole?
-        /// The name of the step that confirms this one, if it is a try.
+        /// The name of the step that confirms this one; nil unless this step is the try of a TCC branch.
         var confirmStep: String?
 
-        /// Returns whether this plan can run a stored step. Plain steps may become a try and its confirm if both exist.
+        /// Returns whether this definition of a step can run the stored `step`. Their roles must match, except that a
+        /// step stored as an ordinary one may now be a TCC try or confirm. A try needs its confirm in `record`.
         func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
             if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
             return step.role == role || step.role == nil && (role == .try || role == .confirm)
@@ -43,10 +44,10 @@ extension SagaMachine {
     }
 
     enum Event: Hashable, Sendable {
-        /// The record was read and claimed. `postponed` has the minimum delay of each due step for which the retry
-        /// budget allows no attempt.
+        /// The coordinator has claimed the saga. `postponed` lists, by step index, the due steps whose retry the retry
+        /// budget has denied, and how long each must wait at least.
         case claimed(postponed: [Int: Duration] = [:])
-        /// Sent instead of `claimed` or `finished` for a saga that keeps crashing a process. It makes the saga stuck.
+        /// The saga keeps crashing a process, and must become stuck. It is sent instead of `claimed` or `finished`.
         case parked(reason: String)
         /// The time that an `Action.wake` asked for has come.
         case woke(postponed: [Int: Duration] = [:])
@@ -57,7 +58,7 @@ extension SagaMachine {
         case stopRequested
         /// Save the outcome of the next attempt, even if `Skipping` would allow omitting that save.
         case saveRequested
-        /// Another coordinator has the saga.
+        /// Another coordinator has taken over the saga.
         case claimLost
     }
 
@@ -67,7 +68,7 @@ extension SagaMachine {
         case run(Work)
         /// Send `woke` at this time, because a step becomes due while others still run.
         case wake(at: Int64)
-        /// This step has become overdue.
+        /// Report that the compensation or confirm of the step at `index` has been retried for too long.
         case alert(index: Int)
         /// End this execution. It is always the last action.
         case leave(Departure)
@@ -86,12 +87,12 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// Selects the successful steps after which no save is made. All cases but `nothing` require `Saga.hasFixedState`.
+    /// Determines when the save after a successful step is omitted. Omitting it requires `Saga.hasFixedState`.
     enum Skipping: Sendable {
         case nothing
         /// Skips the save after a parallel step if no new step begins, because other steps of its stage still run.
         case branches
-        /// Like `branches`, and also skips the save if the next steps are already stored as "may have run".
+        /// Like `branches`, and also skips the save if an earlier save has marked the next steps as "may have run".
         case steps
     }
 }

@@ -8,11 +8,11 @@ import ApusResilience
 /// changes nothing.
 struct SagaMachine: Sendable {
     private enum Stage: Hashable, Sendable {
-        /// Changes to `saving` on the event `claimed`.
+        /// The initial stage. The event `claimed` changes it to `saving`.
         case idle
-        /// Changes to `working` or `left` on the event `saved`.
+        /// A save is in progress. The event `saved` starts the `next` actions, and changes it to `working` or `left`.
         case saving(revision: Int, next: [Action])
-        /// Changes to `saving` on the event `woke`, and on `finished` unless the save is skipped.
+        /// Attempts are running. The events `woke` and `finished` change it to `saving`, unless the save is skipped.
         case working
         case left
     }
@@ -41,8 +41,8 @@ struct SagaMachine: Sendable {
         self.plans = plans
     }
 
-    /// A copy of `record` with `markedSteps` marked as "may have run". The marks are kept out of `record` itself, so
-    /// that steps that never began are not compensated.
+    /// The record to store: a copy of `record` whose pending steps before index `markedSteps` are marked as "may have
+    /// run". Only the copy has the marks, so that without a crash, a step that never began is not compensated.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -106,8 +106,8 @@ struct SagaMachine: Sendable {
         return nil
     }
 
-    /// Begins the attempts that are due. A step in `postponed` uses up no attempt, and waits for an extra random time
-    /// of up to the policy's `maxDelay`, so that sagas postponed together do not retry together.
+    /// Begins the attempts that are due, except those in `postponed`, which the retry budget has denied. Those wait for
+    /// the given time plus a random jitter, so that sagas do not retry together, and they use up no attempt.
     private mutating func retry(
         unless postponed: [Int: Duration], at now: Int64, using random: inout some RandomNumberGenerator
     ) -> [Action] {
@@ -153,7 +153,7 @@ struct SagaMachine: Sendable {
             for index in record.steps.indices where record.steps[index].phase == .running && !isRunning(index) {
                 record.steps[index].end(.failed, at: now)
             }
-            // The steps to undo are known only when every action has returned.
+            // Compensation waits for the running actions, because their outcomes decide which steps must be undone.
             if running.contains(where: { !$0.isCompensation }) { return save(.kept, then: []) }
         }
         let open = record.openSteps
@@ -221,7 +221,7 @@ struct SagaMachine: Sendable {
             break
         case .succeeded(let changed):
             guard let merged = SagaState.merge(changed, from: work.state, into: record.state) else {
-                // Another branch changed the same state. The step is left as if interrupted, and so runs again.
+                // A parallel step changed the same field. This result is dropped, so that the step runs again.
                 record.steps[index].isUncertain = true
                 return
             }
@@ -231,7 +231,7 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // A duplicate of the rejected call may still arrive, and only a compensation or cancel blocks it.
+            // Unless the rejection is final, a late duplicate of the call could succeed, so the step is compensated.
             if !(isFinal ?? (record.steps[index].role != .try)) { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)
         case .failed(let message, let decision):
@@ -325,7 +325,8 @@ struct SagaMachine: Sendable {
         return save(.released(due: .max), then: [.leave(.ended)])
     }
 
-    /// Makes the saga stuck. Interrupted steps are stored as due retries, so that they no longer look like a crash.
+    /// Makes a saga stuck that keeps crashing a process. Its interrupted steps get a `retryAt`, so that they are not
+    /// taken for newly interrupted by a crash when an operator resumes the saga.
     private mutating func park(_ reason: String, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].isUnderWay {
             if record.steps[index].phase == .running { record.steps[index].isUncertain = true }

@@ -7,7 +7,7 @@ struct SagaMetrics: Sendable {
         let phase: SagaPhase
     }
 
-    /// The attempts of one action or compensation.
+    /// Records the duration and outcome of each attempt of one step's action or compensation.
     final class Step: Sendable {
         private let saga: String
         private let step: String
@@ -46,8 +46,8 @@ struct SagaMetrics: Sendable {
         }
     }
 
-    // Cached, because looking up a metric by its labels costs several times as much as reporting to it. Their number is
-    // bounded by the registered sagas.
+    // The metric objects are cached, because looking one up by its labels costs several times as much as updating it.
+    // The number of registered sagas bounds the size of the cache.
     private let ends = Locked<[End: Counter]>([:])
     private let gaugeLabels: Locked<[(String, String)]> = Locked([])
     private let active = Locked<Meter?>(nil)

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The progress of a saga that this coordinator is running, shared with status queries and the periodic save.
 struct SagaProgress: Sendable {
-    /// Progress that is not on disk, in the form in which it may be stored.
+    /// A snapshot of progress whose save was skipped, ready to be written by the coordinator's periodic save.
     struct Unsaved: Sendable {
         let record: SagaRecord
         let fencingToken: Int64

@@ -3,8 +3,8 @@ import ApusSQL
 /// The compact text of a saga's steps: a base time, and for each step
 /// `;name,flags,attempts,compensationAttempts,startedAt,endedAt,mustEndSince`.
 ///
-/// Times are relative to the base time, and a nil time is empty. The format can hold only steps in which nothing has
-/// gone wrong. The steps of any other saga are stored as JSON, which begins with `[`.
+/// Times are relative to the base time, and a nil time is empty. The format cannot hold errors, retries or operator
+/// actions. The steps of a saga that has any are stored as JSON instead, which is recognized by its leading `[`.
 extension [SagaStepRecord] {
     /// Decodes the steps from the compact text or from JSON.
     init(stored text: String) throws {
@@ -17,7 +17,7 @@ extension [SagaStepRecord] {
         self = try parts.dropFirst().map { try CompactSteps.step($0, base: base) }
     }
 
-    /// Returns nil if the format cannot hold these steps.
+    /// Encodes the steps in the compact format. Returns nil if they need JSON, for example because one has an error.
     func compactText() -> String? {
         guard let first else { return nil }
         let base = first.startedAt ?? 0

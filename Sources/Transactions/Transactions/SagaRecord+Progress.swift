@@ -1,12 +1,13 @@
 extension SagaRecord {
-    /// The current steps: those to run while the saga is running, or those to undo while it is compensating.
+    /// The indices of the steps to execute now: to run if the saga is running, or to undo if it is compensating.
     var openSteps: [Int] {
         if phase == .running {
             guard let first = steps.firstIndex(where: { $0.phase != .succeeded }) else { return [] }
             return stage(of: first).filter { steps[$0].phase != .succeeded }
         }
         guard phase == .compensating, let last = steps.lastIndex(where: \.needsCompensation) else { return [] }
-        // Compensation runs in reverse order, as a step may depend on earlier ones. No step can depend on a try.
+        // Stages are undone in reverse order, because a step may depend on earlier ones. No step can depend on the try
+        // of a TCC branch, so all tries are cancelled right away.
         let stage = stage(of: last)
         return steps.indices.filter { steps[$0].needsCompensation && (stage.contains($0) || steps[$0].role == .try) }
     }
@@ -32,7 +33,7 @@ extension SagaRecord {
         return record
     }
 
-    /// The time at which the longest-overdue step became overdue; nil if no step is overdue now.
+    /// The earliest time at which a still unfinished compensation, cancel or confirm became overdue; nil if none is.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
     /// - Throws: `notFound` or `wrongPhase`.
@@ -89,19 +90,20 @@ extension SagaStepRecord.Intervention {
 }
 
 extension SagaStepRecord {
-    /// Whether a compensation, cancel or confirm has begun. These are retried until they succeed.
+    /// Whether the step is being compensated, cancelled or confirmed, and so is retried until it succeeds.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step may have run although no attempt was saved.
+    /// Whether the step was saved in advance as "may have run", so that it can begin without a save of its own.
     ///
-    /// This "may have run" mark is stored as a failure with an unknown outcome and no attempt. Releases that predate
-    /// the mark also run such a step in order, and compensate it if the saga fails.
+    /// The mark is stored as a failure with an unknown outcome and no attempt. In that form, older releases that do not
+    /// know the mark also handle it correctly: they run the step in order, and compensate it if the saga fails.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether the step has checked for its signal and found none.
     var awaitsSignal: Bool { role == .signal && phase == .running && retryAt != nil && attempts == 0 }
 
-    /// Whether the next attempt draws on the retry budget. One after a `SagaWait` or an operator's retry does not.
+    /// Whether the next attempt needs retry budget. It does not if it is the first, or follows a `SagaWait`, or was
+    /// requested by an operator.
     var needsBudget: Bool {
         (phase == .compensating ? compensationAttempts : attempts) > 0 && intervention?.at != retryAt
     }

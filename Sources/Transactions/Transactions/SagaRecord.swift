@@ -11,11 +11,11 @@ struct SagaRecord: Hashable, Sendable {
     var error: String?
     let createdAt: Int64
     var endedAt: Int64?
-    /// Whether the saga's row had a `SkipMark` when it was read. Only the actions of operators use this flag.
+    /// Whether a process that could not run the saga has left it to another program version (see `SkipMark`).
     var isSkipped: Bool = false
 }
 
-/// The stored record of a step. Members that the first release did not store are optional.
+/// The stored record of a step. Members added after the first release are optional, so that old rows still decode.
 struct SagaStepRecord: Hashable, Sendable, Codable {
     struct Intervention: Hashable, Sendable, Codable {
         let kind: SagaIntervention.Kind
@@ -45,9 +45,9 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     var overdueAt: Int64?
     /// The latest retry or resolution of this step by an operator.
     var intervention: Intervention?
-    /// The failure count that the retry policy uses. It is kept only until the action ends.
+    /// The failures that count against the retry policy's `maxAttempts`. It is reset to nil when the action ends.
     var failures: StepFailures?
-    /// The failed attempts of the action and the compensation; nil if there are none.
+    /// The history of failed attempts of the action and the compensation, shown to operators; nil if there are none.
     var failedAttempts: [FailedAttempts]?
 
     /// Whether the step may have taken effect, and has a compensation.

@@ -10,8 +10,8 @@ extension SagaCoordinator {
     ///
     /// - Parameters:
     ///   - key: two inputs with the same key are never passed to one call of `body`.
-    ///   - body: the callers' own writes, as for `SQLDatabase.batched(key:_:)`. For each input it returns nil, or a reason to
-    ///     commit its writes without a saga.
+    ///   - body: the callers' own writes, as for `SQLDatabase.batched(key:_:)`. For each input it returns nil to create
+    ///     the saga, or a reason to commit the input's writes without a saga.
     public func batchedStart<State, Input: Sendable, Key: Hashable & Sendable, Reason: Sendable>(
         _ saga: Saga<State>, key: @escaping @Sendable (Input) -> Key,
         _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> [Reason?]

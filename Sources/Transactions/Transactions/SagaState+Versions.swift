@@ -3,7 +3,7 @@ import ApusSQL
 
 /// Preserves the JSON fields of a saga's state that only another version of the program knows.
 extension SagaState {
-    /// Returns `after`, with the unknown fields of `stored`, and with the exact digits of numbers that did not change.
+    /// Returns the JSON `after`, plus the fields of `stored` that `State` lacks. Unchanged numbers keep all digits.
     ///
     /// - Parameters:
     ///   - before: `stored`, decoded as `State` and encoded again.
@@ -13,8 +13,9 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // A decoder may read a field that is never encoded, such as a former name, and keeping that field must not undo
-        // the step's change. The bytes are sorted because each copy of a `Set` is encoded in a different order.
+        // Keeping an unknown field can undo the change, if the decoder still reads it, as with a renamed property. So
+        // `merged` is used only if it decodes to the same value as `after`. The values are compared by their sorted
+        // JSON bytes, because equal `Set`s can be encoded in different orders.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
@@ -31,7 +32,7 @@ extension SagaCoordinator {
     ///
     /// - Parameters:
     ///   - json: `state`, as the caller encodes it: with sorted members, and without escaped slashes.
-    ///   - isOriginal: returns whether a JSON text in the form of `json` is the state with which the saga was started.
+    ///   - isOriginal: gets a JSON text, formatted like `json`, and returns whether the saga was started with it.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {
@@ -44,7 +45,8 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // A missing member may just have been nil. Only different steps prove that another version started the saga.
+        // Fields that the stored state lacks are ignored below. That is safe only if another version started the saga,
+        // as different step names prove. Otherwise those fields were nil, and the states really differ.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -72,10 +74,10 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Merges arrays. Elements have no identity, so only unchanged ones keep their unknown members.
+    /// Applies an array's change to this stored array. Only unchanged elements keep members that `before` lacks.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Equal indices need not match, because a `Set` may be encoded in a different order than it was stored in.
+        // `before` may order the elements of a `Set` differently, so each pair is checked to be the same element.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

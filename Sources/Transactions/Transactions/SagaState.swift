@@ -3,7 +3,7 @@ import Foundation
 
 /// Encodes and merges the state of a saga, and prepares the error messages that are stored in its row.
 enum SagaState {
-    /// A stored state or signal does not decode, so the saga is stuck.
+    /// The error for a stored state or signal payload that cannot be decoded. It makes the saga stuck.
     struct Unreadable: Error {
         let message: String
     }
@@ -26,7 +26,8 @@ enum SagaState {
     /// Returns the prefix of the error message for a saga that is stuck because the signal `name` does not decode.
     static func unreadableSignal(_ name: String) -> String { "cannot decode the signal \(name):" }
 
-    /// Returns why a state does not decode. Invalid JSON is damage, so its message must not match `isStuckByVersion`.
+    /// Returns the error message for a state that does not decode. Invalid JSON gets a different wording, because
+    /// `SagaStore.isStuckByVersion` must match only errors that another version of the program could fix.
     static func unreadableState(_ state: [UInt8], of saga: String, error: any Error) -> String {
         "cannot decode the stored state\(isJSON(state) ? " of the saga \(saga)" : ", which is not JSON"): \(message(of: error))"
     }
@@ -37,14 +38,14 @@ enum SagaState {
         message(String(describing: error))
     }
 
-    /// Truncates `text` and removes U+0000, which the database cannot store: a save that always fails blocks the saga.
+    /// Truncates `text` and removes U+0000. The database rejects that character, so the saga could never be saved.
     static func message(_ text: String) -> String {
         String(String.UnicodeScalarView(text.prefix(maxMessageLength).unicodeScalars.filter { $0 != "\0" }))
     }
 
     /// Applies the differences between `base` and `changed` to `current`, field by field. All three come from `encode`.
     ///
-    /// - Returns: nil if `changed` and `current` both changed a field, even equally, as both may have incremented it.
+    /// - Returns: nil if both changed the same field, even to the same value, since two increments would count as one.
     static func merge(_ changed: [UInt8], from base: [UInt8], into current: [UInt8]) -> [UInt8]? {
         if current == base { return changed }
         if changed == base { return current }
@@ -58,7 +59,7 @@ enum SagaState {
         return [UInt8(ascii: "{")] + Array(sorted.joined(separator: [UInt8(ascii: ",")])) + [UInt8(ascii: "}")]
     }
 
-    /// Splits an object into `"name"` and `:value` bytes, so that no number loses a digit. Nil if it is no object.
+    /// Splits a JSON object into raw `"name"` and `:value` bytes, so numbers keep all digits. Nil for a non-object.
     private static func members(of json: [UInt8]) -> [ArraySlice<UInt8>: ArraySlice<UInt8>]? {
         guard json.first == UInt8(ascii: "{") else { return nil }
         var members: [ArraySlice<UInt8>: ArraySlice<UInt8>] = [:]

@@ -36,9 +36,9 @@ public enum SagaStepPhase: String, Hashable, Sendable, Codable {
 
 /// The role of a step that is not an ordinary action.
 public enum SagaStepRole: String, Hashable, Sendable, Codable {
-    /// A branch of a TCC; its compensation is the cancel.
+    /// The try of a try-confirm-cancel (TCC) branch. Its compensation is the branch's cancel.
     case `try`
-    /// The confirm of a branch.
+    /// The confirm of a try-confirm-cancel (TCC) branch.
     case confirm
     case signal
     case timer
@@ -71,7 +71,7 @@ public struct SagaStatus: Hashable, Sendable, Codable, Identifiable {
     public let startedAt: Date
     public let endedAt: Date?
 
-    /// Whether the decision to confirm has been made, and some confirms have not ended yet.
+    /// Whether all tries of a try-confirm-cancel transaction have succeeded, and some confirms have not ended yet.
     public var isConfirming: Bool { phase == .running && steps.first { $0.phase != .succeeded }?.role == .confirm }
 }
 

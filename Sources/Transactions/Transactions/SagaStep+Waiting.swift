@@ -49,7 +49,7 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // An empty signal means that an earlier attempt has already timed out.
+            // No payload has arrived. `signal` is empty rather than nil if an earlier attempt has already timed out.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -64,7 +64,8 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // If the wall clock was set back and is then corrected, `end` can come sooner, so recheck regularly.
+            // `lead` is how far the wall clock was set back. If it is corrected, the timer can be due that much sooner,
+            // so the step wakes early and then checks again every `recheckMilliseconds`.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }
@@ -79,7 +80,7 @@ extension SagaStep {
         SagaWait(reason, pause: .milliseconds(min(end - max(waiting.now, 0), maxWaitMilliseconds)))
     }
 
-    /// Returns a timer or signal step. Only a failure to read the database is retried.
+    /// Returns a timer or signal step. It is retried after a timeout or a database error, but not if `body` throws.
     private static func waiting(
         _ name: String, as role: SagaStepRole,
         _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void

@@ -19,7 +19,7 @@ extension SagaStore {
             """)
     }
 
-    /// Stores a signal, and makes the saga due if it waits for it. A claimed saga notices the signal at its next save.
+    /// Stores a signal, and makes an unclaimed saga due if it waits for it. A claimed saga checks when it is released.
     ///
     /// - Returns: false if the signal was already stored. A stored payload that has made the saga stuck is replaced.
     func insert(signal name: String, _ payload: [UInt8], for id: String, at now: Int64) async throws -> Bool {

@@ -31,7 +31,7 @@ extension SagaStore {
 
         let record: SagaRecord
         fileprivate let token: Int64
-        /// The UPDATE statement. The saga's task builds it, because the database's thread is the bottleneck.
+        /// The UPDATE statement. It is built in advance by the saga's task, to take work off the busy database thread.
         fileprivate let update: SQLQuery
         fileprivate let steps: String
         fileprivate let shape: Shape
@@ -40,9 +40,9 @@ extension SagaStore {
         fileprivate var timer: SQLBodyTimer? { writes.first { $0.body.timer != nil }?.body.timer }
 
         /// - Parameters:
-        ///   - writesState: false if the row has this state already.
-        ///   - writes: committed with the record, once.
-        ///   - isOutdated: checked in the transaction; true leaves the row as it is.
+        ///   - writesState: false omits the `state` column from the update, because the row already has this state.
+        ///   - writes: the step's `SagaContext.atCommit` writes, which are committed exactly once, with the record.
+        ///   - isOutdated: called in the transaction. If it returns true, a newer save exists and nothing is written.
         init(
             _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, writesState: Bool = true,
             writes: [SagaWrite] = [],
@@ -61,7 +61,7 @@ extension SagaStore {
         }
     }
 
-    /// The form of an update. Updates of one shape have the same SQL text, so PostgreSQL runs them as one statement.
+    /// Selects the SQL text of a save's UPDATE. Saves with the same text are sent to PostgreSQL as one statement.
     fileprivate enum Shape: CaseIterable {
         case kept, released, other
     }
@@ -70,7 +70,7 @@ extension SagaStore {
         NewRow(record, steps: try text(of: record.steps), isClaimed: isClaimed)
     }
 
-    /// On PostgreSQL, a later statement or the commit throws the error for a duplicate ID.
+    /// Inserts new sagas. On PostgreSQL, a duplicate ID makes a later statement or the commit throw, not this call.
     func insert(_ rows: [NewRow], claimedFor claimTTL: Duration, in connection: any SQLConnection) throws {
         let expiry = clock.now() + claimTTL.milliseconds
         try connection.execute(each: rows) { insertion(of: $0, due: $0.isClaimed ? expiry : $0.createdAt) }
@@ -87,11 +87,11 @@ extension SagaStore {
     /// Writes `save` if the claim still holds.
     ///
     /// - Returns: false if the saga has been claimed again since, so that nothing was written.
-    /// - Throws: `SagaWriteError` if the save was rolled back because of its writes.
+    /// - Throws: `SagaWriteError` if the save was rolled back because the step's `atCommit` writes failed.
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)
         do {
-            // Every save goes through the `saves` batch first, which orders it after the older saves of its saga.
+            // Even a save that needs its own transaction first enters the `saves` batch, to wait for older saves.
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
@@ -112,7 +112,8 @@ extension SagaStore {
                 in: self))
     }
 
-    /// Writes one batch of `saves`. Batches run one at a time, so a save that is not outdated precedes any newer save.
+    /// Writes one batch of `saves`, and returns false for each save whose claim was lost. Batches run one at a time, so
+    /// a save that passes its `isOutdated` check cannot overwrite a newer save.
     static func write(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Result<Bool, any Error>] {
         let fallible: [Bool] = calls.map { $0.save.timer != nil }
         let shared = connection as? any SQLSavepoints
@@ -125,7 +126,8 @@ extension SagaStore {
             try write(Array(calls.indices))
             return results
         }
-        // Savepoints isolate failing saves. Retrying the batch in halves could take more commits than it has sagas.
+        // Application code in a save's writes may fail. If the whole batch fails, each such save is repeated in its own
+        // savepoint. Splitting the batch into halves instead could take more commits than there are sagas.
         if try savepoints.inSavepoint({ try write(Array(calls.indices)) }) == nil { return results }
         try write(calls.indices.filter { !fallible[$0] })
         for index in calls.indices where fallible[index] {
@@ -158,8 +160,8 @@ extension SagaStore {
         return stored == save.steps
     }
 
-    /// Returns an update of only the columns that can have changed, to avoid index writes; `renew` extends the claim.
-    /// The common statements are literals, which need not be assembled and looked up each time.
+    /// Returns the UPDATE for a save. To avoid index writes, it sets only the columns that can have changed, and leaves
+    /// extending the claim to `renew`. The two common cases are literals, so their SQL is not assembled each time.
     private func update(
         _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, shape: Shape, state: String?, steps: String
     ) -> SQLQuery {
@@ -191,7 +193,8 @@ extension SagaStore {
         }
     }
 
-    /// Returns the due time, which is immediate if a signal has arrived meanwhile: senders do not wake a claimed saga.
+    /// Returns the SQL expression for the due time of a saga whose claim is being released. Sending a signal does not
+    /// make a claimed saga due, so if an awaited signal has arrived, the expression gives a time in the past.
     private static func due(_ due: Int64, of record: SagaRecord) -> SQLQuery {
         let awaited = record.steps.filter(\.awaitsSignal).map(\.name)
         guard record.phase == .running, !awaited.isEmpty else { return "\(due)" }

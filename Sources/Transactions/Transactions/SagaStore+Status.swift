@@ -32,7 +32,7 @@ extension SagaStore {
         try await database.query("SELECT COUNT(*) FROM apus_sagas WHERE overdue_at_ms IS NOT NULL")[0].decode(at: 0)
     }
 
-    /// Counts the sagas that are stuck, and those that have long been due and have a `SkipMark` or an unknown name.
+    /// Counts the stuck sagas, including those that have long been due because no process has code that can run them.
     func countStuck(known: [String], at now: Int64) async throws -> Int {
         try await database.read { connection in
             try connection.queryValue(
@@ -47,7 +47,7 @@ extension SagaStore {
 }
 
 extension SagaStatus {
-    /// - Parameter known: the registered saga names, or nil for all. Any other saga that stays due is shown as stuck.
+    /// - Parameter known: the registered saga names; nil accepts all. An unknown saga that stays due is shown as stuck.
     init(_ row: SQLRow, known: Set<String>?, at now: Int64) throws {
         let stored = SagaPhase(rawValue: try row.decode("phase")) ?? .stuck
         let obstacle: String? = stored.isFinal ? nil : try SagaStore.obstacle(of: row, known: known, at: now)

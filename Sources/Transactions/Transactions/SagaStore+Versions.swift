@@ -1,12 +1,12 @@
 import ApusSQL
 
-/// The sagas that only another version of the program can run.
+/// Handles the sagas that this version of the program cannot run, but another version may.
 extension SagaStore {
     /// A saga that no process can run is shown as stuck once it has been due for this long.
     static let stuckAfterMilliseconds: Int64 = 30_000
 
-    /// The SQL condition for sagas that an incompatible program marked as stuck, as Apus 0.2.0 does. Sagas that are
-    /// stuck for other reasons, such as damage or a step that crashes its process, need an operator.
+    /// The SQL condition for sagas that are stuck only because a program's code did not match them. Apus 0.2.0 marks
+    /// such sagas as stuck, and `claim` resumes them. Sagas that are stuck for other reasons need an operator.
     static var isStuckByVersion: SQLQuery {
         """
         phase = 'stuck' AND stuck_phase IS NOT NULL AND (
@@ -16,7 +16,7 @@ extension SagaStore {
         """
     }
 
-    /// Returns why no process can run a saga that has been due for `stuckAfterMilliseconds`; nil if there is no reason.
+    /// Returns why no process can run the saga in `row`; nil if it can run, or has only recently become due.
     ///
     /// - Parameter known: the registered sagas; nil accepts every name.
     static func obstacle(of row: SQLRow, known: Set<String>?, at now: Int64) throws -> String? {
@@ -44,7 +44,8 @@ extension SagaStore {
         return nil
     }
 
-    /// Leaves a saga to other processes. It stays due, and `stuckAfterMilliseconds` counts from the first skip.
+    /// Leaves a saga that this process cannot run to other processes, by storing a `SkipMark`. Only the first skip
+    /// resets the due time, so that the saga is shown as stuck `stuckAfterMilliseconds` after that skip.
     func skip(_ row: SQLRow, because reason: String, at now: Int64, in connection: any SQLConnection) throws {
         let earlier = SkipMark(try row.decode("run", as: String?.self))
         let stored: Int64 = try row.decode("due_at_ms")
@@ -65,7 +66,7 @@ extension SagaRecord {
         }
     }
 
-    /// Returns why a definition with these steps cannot continue the saga; nil if it can.
+    /// Returns why the current step definitions, `plans`, cannot continue this stored saga; nil if they can.
     func mismatch(with plans: [String: SagaMachine.Plan]) -> String? {
         for step in neededSteps {
             guard let plan = plans[step.name] else { return "the saga \(name) no longer has the step \(step.name)" }

@@ -4,7 +4,7 @@ import ApusSQL
 
 /// A saga that this coordinator has claimed, and may therefore execute.
 final class ClaimedSaga: Sendable {
-    /// The in-memory start of a saga that is claimed by the commit that creates it, and so is never read back.
+    /// The in-memory state of a new saga that was inserted as already claimed, so that it runs without being read back.
     final class Begun: Sendable {
         let machine: SagaMachine
         let revision: Int
@@ -23,7 +23,7 @@ final class ClaimedSaga: Sendable {
     let fencingToken: Int64
     let begun: Begun?
     let progress: SagaProgress
-    /// Keeps a resharding from moving the saga. Nil for a coordinator without a `SagaGate`.
+    /// Keeps a resharding from moving the saga to another database while it runs. Nil if there is no `SagaGate`.
     let pass: (any SagaPass)?
 
     init(record: SagaRecord, fencingToken: Int64, begun: Begun? = nil, pass: (any SagaPass)? = nil) {
@@ -37,9 +37,9 @@ final class ClaimedSaga: Sendable {
     var attributes: [TelemetryAttribute] { [.init("saga.name", record.name), .init("saga.id", record.id)] }
 }
 
-/// Stores sagas. `due_at_ms` is the time from which any coordinator may claim one: immediately, when its next attempt
-/// is due, when its claim expires, or `never` once it has ended or is stuck. Queries on that column also include
-/// `ended_at_ms IS NULL`, which is the condition of its index after `compactMigration`.
+/// Stores sagas. The column `due_at_ms` is the time from which any coordinator may claim a saga: now, the time of its
+/// next attempt, the expiry of its claim, or `never` if it has ended or is stuck. Queries on that column also test
+/// `ended_at_ms IS NULL`, so that they can use the partial index that `compactMigration` creates.
 final class SagaStore: Sendable {
     static let never = Int64.max
     static let clockTable = "apus_saga_clock"
@@ -121,9 +121,9 @@ final class SagaStore: Sendable {
     /// Claims up to `limit` due sagas of these names, apart from those in `excluding`, oldest first.
     ///
     /// - Parameters:
-    ///   - definitions: a saga that its definition cannot continue is skipped, and one that another version has marked as
-    ///     stuck is resumed.
-    ///   - hasBacklog: whether sagas were queuing, so that a `DueWindow` applies.
+    ///   - definitions: the registered sagas. A stored saga that its definition cannot continue is left to other
+    ///     processes. A saga that is stuck only because another version could not continue it is resumed.
+    ///   - hasBacklog: whether sagas were queuing. If so, the search is narrowed to the due times of a `DueWindow`.
     ///   - room: gets the number of due sagas, and returns how many of them to claim.
     /// - Returns: the claimed sagas, and when the next one will be due (nil if none is waiting).
     func claim(
@@ -155,7 +155,7 @@ final class SagaStore: Sendable {
                 ?? dueIDs(limit).map { ($0, nil) }
             let count = room(min(due.count, limit))
             let claimed = try claim(due.prefix(count), for: definitions, at: now, until: expiry, in: connection)
-            // More sagas may be due now, for example because a saga was left to another version and freed its slot.
+            // Some due sagas were not claimed, for lack of slots or of matching code, so the caller must query again.
             if due.count > claimed.count {
                 try clock.synchronize(in: connection, isNeeded: true)
                 return (claimed, now)
@@ -168,7 +168,7 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            // A search limited by `DueWindow` may have missed a saga, so the caller searches again at its end.
+            // If only the range `times` was searched, a later saga may exist, so the caller searches again at its end.
             guard let next else { return (claimed, times == DueWindow.all ? nil : times.upperBound) }
             guard gate?.isMoving == true else { return (claimed, next) }
             return (claimed, max(next, now + Self.movingIntervalMilliseconds))
@@ -222,7 +222,8 @@ final class SagaStore: Sendable {
         }
     }
 
-    /// Extends the claims on `ids`. This coordinator's other claims, whose commit was never acknowledged, expire.
+    /// Extends the claims on `ids`. Other claims of this coordinator are left to expire: the response to their commit
+    /// was lost, so nothing is executing those sagas.
     func renew(_ ids: [String], until expiry: Int64) async throws {
         try await database.transaction { [self] connection in
             try connection.execute(each: ids) {

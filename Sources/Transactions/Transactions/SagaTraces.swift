@@ -1,8 +1,8 @@
 import ApusObservability
 import ApusPrimitives
 
-/// Remembers in memory the spans in which sagas were started. A saga that another process continues, or that waits
-/// while many others begin, gets a new trace, which can be found by the saga's ID.
+/// Remembers in memory the tracing span in which each saga was started. If that span is unknown, because it was evicted
+/// or another process started the saga, the saga gets a new trace, which can be found by the saga's ID.
 struct SagaTraces: Sendable {
     /// The maximum size of `known.young`. When that dictionary is full, it replaces `known.old`.
     private static let capacity = 16_384
@@ -11,7 +11,7 @@ struct SagaTraces: Sendable {
 
     static var active: TraceContext? { TelemetryRecorder.isOn ? TraceContext.active : nil }
 
-    /// - Returns: false if there is no span, or the id is known already.
+    /// Stores the span in which the saga `id` was started. Returns false if `span` is nil, or one is already stored.
     @discardableResult
     func remember(_ id: String, startedIn span: TraceContext?) -> Bool {
         guard let span else { return false }

@@ -6,8 +6,8 @@ public import ApusSQL
 public struct SagaWrites<Input: Sendable>: Sendable {
     let body: SagaWrite.Body
 
-    /// - Parameter body: gets 1 to 256 inputs, each from a different saga. If it throws, the inputs are halved until
-    ///   the failing one is alone, and only its step fails.
+    /// - Parameter body: gets 1 to 256 inputs, each from a different saga. If it throws, it is called again with each
+    ///   half of the inputs, until the failing input is found. Only the step of that input fails.
     public init(_ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.init(timer: nil, body)
     }
@@ -27,14 +27,14 @@ public struct SagaWrites<Input: Sendable>: Sendable {
 extension SagaContext {
     /// Runs `body` on the coordinator's database, in the commit that stores the success of this attempt.
     ///
-    /// Either the writes and the success are both stored, or neither is. Nothing is written if the attempt throws or times
-    /// out, or if the coordinator has lost its claim. If `body` throws, the attempt counts as failed with that error and an
+    /// Either the writes and the success are both stored, or neither is. Nothing is written if the attempt throws or
+    /// times out, or if the coordinator has lost its claim. If `body` throws, the attempt fails with that error and an
     /// unknown outcome. A step with writes is saved before the next one begins, whatever `Saga.checkpoints` says.
     ///
     /// Call it before the step returns, and only on a context that a coordinator has passed to a step.
     ///
-    /// - Parameter body: may run again like the body of any transaction, and sees no task-local values. Several bodies of one
-    ///   attempt run in the order of the calls.
+    /// - Parameter body: may run again like the body of any transaction, and sees no task-local values. Several bodies
+    ///   of one attempt run in the order of the calls.
     public func atCommit(_ body: @escaping @Sendable (any SQLConnection) throws -> Void) {
         atCommit(SagaWrite.single, SagaWrite.Single(run: body))
     }
@@ -64,7 +64,7 @@ struct SagaWrite: Sendable {
 
     /// Collects the writes of one attempt. All collectors are equal, so that they do not affect `SagaContext`'s `==`.
     struct Collector: Hashable, Sendable {
-        /// The pending writes of all attempts of the saga.
+        /// The uncommitted writes of all running attempts of the saga. `ticket` identifies those of this attempt.
         var list: Locked<[SagaWrite]>?
         var ticket = 0
 
@@ -97,7 +97,7 @@ struct SagaWrite: Sendable {
 
     /// Runs the first write of every attempt, then the second, and so on, which keeps each attempt's writes in order.
     ///
-    /// - Parameter shared: `connection` as `SQLSavepoints`, or nil if the writes have the transaction to themselves.
+    /// - Parameter shared: the savepoints of `connection` if other sagas share its transaction, and otherwise nil.
     static func run(_ attempts: [[SagaWrite]], in connection: any SQLConnection, shared: (any SQLSavepoints)?) throws {
         for position in 0..<(attempts.reduce(0) { max($0, $1.count) }) {
             var groups: [(body: Body, writes: [SagaWrite])] = []

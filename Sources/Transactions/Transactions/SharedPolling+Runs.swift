@@ -1,12 +1,12 @@
 import ApusPrimitives
 import ApusSQL
 
-/// The poll conditions for a table of sagas or workflows. They use `MIN`, for which PostgreSQL always uses the index.
+/// Waits for work in a table of sagas or workflows. The queries use `MIN`, which makes PostgreSQL use the index.
 extension SharedPolling {
-    /// Calls `wake` after each poll that finds a due run, until the task is cancelled.
+    /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///
-    /// It looks back only 10 s, because an old PostgreSQL snapshot keeps all ended runs in the index, which slows a
-    /// full search. `waitForMaintenance` finds the runs that were due earlier.
+    /// It searches only the last 10 s, because while PostgreSQL keeps an old snapshot, ended runs stay in the index and
+    /// slow down a full search. `waitForMaintenance` finds the runs that were due earlier.
     func whenDue(in table: String, by clock: SteadyClock, _ wake: () -> Void) async {
         while !Task.isCancelled {
             await wait { hasDue(in: "\($0).\(table)", "BETWEEN \(clock.now() - 10_000) AND \(clock.now())") }
@@ -14,7 +14,8 @@ extension SharedPolling {
         }
     }
 
-    /// Waits until a run is scheduled, stuck or purgeable. The caller's next claim resumes runs and stores the clock.
+    /// Waits until `table` has a saga or workflow run that has a due time, is stuck, or is old enough to be purged. The
+    /// caller then tries to claim runs, which also resumes stuck ones and stores the time of `clock`.
     func waitForMaintenance(of table: String, retention: Duration, by clock: SteadyClock) async {
         await wait { schema in
             let name: String = "\(schema).\(table)"

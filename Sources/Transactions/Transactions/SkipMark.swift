@@ -3,8 +3,8 @@ import ApusSQL
 /// The marker with which processes leave a saga or a workflow run to another version of the program.
 ///
 /// It is stored as `skipped PROCESS,PROCESS REASON` in a column that is otherwise null for an unclaimed run: `run` for
-/// a saga, and `awaits` for a workflow. Earlier releases ignore it. The listed processes no longer query the run, so
-/// that they neither spin on it nor fill their pages with it.
+/// a saga, and `awaits` for a workflow. Earlier releases ignore it. A listed process excludes the run from its queries
+/// for due work, so that it does not fetch the run again and again, in place of runs that it can execute.
 package struct SkipMark: Sendable {
     /// The maximum number of listed processes. Beyond it the oldest is dropped, and may then examine the run again.
     static let maxProcesses: Int = 64
@@ -14,7 +14,6 @@ package struct SkipMark: Sendable {
     /// The reason why the last listed process cannot continue the run.
     package let reason: String
 
-    /// Parses a stored mark. Returns nil if `text` is not a mark.
     package init?(_ text: String?) {
         guard let text, text.hasPrefix(Self.prefix) else { return nil }
         let parts: [Substring] = text.split(separator: " ", maxSplits: 2)
@@ -23,18 +22,17 @@ package struct SkipMark: Sendable {
         reason = String(parts[2])
     }
 
-    /// Returns the stored form of `earlier` with one more process.
+    /// Returns the stored text of a mark that lists the processes of `earlier`, followed by `process`.
     static func text(adding process: String, to earlier: SkipMark?, reason: String) -> String {
         let all: [String] = (earlier?.processes ?? []).filter { $0 != process } + [process]
         return "\(prefix)\(all.suffix(maxProcesses).joined(separator: ",")) \(SagaState.message(reason))"
     }
 
-    /// Returns the SQL condition that `column` holds a `SkipMark`.
     static func exists(in column: SQLQuery) -> SQLQuery { "\(column) LIKE 'skipped %'" }
 
     /// Returns the SQL condition that `column` holds no `SkipMark` that lists `process`.
     static func omits(_ process: String, in column: SQLQuery) -> SQLQuery {
-        // The pattern is concatenated in SQL, because binding a whole LIKE pattern makes SQLite prepare it again.
+        // The pattern is concatenated in SQL, because SQLite recompiles a statement whose LIKE pattern is a parameter.
         "(\(column) IS NULL OR \(column) NOT LIKE ('skipped %' || \(process) || '%'))"
     }
 }

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusSQL
 
-/// A clock for stored waits, in milliseconds since 1970: the wall clock, plus any amount by which it was set back.
+/// A clock for due times, in milliseconds since 1970. If the wall clock is set back, this clock keeps running ahead.
 ///
 /// The latest reading is kept in the database, so that the time does not go back at a restart either, and so that all
 /// processes of the database follow the one that is furthest ahead.
@@ -31,7 +31,7 @@ final class SteadyClock: Sendable {
     func now() -> Int64 {
         state.withLock { state in
             let wall = wall()
-            // The wall clock has caught up, which means that it was corrected.
+            // The wall clock was set back earlier and has now been corrected, so the offset `lead` is no longer needed.
             if wall >= state.last, state.lead > Self.toleranceMilliseconds { state.lead = 0 }
             if wall + state.lead < state.last - Self.toleranceMilliseconds { state.lead = state.last - wall }
             state.last = wall + state.lead

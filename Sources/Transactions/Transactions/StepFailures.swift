@@ -6,12 +6,12 @@ import ApusResilience
 /// `RetryPolicy.maxAttempts` limits the failures rather than the attempts that have begun, so that neither a restart
 /// nor an unavailable peer uses up the attempts of a healthy step.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// For a step without a deadline, the longest outage during which failures do not count as attempts.
+    /// How long calls that cannot be sent are retried without counting as attempts, if the step has no deadline.
     private static let maxFreeOutage: Duration = .seconds(60)
-    /// Keeps a policy without backoff from retrying in a busy loop.
+    /// During an outage, a retry waits at least half this long, so that a policy without backoff does not busy-loop.
     private static let minOutageInterval: Duration = .milliseconds(500)
 
-    /// The failures that count as attempts.
+    /// The number of failures that count against `RetryPolicy.maxAttempts`.
     private(set) var count: Int = 0
     /// The time since which the step's calls could not be sent; nil if its latest call was sent.
     private var outageStart: Int64?
@@ -24,13 +24,14 @@ struct StepFailures: Hashable, Sendable, Codable {
         return true
     }
 
-    /// Keeps the lateness of a retry, as after a stop of the whole system, from counting as part of the outage.
+    /// Moves `outageStart` forward by the time that this retry is late, for example because no process was running.
+    /// That time says nothing about the called service, so it must not count toward `maxFreeOutage`.
     mutating func beginRetry(due: Int64?, at now: Int64) {
         outageStart = outageStart.map { $0 + max(0, now - (due ?? now)) }
     }
 
-    /// Returns the backoff during an outage, or nil if there is none. It grows with the outage up to the policy's
-    /// `maxDelay`, and shrinks towards the deadline so that the step does not give up early.
+    /// Returns the backoff while the step's calls cannot be sent, and otherwise nil. The backoff grows with the length
+    /// of the outage up to the policy's `maxDelay`, and shrinks near the deadline so that more attempts fit before it.
     func outageDelay(
         policy: RetryPolicy, deadline: Int64?, at now: Int64, using random: inout some RandomNumberGenerator
     ) -> Duration? {

@@ -8,7 +8,7 @@ struct WorkerEvidence: Sendable {
     let table: String
     let clock: SteadyClock
     let owner: String
-    /// Due work counts as abandoned after this time.
+    /// A saga or workflow run that has been due for longer than this shows that no process is executing them.
     let claimTTL: Duration
 
     /// Returns the readiness check for a new coordinator or worker: its tables exist, and some process runs its work.
@@ -33,7 +33,7 @@ struct WorkerEvidence: Sendable {
             || hasRow("due_at_ms > \(clock.now()) AND ended_at_ms IS NULL AND owner <> \(owner)", in: connection)
     }
 
-    /// Returns whether a worker has ever used the database, and no work is abandoned.
+    /// Returns whether a worker may exist but have nothing to do: one has used the database, and no work is overdue.
     private func mayBeIdle(in connection: any SQLConnection) throws -> Bool {
         try (clock.isMarkedAsUsed(in: connection) || hasRow("ended_at_ms IS NOT NULL", in: connection))
             && !hasRow("due_at_ms < \(clock.now() - claimTTL.milliseconds) AND ended_at_ms IS NULL", in: connection)

@@ -19,8 +19,8 @@ extension SQLConnection {
     /// let outcomes = try connection.barrier(each: debits.map(\.call)) { index in balances.take(debits[index]) }
     /// ```
     ///
-    /// The result is the same as with a transaction and `barrier(_:)` for each call. Several calls may concern one branch.
-    /// The database needs `Barrier.migrations`.
+    /// The result is the same as with a transaction and `barrier(_:)` for each call. Several calls may concern one
+    /// branch. The database needs `Barrier.migrations`.
     ///
     /// - Parameter accept: gets the index of each call whose work must be done. Return false to reject an action or a
     ///   try; with `barrier(_:)` you would throw instead.
@@ -86,11 +86,11 @@ extension SQLConnection {
     }
 }
 
-/// The row of one branch while a batch of calls is decided.
+/// The in-memory copy of one branch's row in `apus_barrier`, which the calls of a batch update in order.
 private struct BarrierRow {
     let transactionID: String
     let branch: String
-    /// Nil until an operation is recorded for the branch.
+    /// The first and the latest operation recorded for the branch; nil if there is none yet.
     var operations: (first: String, last: String)?
     var isStored = false
     var isChanged = false

@@ -5,7 +5,7 @@ public import ApusSQL
 ///
 /// The idea is DTM's sub-transaction barrier.
 public enum Barrier {
-    /// Creates the table `apus_barrier` in a participant's database. The migrations have their own group.
+    /// Creates the table `apus_barrier` in a participant's database. These migrations form a separate migration group.
     public static let migrations = [
         SQLMigration(
             "1 barrier", group: "apus.barrier",
@@ -53,7 +53,8 @@ extension SQLConnection {
     public func barrier(_ call: BranchCall) throws -> Bool {
         try call.validate()
         let operation = call.operation
-        // A single upsert, because a read first would make unrelated branches conflict on PostgreSQL's index pages.
+        // This is a single upsert, because on PostgreSQL a prior SELECT would lock a whole index page, and make the
+        // transactions of unrelated branches conflict.
         let first: String? = try queryValue(
             """
             INSERT INTO apus_barrier (gid, branch_id, first_op, last_op, at_ms)

@@ -8,7 +8,7 @@ public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
             self.rawValue = rawValue
         }
 
-        /// An action that comes after its compensation, or a try after its cancel. Its coordinator no longer waits for it.
+        /// The action arrived after its compensation, or the try after its cancel. Nobody awaits its result any more.
         public static let late = Code(rawValue: "late")
         /// A sequence that no coordinator sends: a confirm without a try, both a confirm and a cancel, or a saga's
         /// operation for a branch of a TCC. Either two transactions share an ID, or the barrier's row was lost.

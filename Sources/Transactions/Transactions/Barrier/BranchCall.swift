@@ -7,7 +7,7 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
 
     /// The ID of the saga or the TCC.
     public var transactionID: String
-    /// The name of the step or branch. A call that needs two SQL transactions in one database takes two names.
+    /// The name of the step or branch. To guard two SQL transactions in one call, use a different name for each.
     public var branch: String
     public var operation: SagaOperation
     /// The caller's `SagaContext.fencingToken`, or 0 if it has none. The barrier does not need it.

@@ -38,7 +38,8 @@ extension SagaCoordinator {
         }
     }
 
-    /// Advances `clock` to the stored time of the database that sagas are moved from, as their due times depend on it.
+    /// Advances `clock` to the time stored in the database from which a resharding moves sagas here, because the due
+    /// times of those sagas were computed from that time.
     package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
         if tables.contains(SagaStore.clockTable) { try clock.synchronize(in: connection, isNeeded: false) }
     }

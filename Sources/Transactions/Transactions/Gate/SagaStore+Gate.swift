@@ -8,7 +8,7 @@ extension SagaStore {
         var skipped: [String: String?] = [:]
     }
 
-    /// The minimum interval between `claim` calls during a resharding, when most due sagas may be another partition's.
+    /// The minimum interval between `claim` calls during a resharding, when most due rows may be copies to be ignored.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }
@@ -45,7 +45,6 @@ extension SagaStore {
         }
     }
 
-    /// Releases the claims on the sagas that match `condition` and that `gate` admits. Returns the number of sagas.
     func releaseAdmitted(where condition: SQLQuery, at now: Int64) async throws -> Int {
         try await updateAdmitted(
             "owner = NULL, run = NULL, due_at_ms = \(now)",

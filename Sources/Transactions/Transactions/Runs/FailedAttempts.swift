@@ -1,6 +1,6 @@
 /// Consecutive attempts of a step that have failed with the same error. Times are in milliseconds since 1970.
 package struct FailedAttempts: Hashable, Sendable, Codable {
-    /// The maximum number of entries for each step. Beyond it, the second-oldest entry is dropped, so the first stays.
+    /// The maximum number of `FailedAttempts` kept for a step. Beyond it, the oldest but one is dropped.
     static let maxKept: Int = 8
 
     package let isCompensation: Bool

@@ -20,7 +20,7 @@ package struct RunDetail: Sendable, Codable {
     package let owner: String?
     /// The ID of the workflow run that has started this one.
     package var parent: String?
-    /// The error for which a saga is compensated.
+    /// The error that made a saga start compensating, or made it stuck.
     package var cause: String?
     package var steps: [Step]
     /// The number of earlier steps that `steps` leaves out.

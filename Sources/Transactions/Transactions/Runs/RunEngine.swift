@@ -25,7 +25,7 @@ package enum RunAPI {
     package static let detailPath: String = "/internal/apus/runs/detail"
     /// Takes a `RunRequest` and returns no content.
     package static let actionPath: String = "/internal/apus/runs/action"
-    /// The header of the operator's token. `Authorization` is not used, because a host verifies it as a user's token.
+    /// The header that carries the operator's token. A host would check an `Authorization` header as a user's token.
     package static let tokenHeader: String = "apus-operator-token"
     /// The control-plane key of a component's operator token is this prefix followed by the component's name.
     package static let componentPrefix: String = "apus/runs/components/"

@@ -1,6 +1,6 @@
 /// One page of the result of a `RunQuery`.
 package struct RunListing: Sendable, Codable {
-    /// The registered sagas and workflows, sorted.
+    /// The sorted names of the registered sagas and workflows.
     package var names: [String]
     /// The runs whose ID equals `RunQuery.text`, however old they are. Only the first page has them.
     package var exactMatches: [RunSummary] = []
@@ -11,14 +11,15 @@ package struct RunListing: Sendable, Codable {
 }
 
 extension RunListing {
-    /// Merges the pages of several databases, up to the newest of their end positions, so that paging skips no run.
+    /// Merges one page from each of several databases. Runs older than the newest `next` position are left for a later
+    /// page, because the database that stopped there may have more runs that belong before them.
     package init(merging pages: [RunListing], for query: RunQuery) {
         self.init(names: Set(pages.flatMap(\.names)).sorted(), exactMatches: pages.flatMap(\.exactMatches))
         let end: RunPosition? = pages.compactMap(\.next).max()
         let all: [RunSummary] = pages.flatMap(\.runs).filter { run in end.map { run.position >= $0 } ?? true }
             .sorted { $0.position > $1.position }
         let last: RunPosition? = all.prefix(query.clampedLimit).last?.position
-        // Runs of different databases can have the same position, and must then be on the same page.
+        // Runs of different databases can have the same position. They stay on one page, or paging would skip some.
         runs = all.filter { run in last.map { run.position >= $0 } ?? true }
         next = runs.count < all.count ? last : end
     }

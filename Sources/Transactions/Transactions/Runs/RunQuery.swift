@@ -3,7 +3,7 @@ import ApusSQL
 /// A search for runs, newest first. A run must meet every condition that is set.
 package struct RunQuery: Sendable, Codable {
     static let maxLimit: Int = 200
-    /// The maximum number of rows that one search scans, unless it is for unfinished runs.
+    /// The maximum number of rows that one search scans. A search for unfinished runs has no such limit.
     static let maxScannedRows: Int = 50_000
     /// The maximum number of unfinished runs that one search decodes to find their status.
     static let maxDecodedRows: Int = 1_000
@@ -42,7 +42,7 @@ package struct RunQuery: Sendable, Codable {
         }
         var listing = RunListing(names: names)
         if let text, before == nil {
-            // An application's sagas are stored as NAME/ID.
+            // An `App` stores a saga under the ID `<saga name>/<ID>`, so `text` is also tried with each such prefix.
             let ids: [String] = [text] + names.map { "\($0)/\(text)" }
             listing.exactMatches = try matching(
                 connection.query("SELECT \(columns) FROM \(table) WHERE id IN (\(list: ids)) ORDER BY id"))

@@ -30,7 +30,7 @@ package struct RunRequest: Sendable, Codable {
     package let requestID: String
     package let run: RunReference
     package let action: RunAction
-    /// The JSON of a signal.
+    /// The JSON payload, if the action sends a signal.
     package let payload: String
     package let by: String
     package let reason: String

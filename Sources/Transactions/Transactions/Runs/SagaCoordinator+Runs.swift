@@ -6,7 +6,7 @@ extension SagaCoordinator: RunEngine {
 
     package func runs(matching query: RunQuery) async throws -> RunListing {
         let names: [String] = names
-        // Each half of the union can use an index.
+        // The condition is a UNION rather than an OR, so that each of its two queries can use an index.
         let isUnfinished: SQLQuery = """
             id IN (
                 SELECT id FROM apus_sagas WHERE due_at_ms < \(SagaStore.never) AND ended_at_ms IS NULL
@@ -100,11 +100,11 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // The saga has nothing to undo. It is ended here, because no coordinator may have its definition.
+                // With no definition, a cancel is accepted only if nothing needs undoing, so the saga ends right here.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }
-            // A compensation must not overtake an attempt in flight, so the saga is due only when its claim expires.
+            // If a coordinator holds the claim, an attempt may be in flight, so compensation waits until it expires.
             let expiry: Int64? = try connection.queryValue(
                 "SELECT due_at_ms FROM apus_sagas WHERE id = \(id) AND owner IS NOT NULL")
             try SagaStore.forceSave(record, at: expiry ?? intervention.at, in: connection)

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The parts of a saga's declaration on which stored sagas depend.
+/// Describes the parts of a saga's definition that must stay compatible with the sagas already stored.
 package struct SagaOutline: Sendable {
     package struct Step: Sendable {
         package let name: String

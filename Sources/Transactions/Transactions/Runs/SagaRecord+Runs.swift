@@ -4,7 +4,7 @@ extension SagaRecord {
     /// The error of a cancelled saga. Users may see it, so it names neither the operator nor the reason.
     private static let cancellation: String = "cancelled by an operator"
 
-    /// Changes the record for an operator's action. A signal is only checked, because it is stored in a table of its own.
+    /// Applies an operator's action to the record. A signal is only validated here, and the caller stores it.
     ///
     /// - Throws: `notFound` or `wrongPhase` if the action is not possible now.
     mutating func apply(_ request: RunIntervention, plans: [String: SagaMachine.Plan]) throws(SagaError) {
@@ -14,7 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // Saving the record removes the `SkipMark`, so that every process examines the saga again.
+            // A process has left this saga to another version. The retry helps even if no step is waiting, because
+            // saving the record removes the `SkipMark`, so that every process examines the saga again.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -75,10 +76,10 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // A pending step has not begun, so its code is not needed.
+            // The step counts as possibly done, and so is undone, unless it is pending and this version lacks its code.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // A step that was stopped for repeated crashes keeps its error, so that `readCrashes` resets its count.
+            // A stuck step keeps its error, by which `readCrashes` knows that it must reset the saga's crash count.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating
@@ -97,7 +98,7 @@ extension SagaRecord {
 }
 
 extension SagaMachine.Plan {
-    /// Whether the definition never gives up on the step, and cannot undo it.
+    /// Whether the saga cannot be cancelled once this step has begun: it is retried forever, and cannot be undone.
     var isPointOfNoReturn: Bool {
         role == .confirm || role == nil && !hasCompensation && retry.maxAttempts == .max && deadline == nil
     }

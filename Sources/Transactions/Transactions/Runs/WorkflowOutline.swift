@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The parts of a workflow's declaration on which stored runs depend.
+/// Describes the parts of a workflow's definition that must stay compatible with the runs already stored.
 package struct WorkflowOutline {
     package let name: String
     package let input: (any Decodable.Type)?

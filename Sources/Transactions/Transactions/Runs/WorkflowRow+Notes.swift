@@ -1,8 +1,8 @@
 import ApusSQL
 
-/// The failed attempts and the interventions of a run, which a replay does not need.
+/// Stores notes for operators on a workflow run: its failed attempts, and the operators' actions. Replay ignores them.
 ///
-/// They are stored as nameless rows in the table of signals, count as consumed, and are kept until the run is purged.
+/// A note is a row in the signals table with an empty name. It counts as consumed, and is kept until the run is purged.
 extension WorkflowRow {
     private static let attemptsPrefix: String = "apus.attempts/"
 
@@ -38,7 +38,6 @@ extension WorkflowRow {
             """)
     }
 
-    /// Returns the recorded interventions, oldest first.
     func interventions() throws -> [RunIntervention] {
         try connection.query(
             "SELECT payload FROM apus_workflow_signals WHERE \(isNote(under: RunIntervention.keyPrefix)) ORDER BY number"

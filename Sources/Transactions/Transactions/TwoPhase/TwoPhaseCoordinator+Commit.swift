@@ -21,9 +21,9 @@ extension TwoPhaseCoordinator {
     /// `callTimeout` is left to recovery. Cancelling the task interrupts neither this second phase nor a rollback.
     ///
     /// - Parameter body: runs again after a rollback, as `Settings.retry` says, so it must have no other effects.
-    /// - Throws: what `body` throws, `CancellationError` or `SQLError`: `interrupted` after `Settings.timeout`, `cannotPrepare`.
-    ///   Nothing is committed then, except after `outcomeUnknown`: the log became unavailable while it wrote the
-    ///   decision, and recovery will commit all branches or none.
+    /// - Throws: what `body` throws, `CancellationError` or `SQLError`: `interrupted` after `Settings.timeout`, or
+    ///   `cannotPrepare`. Nothing is committed after an error, except `outcomeUnknown`: the log became unavailable
+    ///   while it wrote the decision, and recovery will commit all branches or none.
     public func transaction<T: Sendable>(
         _ body: @escaping @Sendable (TwoPhaseTransaction) async throws -> T
     ) async throws -> T {
@@ -79,7 +79,8 @@ extension TwoPhaseCoordinator {
                 result = .failure(error)
             }
         }
-        // A new task ignores cancellation. At a shutdown recovery stops too, so nothing else would release the locks.
+        // The second phase runs in a new task, so that cancellation cannot skip it. At a shutdown, recovery is
+        // cancelled too, and nothing else would release the locks of the prepared branches.
         await Task(executorPreference: state.withLock { $0.executor }) { [fate] in
             await self.finish(branches, of: id, fate)
         }.value
@@ -88,7 +89,7 @@ extension TwoPhaseCoordinator {
         return try result.get()
     }
 
-    /// Returns once the decision to commit is on disk. Any error but `outcomeUnknown` means that it is never written.
+    /// Writes the decision to commit to the log. After any error but `outcomeUnknown`, it is certainly not written.
     private func decide(_ branches: [TwoPhaseTransaction.Branch], in run: TwoPhaseRun) async throws {
         let decisions = try branches.map { branch in
             guard case .prepared(let identity) = branch.phase else {
@@ -120,7 +121,8 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // A missing decision proves nothing: recovery may have committed the branches and deleted it.
+                    // The run was evicted. If the log lacks the decision, the outcome is still unknown: the first write
+                    // may have succeeded, and recovery may have committed the branches and deleted it.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)
@@ -165,8 +167,8 @@ extension TwoPhaseCoordinator {
         }
     }
 
-    /// Reports a branch that was no longer prepared. That is harmless if another coordinator's recovery was faster,
-    /// but this report is the only trace of a branch that was ended by hand or lost.
+    /// Reports a branch that was gone when this coordinator tried to end it. Another coordinator's recovery may have
+    /// ended it, which is harmless. But if it was ended by hand or lost, this report is the only evidence.
     private func reportVanished(_ branch: TwoPhaseTransaction.Branch, _ fate: TwoPhaseStatus.Fate) {
         let database = branch.participant.name
         Counter(

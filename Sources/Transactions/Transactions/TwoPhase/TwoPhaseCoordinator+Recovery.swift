@@ -16,8 +16,8 @@ extension TwoPhaseCoordinator {
         }
     }
 
-    /// Returns, by database, the names of up to 1,000 branches that are decided to commit in databases that this
-    /// coordinator does not have. Only a coordinator that has the database can end them.
+    /// Returns the names of up to 1,000 branches, grouped by database, that the log says must commit in a database that
+    /// is not one of this coordinator's. Only a coordinator that has that database can commit them.
     ///
     /// - Throws: `SQLError`.
     public func decisionsElsewhere() async throws -> [String: [String]] {
@@ -80,7 +80,8 @@ extension TwoPhaseCoordinator {
 
     private func settle(_ participant: TwoPhaseParticipant) async throws {
         let run = try await currentRun()
-        // Read the decisions before listing the prepared branches: a decided branch that is not listed has committed.
+        // The decisions must be read before the prepared branches are listed. Only in that order does a decided branch
+        // that is missing from the list prove to be committed, so that its decision can be deleted.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity
@@ -99,11 +100,12 @@ extension TwoPhaseCoordinator {
             suspect((try? decided.get()) ?? [], in: participant)
             throw error
         }
-        // Read `active` after listing the prepared branches: a listed branch of an inactive transaction is in doubt.
+        // `active` must be read after the branches are listed, or a transaction that began in between would look
+        // abandoned. A listed branch whose transaction is not in `active` is in doubt.
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // The branches that recovery must not end, but that the status shows with their age.
+        // Branches that only appear in the status: those of another database identity, or of a slow transaction.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }
@@ -120,7 +122,8 @@ extension TwoPhaseCoordinator {
         if let failure { throw failure }
     }
 
-    /// - Returns: the first error in ending a branch. The remaining branches are still ended.
+    /// Commits or rolls back those in-doubt branches that the log allows. Returns the first `busy` or
+    /// `permissionDenied` error; neither stops the remaining branches from being ended.
     private func end(
         _ branches: [(name: String, run: TwoPhaseRun)], in participant: TwoPhaseParticipant, own: TwoPhaseRun?
     ) async throws -> (any Error)? {

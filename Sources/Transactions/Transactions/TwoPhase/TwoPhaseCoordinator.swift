@@ -7,11 +7,11 @@ public import ApusSQL
 public import Logging
 public import ServiceLifecycle
 
-/// Commits a transaction in several databases, or in none: two-phase commit with presumed abort (Mohan, Lindsay and Obermarck,
-/// "Transaction Management in the R* Distributed Database Management System", 1986).
+/// Commits a transaction in several databases, or in none: two-phase commit with presumed abort (Mohan, Lindsay and
+/// Obermarck, "Transaction Management in the R* Distributed Database Management System", 1986).
 ///
-/// Each branch is prepared in its database, the decision to commit is written to the log, and then the branches are committed.
-/// `run` ends the branches that a crash or a failure has left prepared, so it must run while `transaction` is used.
+/// Each branch is prepared in its database, the decision to commit is written to the log, and then the branches are
+/// committed. `run` ends the branches that a failure has left prepared, so it must run while `transaction` is used.
 ///
 /// Coordinators can share a log. Each registers in it as a *run*, and can write decisions only while that run is still
 /// registered. Recovery rolls back another coordinator's branch only after evicting that coordinator's run, so
@@ -22,19 +22,20 @@ public final class TwoPhaseCoordinator: Service {
         public var timeout: Duration = .seconds(10)
         /// The timeout of each call that ends a branch, and of each call that recovery makes.
         public var callTimeout: Duration = .seconds(5)
-        /// The retry policy after a lock timeout, as in a deadlock across servers, or after eviction from the log.
+        /// How a transaction is retried after a lock timeout, as in a deadlock across servers, or after another
+        /// coordinator has evicted this one's registration from the log.
         public var retry = RetryPolicy(
             maxAttempts: 5, baseDelay: .milliseconds(100), maxDelay: .seconds(2), jitter: .full)
         /// How often each database is searched for branches in doubt.
         public var recoveryInterval: Duration = .seconds(1)
-        /// How long an undecided branch of another owner is watched before it is rolled back. It should exceed
-        /// `timeout`, or transactions that are merely slow will have to run again.
+        /// How long recovery waits before it rolls back another coordinator's prepared branch that has no decision. It
+        /// should exceed `timeout`, or transactions that are merely slow will have to run again.
         public var takeOverAfter: Duration = .seconds(15)
 
         public init() {}
     }
 
-    /// Creates the tables of the log; the migrations have their own group. The other databases need no tables.
+    /// Creates the tables of the decision log, as a separate migration group. The other databases need no tables.
     public static let migrations: [SQLMigration] = TwoPhaseLog.migrations
 
     struct State {
@@ -43,7 +44,7 @@ public final class TwoPhaseCoordinator: Service {
         var lastSequence: Int64 = 0
         /// The transactions that a call of `transaction` is still handling, and when each began.
         var active: [TwoPhaseID: MonotonicTime] = [:]
-        /// The executor of the second phase's task, which does not inherit its caller's. A simulation sets it.
+        /// The executor of the task that commits or rolls back branches. A simulation sets it to control that task.
         var executor: (any TaskExecutor)?
     }
 
@@ -62,8 +63,8 @@ public final class TwoPhaseCoordinator: Service {
     ///
     /// - Parameters:
     ///   - databases: by names that stay the same across restarts, and mean the same to all coordinators of the log.
-    ///   - log: SQLite or PostgreSQL, with `migrations` applied. It may be on the server of one of `databases`, but needs a pool
-    ///     of its own.
+    ///   - log: SQLite or PostgreSQL, with `migrations` applied. It may be on the server of one of `databases`, but
+    ///     needs a connection pool of its own.
     ///   - owner: the name of this instance. Keep it across restarts, so that the branches of the earlier run are ended
     ///     immediately. Two processes with one name do no damage, but make each other's transactions fail.
     /// - Throws: `SQLError`: `cannotPrepare` for an engine without prepared transactions; `misuse`.
@@ -111,7 +112,8 @@ public final class TwoPhaseCoordinator: Service {
         }
     }
 
-    /// Returns this coordinator's registration in the log. If there is none, it registers, replacing `owner`'s old one.
+    /// Returns this coordinator's registration in the log. If it has none, it registers now, which evicts any earlier
+    /// registration of `owner`.
     func currentRun() async throws -> TwoPhaseRun {
         if let run = state.withLock({ $0.run }) { return run }
         return try await within(settings.callTimeout, "the log") {
@@ -128,8 +130,8 @@ public final class TwoPhaseCoordinator: Service {
         state.withLock { if $0.run == run { $0.run = nil } }
     }
 
-    /// Cancels `body` after `limit`. Unlike `Deadline.run`, it returns a late result too, so that a commit is never
-    /// reported as a timeout.
+    /// Runs `body`, and cancels it after `limit`. Unlike `Deadline.run`, it returns the result if `body` still succeeds
+    /// after that, so that a successful commit is never reported as a timeout.
     ///
     /// - Throws: `SQLError.Code.interrupted` in place of the cancellation.
     func within<T: Sendable>(

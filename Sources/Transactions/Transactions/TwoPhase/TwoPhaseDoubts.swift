@@ -40,8 +40,8 @@ struct TwoPhaseDoubts {
     mutating func ended(_ branch: String) { doubts[branch] = nil }
 
     /// - Parameters:
-    ///   - branch: a branch that no call of this coordinator was still handling when `view` was read.
-    ///   - isOwn: whether `run` was this coordinator's own when `view` was read, so that no decision is in flight.
+    ///   - branch: an in-doubt branch, which no call of this coordinator was still handling when `view` was read.
+    ///   - isOwn: whether `run` was this coordinator's registration at that time. If so, no decision can still come.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime
@@ -50,7 +50,8 @@ struct TwoPhaseDoubts {
         let isOrphan = isOwn || !view.liveRuns.contains(run)
         if view.decided.contains(branch) {
             doubts[branch]?.fate = .commit
-            // Give the branch's coordinator one more pass to commit it, as the second of two concurrent commits fails.
+            // If the branch's own coordinator is still registered, it gets one more recovery pass to commit the branch,
+            // because one of two concurrent commits would fail.
             return isOrphan || doubt.sightings > 1 ? .commit : .wait
         }
         guard isOrphan else { return now - doubt.since >= takeOverAfter ? .evict : .wait }

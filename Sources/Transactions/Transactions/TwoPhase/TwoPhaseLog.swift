@@ -1,13 +1,13 @@
 import ApusSQL
 
-/// Stores the coordinators' runs and decisions. A decision has a row for each branch, so that each database can be
-/// recovered, and its rows deleted, independently. Once a run is evicted, none of its branches can get a row.
+/// Stores the coordinators' registrations ("runs") and commit decisions. A decision has a row for each branch, so that
+/// each database can be recovered independently. Once a run is evicted, it can write no further decision.
 struct TwoPhaseLog: Sendable {
     /// A branch that is to be committed, or has been.
     struct Decision: Sendable {
         let branch: String
         let database: String
-        /// The database's `PreparingDatabase.preparingIdentity`.
+        /// The `preparingIdentity` of the database, which reveals if the name `database` later means another one.
         let identity: String
     }
 
@@ -20,9 +20,9 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of rows that are read, and of branches that are recovered, in one pass.
     static let batch = 1_000
 
-    // The foreign key and the unique `run` act as a lock: on PostgreSQL, a decision holds its owner's row FOR KEY SHARE
-    // until it commits, and a change of a unique column waits for that. Serializability alone would let a decision that
-    // has read its run commit after the run was evicted.
+    // The foreign key and the unique column `run` act as a lock. On PostgreSQL, inserting a decision locks its owner's
+    // row FOR KEY SHARE until the commit, and an eviction waits for that lock because it changes a unique column.
+    // Serializable isolation alone would let a decision see its run as live, and then commit after the eviction.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [
@@ -101,7 +101,6 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Returns up to `batch` decisions for databases that are not in `names`.
     func decisions(outside names: [String]) async throws -> [Decision] {
         try await database.read { try Self.decisions(where: "database_name NOT IN (\(list: names))", in: $0) }
     }

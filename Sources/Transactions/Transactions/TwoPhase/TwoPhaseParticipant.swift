@@ -7,7 +7,7 @@ final class TwoPhaseParticipant: Sendable {
     let name: String
     let database: any PreparingDatabase
     let doubts = Locked(TwoPhaseDoubts())
-    /// Wakes recovery when a branch was left for it.
+    /// Wakes this database's recovery loop early, for example when a transaction could not end one of its branches.
     let wakeUps = Channel<Void>(capacity: 1)
     private let knownIdentity = Locked<String?>(nil)
 

@@ -1,4 +1,4 @@
-/// The waiting branches of one database of a two-phase commit, as of its last recovery.
+/// The prepared branches that await a commit or a rollback in one database, as of the last recovery pass.
 public struct TwoPhaseStatus: Hashable, Sendable {
     public enum Fate: String, Hashable, Sendable {
         /// Another coordinator may still decide, or the log cannot be read.
@@ -19,6 +19,6 @@ public struct TwoPhaseStatus: Hashable, Sendable {
     public let database: String
     /// Why recovery did not finish, for example because the database or the log is unavailable. Nil if it did.
     public let failure: String?
-    /// The branches, oldest first, except those of transactions that have run here for less than `Settings.timeout`.
+    /// The waiting branches, oldest first. This coordinator's running transactions appear only after their `timeout`.
     public let waiting: [Branch]
 }

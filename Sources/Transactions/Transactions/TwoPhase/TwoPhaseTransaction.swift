@@ -31,11 +31,11 @@ public final class TwoPhaseTransaction: Sendable {
         (self.id, self.participants) = (id, participants)
     }
 
-    /// Does all the work of this transaction in one database, and prepares it. Calls for different databases may be concurrent.
+    /// Does all of this transaction's work in one database, and prepares it. Calls for different databases may overlap.
     ///
     /// - Parameter body: as for `SQLDatabase.transaction`.
-    /// - Throws: what `body` throws; `SQLError`, with the database's name; `misuse` for an unknown name, or one that was used
-    ///   before. After any error the whole transaction is rolled back, even if the error is caught.
+    /// - Throws: what `body` throws; `SQLError`, with the database's name; `misuse` for a name that is unknown or was
+    ///   used before. After any error the whole transaction is rolled back, even if the error is caught.
     @discardableResult
     public func prepare<T: Sendable>(
         on database: String, _ body: @escaping @Sendable (any SQLConnection) throws -> T
@@ -52,7 +52,7 @@ public final class TwoPhaseTransaction: Sendable {
             var failure = error
             var phase = Branch.Phase.failed
             if var named = error as? SQLError {
-                // No decision will be written, so the transaction as a whole is certain to roll back.
+                // Only this branch's outcome is unknown. The transaction will roll back, so the error is `unavailable`.
                 if named.code == .outcomeUnknown { (named.code, phase) = (.unavailable, .unknown) }
                 named.message = "\(database): \(named.message)"
                 failure = named
@@ -80,7 +80,6 @@ public final class TwoPhaseTransaction: Sendable {
         }
     }
 
-    /// Ends the first phase, and returns the branches and the first error.
     func close() -> (branches: [Branch], failure: (any Error)?) {
         state.withLock { state in
             state.isClosed = true

@@ -5,7 +5,7 @@ import Foundation
 extension Workflow {
     /// Checks that this code is compatible with the history of a run. No step runs, and no database is needed.
     ///
-    /// - Throws: `WorkflowError`: `cannotReplay` with the first difference; `invalid` for a history of another workflow.
+    /// - Throws: `WorkflowError`: `cannotReplay` with the first difference; `invalid` for another workflow's history.
     public func replay(_ history: WorkflowHistory) async throws {
         let status = history.status
         guard status.workflow == name else {
@@ -52,8 +52,8 @@ extension Workflow {
 }
 
 extension WorkflowWorker {
-    /// Writes the histories of the newest runs of a workflow to `folder`, which is created if need be, one JSON file each. They
-    /// contain the inputs, results and signals as they are.
+    /// Writes the histories of the newest runs of a workflow to `folder`, one JSON file each, and creates the directory
+    /// if needed. The files contain the inputs, results and signals without redaction.
     ///
     /// - Parameters:
     ///   - limit: 1 to `maxListed`; other values are clamped.

@@ -1,8 +1,8 @@
-/// A function that survives crashes: after one, it runs again from its beginning, and each step that it had finished returns
-/// what it returned before, from the history in the database.
+/// A function that survives crashes. After a crash it runs again from its beginning, and each step that had finished
+/// returns its earlier result from the history in the database.
 ///
-/// So the body has to be deterministic: what it does next may depend only on its input and on what `WorkflowSteps` returns.
-/// Calls to other services, the clock and random numbers belong inside a step.
+/// So the body has to be deterministic: what it does next may depend only on its input and on what `WorkflowSteps`
+/// returns. Calls to other services, the clock and random numbers belong inside a step.
 public struct Workflow<Input: Codable & Sendable, Output: Sendable>: Sendable {
     let definition: WorkflowDefinition
     let coding: WorkflowCoding<Output>
@@ -47,8 +47,8 @@ public struct WorkflowSignal<Payload: Codable & Sendable>: Sendable {
 
 /// A handle to a workflow run that another run has started.
 public struct WorkflowChild<Output: Sendable>: Sendable {
-    /// `<parent>/<createdAt>/<generation>/<workflow>/<n>` for the parent's nth child of this workflow. An ID of more
-    /// than 1,000 bytes is replaced by its prefix and a hash.
+    /// The child's run ID: `<parent>/<createdAt>/<generation>/<workflow>/<n>` for the parent's nth child of this
+    /// workflow. An ID of more than 1,000 bytes is replaced by its prefix and a hash.
     public let id: String
     let coding: WorkflowCoding<Output>
     /// The child's name in the parent's history.

@@ -7,14 +7,14 @@ struct WorkflowDefinition: Sendable {
         case completed(output: String)
         case failed(String)
         case startsOver(input: String)
-        /// The run waits, and its claim is released. In a replay check: the code has reached the end of the history.
+        /// The run is waiting and has released its claim, or `Workflow.replay` has reached the end of the history.
         case parked
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields
         case stuck(String)
-        /// The body catches every error and never returns. It stays suspended forever, so each retry leaks memory.
+        /// The body catches every error in an endless loop. Its task is suspended forever, which leaks its memory.
         case runaway
-        /// The stored state is unknown, so the run has to be replayed from the database.
+        /// A save failed or the task was cancelled, so the run has to be replayed from what the database holds.
         case abandoned(any Error)
     }
 
@@ -42,7 +42,7 @@ struct WorkflowDefinition: Sendable {
 
     /// Replays `history`, and continues from its end.
     ///
-    /// - Parameter execution: nil for a replay check, which stops at the end of the history and has no effects.
+    /// - Parameter execution: nil only checks the code against `history`: it stops at its end and runs no step.
     func play(_ history: WorkflowHistory, in execution: WorkflowExecution?) async -> Pass {
         let task = Locked<Task<Void, Never>?>(nil)
         return await withTaskCancellationHandler {

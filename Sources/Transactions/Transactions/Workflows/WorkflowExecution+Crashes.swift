@@ -10,7 +10,8 @@ extension WorkflowExecution {
     func playUnlessParked(_ definition: WorkflowDefinition) async throws -> WorkflowDefinition.Pass {
         let past: CrashLog.History = claim.fencingToken > 1 ? await crashes.history(of: crashName) : .init()
         let history: WorkflowHistory = try await worker.history(of: claim.id)
-        // A starting worker claims all stuck runs, so if a crash came before `crashes.forget` below, it is repeated.
+        // A worker that starts claims all stuck runs, including those that were stopped until an operator acts. Such a
+        // run is marked as stuck again instead of being executed, and the reset of its crash count is repeated.
         let isParked: Bool =
             history.status.phase == .stuck && history.status.error.map(CrashLog.isParkingReason) == true
         if let reason = isParked ? history.status.error : past.parkingReason {

@@ -26,7 +26,7 @@ struct WorkflowExecution: Sendable {
         self.logger = logger
     }
 
-    /// - Parameter claimed: a time at or before the moment of the claim.
+    /// - Parameter claimed: a time taken just before the run was claimed, from which the claim's expiry is counted.
     func run(_ definition: WorkflowDefinition, claimed: MonotonicTime) async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask {
@@ -107,7 +107,7 @@ struct WorkflowExecution: Sendable {
             let delay =
                 damage != nil
                 ? worker.settings.stuckRetryInterval : Task.isCancelled ? .zero : worker.settings.pollInterval
-            // A separate task ignores cancellation. If the release fails, other workers wait for the claim to expire.
+            // The release runs in a new task so that it works after cancellation. If it fails, the claim just expires.
             _ = await Task {
                 try await worker.store.release(claim, until: worker.moment(after: delay), stuckBecause: damage)
             }.result
@@ -139,7 +139,7 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // The run may already be waiting, with its claim released, and `write` needs the claim.
+            // This does not use `write`, which needs the claim: the run may have released it when it began to wait.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

@@ -2,7 +2,7 @@ package import ApusSQL
 
 /// Decides which workflow runs in a database its worker may execute, while a resharding may be moving some of them.
 package protocol WorkflowGate: Sendable {
-    /// Keeps a run in this database until the result is ended. Returns nil if the run is elsewhere, or is being moved.
+    /// Keeps the run in this database until the returned pass ends. Returns nil if it is elsewhere or is being moved.
     func enter(_ id: String) -> (any SagaPass)?
     /// Runs `body`, which executes the run.
     func execute(_ id: String, _ body: () async -> Void) async
@@ -16,7 +16,7 @@ package protocol WorkflowGate: Sendable {
 struct WorkflowAdmission: Sendable {
     struct Selection {
         var passes: [String: any SagaPass] = [:]
-        /// The workflows that are still below their concurrency limits.
+        /// The names of the workflows that are still below their concurrency limits.
         var names: [String]
         /// Whether `WorkflowGate.enter` has rejected a due run.
         var isHeldBack: Bool = false

@@ -35,6 +35,5 @@ public struct WorkflowHistory: Hashable, Sendable, Codable {
 }
 
 extension WorkflowHistory.Event.Kind {
-    /// Returns a description for messages, such as `step "charge"`.
     func named(_ name: String) -> String { "\(self == .result ? "the result of child" : rawValue) \"\(name)\"" }
 }

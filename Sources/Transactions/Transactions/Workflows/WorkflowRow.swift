@@ -80,7 +80,7 @@ struct WorkflowRow {
         return try release(as: .queued, until: now)
     }
 
-    /// - Returns: false when a signal with this key was sent before.
+    /// Stores a signal and wakes the run if it waits for it. Returns false if a signal with this `key` was sent before.
     func addSignal(_ name: String, payload: String, key: String?, maxWaiting: Int) throws -> Bool {
         let status = try existingStatus()
         let same = try key.map {
@@ -153,7 +153,7 @@ struct WorkflowRow {
             """)
     }
 
-    /// Detaches the children, so that they can be purged.
+    /// Clears `parent` in this run's child runs, because a run is not purged while it has a parent.
     private func disownChildren() throws {
         try connection.execute("UPDATE apus_workflows SET parent = NULL WHERE parent = \(id)")
     }

@@ -10,10 +10,10 @@ extension WorkflowSteps {
     ///
     /// - Parameters:
     ///   - name: stored in the history; several steps may share a name.
-    ///   - retry: the number of attempts, and the delays, during which no worker is occupied. An interrupted attempt does
-    ///     not count, and for 60 s neither does one whose call could not be sent.
+    ///   - retry: the number of attempts, and the delays, during which no worker is occupied. An interrupted attempt
+    ///     does not count. Attempts whose call could not be sent do not count for the first 60 s of the outage.
     ///   - timeout: of each attempt; sets its `Deadline.current`.
-    /// - Returns: the result as it decodes from its JSON, also the first time.
+    /// - Returns: the result of `body`, encoded as JSON and decoded again, so that it is the same as in a replay.
     /// - Throws: `WorkflowError`: `stepAborted`, `stepFailed`.
     public func callAsFunction<Value: Codable & Sendable>(
         _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
@@ -134,7 +134,7 @@ extension WorkflowSteps {
         progress.pending?.error = message
         let attempt: Int = progress.pending?.attempts ?? 1
         let event: Int = progress.position + progress.events.count + 1
-        // "parked after" satisfies `CrashLog.isParkingReason`, so that a starting worker does not retry the run.
+        // The prefix "parked after" matches `CrashLog.isParkingReason`, which keeps workers from retrying the run.
         let reason: String = "parked after \(attempt) attempt\(attempt == 1 ? "" : "s"): \(message)"
         if due == nil { execution.logger.error("the job has no attempt left", metadata: ["error": "\(message)"]) }
         try await commit(in: execution) { row in

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension WorkflowSteps {
-    /// The length of the prefix that is kept of an overlong child ID.
+    /// The number of leading bytes that are kept when a child's ID is too long and is shortened with a hash.
     private static let keptIDBytes = 200
 
     /// Waits for `duration`, counted from when the run first got here, even if the clock is set back.
@@ -63,7 +63,7 @@ extension WorkflowSteps {
     }
 
     /// Restarts the workflow with `input` and an empty history. Use it for loops that never end. The run keeps its ID,
-    /// its unconsumed signals, and the members of the input that only another version knows.
+    /// its unconsumed signals, and any JSON fields of the old input that only another version of the program knows.
     ///
     /// - Parameter input: must have the workflow's input type, or the run becomes stuck.
     public func startOver<Input: Codable & Sendable>(with input: Input) async throws -> Never {
@@ -96,7 +96,7 @@ extension WorkflowSteps {
         }
     }
 
-    /// - Returns: when the wait ends at the latest.
+    /// Records the wait as pending, unless it already is. Returns when it times out, or nil if it has no timeout.
     @discardableResult private func beginWait(
         _ kind: Event.Kind, _ name: String, for duration: Duration?, in execution: WorkflowExecution
     ) -> Int64? {
@@ -105,7 +105,7 @@ extension WorkflowSteps {
             progress.pending = .init(
                 kind: kind, name: name, since: worker.clock.now(), until: duration.map(worker.moment))
         }
-        // If a new version of the code has removed the timeout, drop the stored timeout, which it could not handle.
+        // An older version of the code may have stored a timeout. This version expects none, so it is dropped.
         if duration == nil { progress.pending?.until = nil }
         return progress.pending?.until
     }

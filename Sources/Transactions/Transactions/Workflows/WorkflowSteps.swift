@@ -17,7 +17,7 @@ public final class WorkflowSteps {
 
     /// The ID of the run.
     public let id: String
-    /// The prefix of idempotency keys and child IDs. The creation time distinguishes a purged run with the same ID.
+    /// The prefix of idempotency keys and child IDs. It includes the creation time, as a purged run's ID can be reused.
     let prefix: String
     let inputType: any Sendable.Type
     let storedInput: String
@@ -25,7 +25,7 @@ public final class WorkflowSteps {
     private let execution: WorkflowExecution?
     private let end: (WorkflowDefinition.Pass) -> Void
     private let isEnded: Bool
-    /// The events that are left to replay, without those of the kind `change`.
+    /// The history events that have not been replayed yet. Events of the kind `change` are kept in `changes` instead.
     private var recorded: ArraySlice<Event>
     private var changes: [String: Bool] = [:]
     private var occurrences: [String: Int] = [:]
@@ -55,8 +55,8 @@ public final class WorkflowSteps {
     ///
     /// The call and its `else` branch can be removed once no run is left that got false.
     ///
-    /// - Returns: false for a run that had passed this point before the call was there, true for all others; the same at every
-    ///   replay, and for every call with this name.
+    /// - Returns: false for a run that passed this point before the call was added to the code, and otherwise true. A
+    ///   run gets the same result at every replay, and from every call with this name.
     public func changed(_ name: String) -> Bool {
         let name = SagaState.message(name)
         if let known = changes[name] { return known }
@@ -128,7 +128,6 @@ public final class WorkflowSteps {
         }
     }
 
-    /// Returns the value of `event`, or throws its error.
     func outcome<Value>(of event: Event, by coding: WorkflowCoding<Value>) throws -> Value {
         if let code = event.errorCode { throw WorkflowError(code, event.error ?? "") }
         return try decoded(event.value ?? "null", by: coding, of: event.kind.named(event.name))
@@ -149,7 +148,7 @@ public final class WorkflowSteps {
         return Interruption()
     }
 
-    /// Returns `ending`, or `.stuck` if the history has calls that the code did not make.
+    /// Returns `ending` if the body has replayed the whole history, and `.stuck` if it ended before making every call.
     func verified(_ ending: WorkflowDefinition.Ending) -> WorkflowDefinition.Ending {
         guard let next = upcoming else { return ending }
         return switch ending {
@@ -162,7 +161,7 @@ public final class WorkflowSteps {
     /// Reports the outcome of this execution, once the workflow's body has returned or thrown.
     func finish(_ ending: WorkflowDefinition.Ending) {
         var ending = interruption ?? verified(ending)
-        // The worker's own cancellation, which the body may have noticed, is no failure of the workflow.
+        // If the worker cancelled this task, that may have caused the body's error, so the run is replayed later.
         if case .failed = ending, Task.isCancelled { ending = .abandoned(CancellationError()) }
         end(WorkflowDefinition.Pass(ending: ending, unsaved: progress))
     }

@@ -11,15 +11,15 @@ struct WorkflowClaim: Sendable {
     var pass: (any SagaPass)?
 }
 
-/// Stores workflows. `due_at_ms` is the time from which any worker may claim a run: immediately, when its timer or next
-/// attempt is due, when its claim expires, or `never`.
+/// Stores workflow runs. The column `due_at_ms` is the time from which any worker may claim a run: now, the time of its
+/// timer or next attempt, the expiry of its claim, or `never`.
 struct WorkflowStore: Sendable {
     /// Another worker has claimed the run in the meantime, or the run was cancelled.
     struct ClaimLost: Error {}
 
     static let never = Int64.max
     static let clockTable = "apus_workflow_clock"
-    /// The maximum UTF-8 length of an ID, a name or a key. Two must fit into a PostgreSQL index entry of 2,700 bytes.
+    /// The maximum UTF-8 length of an ID, name or key. A PostgreSQL index entry of 2,700 bytes must hold two of them.
     static let maxNameBytes = 1_000
 
     var database: any SQLDatabase
@@ -29,7 +29,7 @@ struct WorkflowStore: Sendable {
     /// The name of this worker in a `SkipMark`. Unlike `owner`, it changes at a restart, which may bring new code.
     let process: String = UUID().uuidString
 
-    /// The prefixes of the errors that another version of the code may fix. `claim` repeats them as SQL patterns.
+    /// The prefixes of the errors that another version of the code may fix. Keep the LIKE patterns in `claim` in sync.
     static let versionErrors: [String] = ["not deterministic: ", "cannot decode "]
 
     static let migrations = [
@@ -87,14 +87,16 @@ struct WorkflowStore: Sendable {
         if let problem = violation(ofName: name) { throw WorkflowError(.invalid, "\(role) \(problem)") }
     }
 
-    /// The `+ 0` keeps SQLite from choosing the index of the due times, in which all ended and delayed runs would match.
+    /// Returns the SQL condition for runs whose claim lasts beyond `time`. The `+ 0` keeps SQLite from using the index
+    /// on `due_at_ms`, where it would have to scan all ended and delayed runs.
     static func isClaimed(after time: Int64) -> SQLQuery { "owner IS NOT NULL AND due_at_ms + 0 > \(time)" }
 
-    /// Claims up to `limit` due runs of these workflows, oldest first, and stuck ones that only other workers have tried.
+    /// Claims up to `limit` due runs of these workflows, oldest first. It also claims runs that are stuck because they
+    /// did not match another worker's code, unless this worker has already tried them.
     ///
     /// - Parameters:
     ///   - active: runs that this worker is still executing; a jump of the clock can make them due.
-    ///   - skippedBefore: a run that this worker skipped at or before this time is claimed again.
+    ///   - skippedBefore: a run that this worker left to other versions at or before this time is claimed again.
     /// - Returns: the claims, and when the next run is due.
     func claim(
         _ names: [String], except active: Set<String>, limit: Int, at now: Int64, until expiry: Int64,
@@ -187,7 +189,8 @@ struct WorkflowStore: Sendable {
             """)
     }
 
-    /// Marks the run as stuck until a worker starts, even after `release`, unless it was claimed again or has ended.
+    /// Marks the run as stuck, with no retry until a worker starts. It works even after the claim was released, but
+    /// does nothing if the run has been claimed again or has ended.
     func markStuck(_ claim: WorkflowClaim, because reason: String) async throws {
         try await database.execute(
             """
@@ -210,9 +213,8 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Deletes up to `limit` runs that ended before `time` and have no parent left, and old signals' idempotency keys.
-    ///
-    /// - Returns: the number of runs.
+    /// Deletes up to `limit` runs that ended before `time` and that no parent refers to, and returns their number. It
+    /// also deletes the idempotency keys of the signals that were consumed before `time`.
     func purge(before time: Int64, limit: Int) async throws -> Int {
         try await database.purge(
             "apus_workflow_signals", keys: ["run", "number"], by: "taken_at_ms", where: "taken_at_ms < \(time)")
@@ -229,8 +231,8 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Counts the stuck runs, and the overdue ones, which are unclaimed although they were due before `time`. The runs
-    /// of a `limited` workflow are not overdue while one of them is claimed, because they are queuing behind it.
+    /// Counts the stuck runs, and the overdue ones: those that are unclaimed although they were due before `time`. Runs
+    /// of the `limited` workflows, which have a concurrency limit, are not overdue while one of them is running.
     func countStuckAndOverdue(dueBefore time: Int64, limited: [String]) async throws -> (stuck: Int, overdue: Int) {
         try await database.read { connection in
             let stuck: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_workflows WHERE phase = 'stuck'")

@@ -40,7 +40,6 @@ extension WorkflowWorker {
         return try await store.database.transaction { try self.send(signal, payload, to: id, key: key, in: $0) }
     }
 
-    /// Sends a signal in the caller's transaction.
     package func send<Payload>(
         _ signal: WorkflowSignal<Payload>, _ payload: Payload, to id: String, key: String?,
         in connection: any SQLConnection
@@ -72,8 +71,8 @@ extension WorkflowWorker {
 
     /// Waits until a run has ended, or the task is cancelled. It polls, at first often, then at `pollInterval`.
     ///
-    /// - Throws: `WorkflowError` (`failed`, `cancelled`, `notFound`; `invalid` for a run of another workflow), `SQLError`, or
-    ///   what decoding throws.
+    /// - Throws: `WorkflowError` (`failed`, `cancelled`, `notFound`; `invalid` for a run of another workflow),
+    ///   `SQLError`, or what decoding throws.
     public func result<Input, Output>(of workflow: Workflow<Input, Output>, id: String) async throws -> Output {
         if let name = try await status(of: id)?.workflow, name != workflow.name {
             throw WorkflowError(.invalid, "\(id) is a run of \(name), not of \(workflow.name)")

@@ -43,7 +43,8 @@ extension WorkflowWorker {
                 "UPDATE apus_workflows SET token = token + 1, pending = NULL, ended_at_ms = NULL WHERE id = \(id)")
         }
         if delay > .zero { _ = try row.park(until: moment(after: delay)) }
-        // The woken worker's query normally waits for this transaction to commit. If not, the next poll finds the run.
+        // This wakes the worker before the caller commits. Its query normally waits for that commit; if it does not,
+        // the next poll finds the run.
         wake()
     }
 

@@ -49,7 +49,7 @@ extension WorkflowWorker {
         }
     }
 
-    /// Claims the due runs, and returns when the next one is due. A test can call it in place of `run`; calls must not overlap.
+    /// Claims the due runs, and returns when the next is due. A test can call it instead of `run`, one call at a time.
     ///
     /// - Parameters:
     ///   - database: the worker's database, or another connection to it.

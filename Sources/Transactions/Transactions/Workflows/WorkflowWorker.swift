@@ -10,8 +10,8 @@ public import ServiceLifecycle
 
 /// Starts workflows and, while it runs as a `Service`, executes those that are registered.
 ///
-/// Several workers, in one or several processes, can share a database. One at a time holds the claim on a run; each claim has a
-/// higher fencing token than the last, and every write is conditional on it.
+/// Several workers, in one or several processes, can share a database. One at a time holds the claim on a run. Each
+/// claim has a higher fencing token than the last, and a write succeeds only with the current token.
 public final class WorkflowWorker: Service {
     public struct Settings: Sendable {
         /// The maximum number of runs that are executed concurrently; at least 1. One that waits does not count.
@@ -22,10 +22,10 @@ public final class WorkflowWorker: Service {
         public var pollInterval: Duration = .seconds(1)
         /// How long running steps have to finish at a graceful shutdown.
         public var shutdownTimeout: Duration = .seconds(10)
-        /// How long a run that does not fit the code is left to other workers before it is stuck, and how often it is
-        /// replayed from then on.
+        /// How long a run whose history does not match this worker's code is left to other workers before it is marked
+        /// as stuck. It is also the interval at which a stuck run is replayed again.
         public var stuckRetryInterval: Duration = .seconds(60)
-        /// How long ended runs, and the keys of signals that were taken, are kept.
+        /// How long ended runs, and the idempotency keys of consumed signals, are kept.
         public var retention: Duration = .seconds(7 * 86_400)
         /// A run whose history has reached this many events, or `maxHistoryBytes`, becomes stuck at its next call.
         public var maxHistoryEvents = 10_000
@@ -62,7 +62,7 @@ public final class WorkflowWorker: Service {
         var admission: WorkflowAdmission?
     }
 
-    /// Creates the workflow tables. Apply them with `SQLDatabase.migrate` first; they have their own group.
+    /// Creates the workflow tables. Apply them with `SQLDatabase.migrate` first. They form a separate migration group.
     public static let migrations: [SQLMigration] = WorkflowStore.migrations
 
     package let monitor: PartMonitor
@@ -78,9 +78,9 @@ public final class WorkflowWorker: Service {
     /// - Parameters:
     ///   - owner: the name of this instance, the same after each restart ("order-1"). At its start it immediately takes
     ///     over the claims that it had before.
-    ///   - wallClock: milliseconds since 1970. The clocks of all workers of a database must agree to within a fraction of
-    ///     `claimTTL`.
-    /// - Throws: `WorkflowError.Code.invalid` for a setting that is not positive; `shutdownTimeout` and `retention` may be 0.
+    ///   - wallClock: milliseconds since 1970. The clocks of all workers of a database must agree to within a fraction
+    ///     of `claimTTL`.
+    /// - Throws: `WorkflowError.Code.invalid` for a setting of 0 or less; `shutdownTimeout` and `retention` may be 0.
     public init(
         database: any SQLDatabase, owner: String, settings: Settings = Settings(), time: TimeSource = .continuous,
         wallClock: @escaping @Sendable () -> Int64 = SagaCoordinator.systemMilliseconds,
