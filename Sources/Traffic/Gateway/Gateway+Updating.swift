@@ -13,7 +13,7 @@ extension Gateway {
         var sockets: [ListeningSocket] = []
         /// The event loops; nil unless the gateway is running.
         var group: (any EventLoopGroup)?
-        /// The listeners that wait for a certificate, and so have no socket.
+        /// The listeners that have no socket yet, because they have no usable TLS certificate.
         var closed: [ListenerSetup] = []
         /// The reason why the files of an `UpstreamTLS` cannot be used, for each one that failed to load.
         var upstreamFaults: [UpstreamTLS: String] = [:]
@@ -49,7 +49,7 @@ extension Gateway {
         }
     }
 
-    /// Performs every step that can fail before any step that has an effect.
+    /// Makes `next` the active configuration. All steps that can fail come first, so a failure changes nothing.
     func apply(_ next: Configuration) async throws(GatewayError) {
         guard let group = next.group else {
             throw GatewayError(code: .alreadyRun, message: "the gateway has ended", cause: nil)
@@ -174,7 +174,7 @@ extension Gateway {
 }
 
 extension GatewayListener {
-    /// Whether the connections that `old` accepted would also be accepted by this listener.
+    /// Returns whether this listener accepts the same connections as `old`, so that those can stay open.
     fileprivate func admitsLike(_ old: GatewayListener) -> Bool {
         continues(old) && name == old.name && tls?.clientCertificates == old.tls?.clientCertificates
             && expectsProxyProtocol == old.expectsProxyProtocol

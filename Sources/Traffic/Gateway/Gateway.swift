@@ -18,7 +18,7 @@ public final class Gateway: Service {
     let core: GatewayCore
     let configuration: Locked<Configuration>
     let updating = Semaphore(permits: 1)
-    /// Receives the first bound address at startup; nil if every listener was closed.
+    /// Signals that startup is complete, with the first listener's address, or with nil if no listener could open.
     let listening = Signal<SocketAddress?>()
     let serving = Locked<[NIOLoopBound<Worker>]>([])
     private let hasRun = Locked(false)
@@ -57,7 +57,7 @@ public final class Gateway: Service {
 
     /// The address of the gateway's first listener; waits until it listens.
     ///
-    /// - Throws: `GatewayError` when it cannot listen, `CancellationError`.
+    /// - Throws: `GatewayError` if the gateway cannot listen, or `CancellationError` if the task is cancelled.
     public var boundAddress: SocketAddress {
         get async throws {
             let first = try await listening.value
@@ -139,7 +139,7 @@ public final class Gateway: Service {
         }
         reminder.cancel()
         configuration.withLock { $0.group = nil }
-        // Wait for an update in progress, because it still needs the event loops.
+        // Wait for a running configuration update to release `updating`, since it still needs the event loops.
         await Task { try? await updating.withPermit {} }.value
         await close(configuration.withLock { $0.sockets })
         await drain(workers)
@@ -165,7 +165,7 @@ public final class Gateway: Service {
         await AccessState().takeOver(from: configuration.withLock { $0.routing.access }, logger: core.logger)
     }
 
-    /// Returns the totals of all event loops, for tests.
+    /// Returns the numbers of connections and requests, summed over all event loops. Tests use it.
     func snapshot() async -> GatewaySnapshot {
         var total = GatewaySnapshot()
         for worker in serving.withLock({ $0 }) {

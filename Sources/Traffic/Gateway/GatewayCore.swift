@@ -15,14 +15,15 @@ final class GatewayCore: Sendable {
     let origin: SharedOrigin
     let names: NameCache
     let endpointHealth: HealthTable = HealthTable()
-    /// The mesh identities by address; nil without a service registry, and in a sidecar, which has its own lookup.
+    /// Finds the mesh identity of an address. Nil without a service registry, and in a sidecar, which does not use it.
     let meshAddresses: MeshAddresses?
     let acme: ACMEManager = ACMEManager()
     let canaries: CanaryStorage = CanaryStorage()
-    /// The most client connections that the limit on open files allows, since each may need two descriptors.
+    /// The most client connections that fit the open-file limit. Each may need a second descriptor for the service.
     let possibleConnections = (FileLimit.current - reservedFiles) / 2
     private let connections = Locked(0)
-    /// The connection count. It is set under the lock of `connections`, so that no loop overwrites a newer count.
+    /// The gauge of open connections. It is set under the lock of `connections`, so that an event loop cannot overwrite
+    /// a newer count with an older one.
     private let active: Gauge
     private let connectionsBySource = Locked<[String: Int]>([:])
 
@@ -100,6 +101,6 @@ final class GatewayCore: Sendable {
             body: Array(registry.exposition().utf8))
     }
 
-    /// The descriptors reserved for everything other than connections.
+    /// The number of file descriptors that are set aside for everything other than connections, such as log files.
     private static let reservedFiles = 64
 }

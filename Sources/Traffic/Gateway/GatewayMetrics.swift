@@ -1,7 +1,7 @@
 import ApusHTTP
 import CoreMetrics
 
-/// The metrics of one event loop. Each series is looked up once, since making one costs more than a request.
+/// The metrics of one event loop. Counters are cached, since creating one costs more than forwarding a request.
 final class GatewayMetrics {
     private let core: GatewayCore
     private let unrouted: RouteMetrics
@@ -13,7 +13,7 @@ final class GatewayMetrics {
         unrouted = RouteMetrics(route: nil, service: "gateway", factory: core.routeFactory)
     }
 
-    /// Counts a request that got a local reply without being routed.
+    /// Counts a request that the gateway responded to itself, without passing it to a route.
     func rejected(status: Int, method: RequestHead.Method) {
         unrouted.count(status: status, method: method)
     }
@@ -39,7 +39,7 @@ final class GatewayMetrics {
 final class RouteMetrics {
     private let labels: [(String, String)]
     private let factory: any MetricsFactory
-    /// The counters by status and method. A linear search suffices: there are few, and the commonest is usually first.
+    /// The request counters, keyed by status and method. There are few, so a linear search is fast enough.
     private var requests: [(key: Int, counter: Counter)] = []
     private let durations: Timer?
     private let retries: Counter?

@@ -9,19 +9,19 @@ extension GatewayRoute {
 
     /// Returns a route that forwards the connections of a listener byte for byte, including their TLS if they use it.
     ///
-    /// Of the route's properties, `maxAttempts` (to connect), `tls` and `access` apply, and `timeout` is the idle timeout.
+    /// Only `maxAttempts` (for connecting), `tls`, `access` and `timeout` (as the idle timeout) apply to this route.
     /// A TCP connection has no credentials, so it is closed if `access` or `GatewaySettings.access` requires any.
     ///
     /// - Parameters:
     ///   - listener: the name of a listener. The gateway throws a `GatewayError` if it has no such listener.
-    ///   - serverNames: names like `db.example` or `*.example`, of which the TLS server name (SNI) must match one. Empty
-    ///     matches all connections that no other route matches.
+    ///   - serverNames: names like `db.example` or `*.example`, of which the TLS server name (SNI) must match one. An
+    ///     empty list matches all connections that no other route matches.
     public static func tcp(on listener: String, serverNames: [String] = [], to service: String) -> GatewayRoute {
         GatewayRoute(TCPMatch(listener: listener, serverNames: serverNames, terminatesTLS: false), to: service)
     }
 
-    /// Returns a route like `tcp(on:serverNames:to:)` that terminates TLS and forwards the plaintext. The gateway throws
-    /// a `GatewayError` if the listener has no `tls`.
+    /// Returns a route like `tcp(on:serverNames:to:)` that terminates TLS and forwards the plaintext. The gateway
+    /// throws a `GatewayError` if the listener has no `tls`.
     public static func tlsTermination(on listener: String, serverNames: [String] = [], to service: String)
         -> GatewayRoute
     {
@@ -36,7 +36,7 @@ extension GatewayRoute {
 }
 
 extension GatewayPolicy.Route {
-    /// The route without its HTTP-only options.
+    /// A copy of the route for forwarding TCP connections, without the options that apply only to HTTP.
     package var forTCP: Self {
         var route = Self(traffic, options: RouteOptions())
         route.options.access = options.access
@@ -49,6 +49,8 @@ extension GatewayPolicy.Route {
 }
 
 extension GatewayPolicy {
+    /// Converts the TCP routes in `routes`, and builds the `serverNames` tables that select them.
+    ///
     /// - Parameter given: the `GatewayRoute`s that `routes` was built from, in the same order.
     mutating func addTCPRoutes(of given: [GatewayRoute]) {
         var rules: [String: [ServerNameTable.Rule]] = [:]

@@ -18,7 +18,7 @@ public struct GatewayRoute: Sendable, Hashable {
     /// The time that the service has to begin its response, counted from the last byte of the request. A shorter
     /// `apus-timeout-ms` of the client is honoured.
     public var timeout: Duration
-    /// The limits that differ from those of the `GatewaySettings`.
+    /// The size and time limits with which this route overrides those of `GatewaySettings`.
     public var limits: RouteLimits = RouteLimits()
     /// Changes to the headers of requests; nil for none.
     public var requestHeaders: HeaderRules?
@@ -54,7 +54,7 @@ public struct GatewayRoute: Sendable, Hashable {
     /// The connections that a TCP route matches; nil for an HTTP route.
     var tcp: TCPMatch?
 
-    /// A route for CONNECT. The tunnel leads to an instance of `service`; what the client names only selects the route.
+    /// Returns a route for CONNECT requests. The tunnel always leads to `service`; `authority` only selects the route.
     ///
     /// - Parameter authority: host and port as clients ask for them, like `db.example:5432`.
     public static func tunnel(_ authority: String, to service: String) -> GatewayRoute {
@@ -83,7 +83,6 @@ public struct GatewayRoute: Sendable, Hashable {
         self.honoursIdempotencyKey = honoursIdempotencyKey
     }
 
-    /// The path in `match`, whether it is an exact path or a prefix.
     var path: String {
         switch match {
         case .exact(let path), .prefix(let path): path

@@ -11,7 +11,7 @@ public struct GatewaySettings: Sendable {
     public var port: Int = 8080
     /// The listeners. If there are any, they replace `host` and `port`.
     public var listeners: [GatewayListener] = []
-    /// The authority for the listeners' certificates from `ACMESettings.certificate(for:)`.
+    /// The ACME certificate authority that issues the certificates declared with `ACMESettings.certificate(for:)`.
     public var acme: ACMESettings?
     /// Whether a missing or invalid TLS file disables only the listener, server name or service that needs it, until
     /// the file is fixed. Otherwise `run` and `update` throw.
@@ -61,14 +61,15 @@ public struct GatewaySettings: Sendable {
     public var bodyTimeout: Duration = .seconds(60)
     /// How long a connection may be idle between requests.
     public var idleTimeout: Duration = .seconds(60)
-    /// How long a response may make no progress: no byte from the instance, or none read by the client, which is
-    /// noticed after at most twice this time.
+    /// How long a response may stall, because the service sends nothing or the client reads nothing. A client that has
+    /// stopped reading is detected after at most twice this time.
     public var stallTimeout: Duration = .seconds(60)
     /// How long a WebSocket, a tunnel or a gRPC call may be silent in both directions. `maxBodyBytes` and `bodyTimeout`
     /// do not apply to them.
     public var streamIdleTimeout: Duration = .seconds(3600)
-    /// How long to keep reading after the last response, so that a reset does not discard it. A client that is still
-    /// sending gets up to 30 seconds, with pauses of up to 5, if that is longer.
+    /// How long to keep reading a connection after its last response. Closing it with unread input would cause a TCP
+    /// reset, which can discard the response. For a client that is still sending, the time is extended to at most 30
+    /// seconds, as long as the client does not pause for more than 5 seconds.
     public var lingerTimeout: Duration = .seconds(1)
     /// How long the gateway goes on serving at a graceful shutdown while `/readyz` fails, so that load balancers can
     /// take it out of rotation. `drainTimeout` begins afterwards.
@@ -80,22 +81,22 @@ public struct GatewaySettings: Sendable {
     public var connectTimeout: Duration = .seconds(1)
     /// The maximum number of idle connections to each instance, per thread.
     public var maxIdlePerInstance: Int = 64
-    /// Whether plaintext HTTP/1 connections to a `ServiceHost` in this process that has `requestsOnEventLoop` pass
-    /// through memory instead of a socket. It needs an `eventLoopGroup` that outlives the hosts, whose ends of the
-    /// connections use the gateway's loops.
+    /// Whether plaintext HTTP/1 connections to a `ServiceHost` in the same process use memory instead of a socket. The
+    /// host must have `requestsOnEventLoop` set. Its end of such a connection runs on the gateway's event loops, so
+    /// `eventLoopGroup` must be set to a group that outlives the host.
     public var connectsInProcess = false
     /// How long to keep an idle connection to an instance.
     public var upstreamIdleTimeout: Duration = .seconds(30)
-    /// The longest idle time of a pooled connection that a request may use if it is unsafe to retry. The instance might
-    /// be about to close a connection that has been idle for longer.
+    /// The longest time that a pooled connection may have been idle to be used for a request that is unsafe to retry.
+    /// After a longer time, the instance might close the connection just as the request is sent.
     public var unsafeReuseLimit: Duration = .seconds(1)
-    /// The time between two lookups of an instance whose host is a DNS name, from 10 ms to 24 hours. Each address of the
-    /// name is an endpoint.
+    /// The time between two lookups of an instance whose host is a DNS name, from 10 ms to 24 hours. Each address of
+    /// the name is an endpoint.
     public var dnsRefreshInterval: Duration = .seconds(5)
     package var resolver: NameResolver = .system
     /// How an instance is chosen for each request.
     public var balancing = Balancing.leastRequest
-    /// The gateway's zone, whose instances are preferred; nil prefers none.
+    /// The availability zone of the gateway. Instances in that zone are preferred; with nil, no zone is preferred.
     public var zone: ZonePreference?
     /// The rules for ejecting failing instances and for readmitting them. They apply per service and thread.
     public var ejection = OutlierConfiguration()
@@ -111,15 +112,15 @@ public struct GatewaySettings: Sendable {
     /// The CORS policy for routes without their own, and for the gateway's own responses. Nil: the gateway adds no CORS
     /// headers, and services can add their own.
     public var cors: CORSPolicy?
-    /// Further domain names that the `Host` of a plaintext request over the loopback may have, where the gateway checks
-    /// it against DNS rebinding; see docs/guides/network/security.md. `*` stands for any text.
+    /// Additional domain names to accept in the `Host` of plaintext requests over the loopback, which the gateway
+    /// checks to prevent DNS rebinding; see docs/guides/network/security.md. `*` matches any text.
     public var allowedHosts: [String] = []
-    /// Further origins whose pages may send requests, where the gateway rejects cross-site ones. `*` stands for any
-    /// text. Origins that a route's CORS policy allows need no entry.
+    /// Additional origins whose web pages are exempt from the gateway's check for cross-site requests. `*` matches any
+    /// text. Origins that a route's CORS policy allows need not be listed.
     public var allowedOrigins: [String] = []
     /// The policy of routes that have none of their own; nil allows every request.
     public var access: AccessPolicy?
-    /// The store in which gateways divide shared rate limits and share the state of canaries. The caller must run it.
+    /// The store through which several gateways share rate limits and the state of canaries. The caller must run it.
     public var quotaStore: (any CoordinationStore)?
     /// Where the state of canaries is kept across restarts.
     package var stateDirectory: String?
@@ -127,9 +128,9 @@ public struct GatewaySettings: Sendable {
     public var via: String = "apus"
     /// Where the access log is written; nil disables it.
     public var accessLog: AccessLog?
-    /// The gateway's identity in the mesh: `MutualTLS(identity:)` or `MeshMember.tls`. Instances that are registered with
-    /// an identity are then called by mutual TLS and must prove it, and `/readyz` waits for the first certificate. Set it
-    /// before the gateway runs.
+    /// The gateway's identity in the mesh: `MutualTLS(identity:)` or `MeshMember.tls`. Instances that are registered
+    /// with an identity are then called by mutual TLS and must prove that identity, and `/readyz` fails until the
+    /// gateway has its first certificate. Set this before the gateway runs.
     public var mutualTLS: MutualTLS?
 
     public init() {}

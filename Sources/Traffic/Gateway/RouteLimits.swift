@@ -33,7 +33,7 @@ public struct RouteLimits: Hashable, Sendable {
             streamIdle: TimeAmount(streamIdleTimeout ?? settings.streamIdleTimeout))
     }
 
-    /// The line for `RequestExplainer`; nil if the route has no limits of its own.
+    /// A description of the limits that are set, for the output of `RequestExplainer`; nil if none is set.
     var summary: String? {
         var parts: [String] = maxBodyBytes.map { ["maxBodyBytes " + ($0 == .max ? "unlimited" : "\($0)")] } ?? []
         let times: [(String, Duration?)] = [

@@ -19,19 +19,20 @@ import NIOCore
 /// The state of one event loop: its pools, connections and metrics. It is confined to that loop, and needs no locks.
 final class Worker {
     static let readBytes = 64 << 10
-    /// The allocator of read buffers. NIO's default shrinks to recent reads, so a longer message would take two reads.
+    /// Allocates read buffers of at least 2 KiB. NIO's default shrinks further, so that a message can need two reads.
     static let receiveBuffers = AdaptiveRecvByteBufferAllocator(minimum: 2048, initial: 2048, maximum: readBytes)
-    /// The most unread bytes of a request body that are discarded after the response, so that the connection is reused.
+    /// The maximum size of the unread rest of a request body that is read and discarded after an early response, so
+    /// that the connection can be reused. If more is left, the connection is closed.
     static let maxDiscardedBytes = 64 << 10
-    /// The bytes that a request line may have besides its target.
+    /// The number of bytes allowed in a request line in addition to the target, for the method and the version.
     static let lineAllowance = 64
-    /// The number of connections above the limit that may wait for their 503. Further ones are closed immediately.
+    /// How many connections above `maxConnections` are kept open to be sent a 503. Further ones are closed immediately.
     static let maxPendingRejections = 64
-    /// Bounds the unsent bytes that the kernel buffers for a slow peer. These could otherwise be megabytes, and hide
-    /// for a long time whether the peer is reading.
+    /// The socket option that limits the unsent bytes in the kernel. Without it, the kernel could buffer megabytes, and
+    /// the gateway would not notice for a long time that the peer has stopped reading.
     static let unsentLimit = NIOBSDSocket.Option(rawValue: TCP_NOTSENT_LOWAT)
 
-    /// How often a slowly reading client is checked after its deadline.
+    /// The interval for checking that a slow client is still reading its response after its deadline has passed.
     static let outputCheck = TimeAmount.milliseconds(250)
 
     /// The maximum number of failed requests that one event loop logs in a second.
@@ -40,7 +41,6 @@ final class Worker {
     /// The maximum number of output buffers that are kept for reuse by later responses.
     static let maxSpareOutputs = 16
 
-    /// The timeouts of `GatewaySettings`, converted to NIO's `TimeAmount`.
     struct Timeouts {
         let client: ClientState.Limits
         let stall, unsafeReuse: TimeAmount
@@ -71,7 +71,7 @@ final class Worker {
     private var neededTLS: Set<UpstreamTLS> = []
     private(set) var pools: [UpstreamCluster: UpstreamPool] = [:]
     private(set) var clients: [ClientHandler] = []
-    /// The parked connections; nil until the loop first exceeds `parkingThreshold`.
+    /// The idle connections that are kept as bare sockets to save memory; nil until `parkingThreshold` is exceeded.
     private(set) var parked: ParkedConnections?
     var detached: [ObjectIdentifier: DetachedRequest] = [:]
     private var date = HTTPDate(unixSeconds: 0)
@@ -229,7 +229,7 @@ final class Worker {
         if spareOutputs.count < Self.maxSpareOutputs { spareOutputs.append(output) }
     }
 
-    /// Calls `body` with empty, reused storage for converting a head to HTTP/2.
+    /// Calls `body` with empty scratch buffers for converting a head to HTTP/2. They are reused to avoid allocations.
     func withScratch(_ body: (_ lines: inout ByteBuffer, _ headers: inout HTTP2Headers) -> Void) {
         scratchLines.clear()
         scratchHeaders.removeAll()
@@ -281,7 +281,7 @@ final class Worker {
             metadata: ["service": "\(instance.service)", "instance": "\(instance.id)", "reason": "\(reason)"])
     }
 
-    /// Updates `peakBuffered`. Called when a peer does not keep up.
+    /// Updates `peakBuffered` with the bytes queued in `channel`, plus `pending` bytes that the caller still holds.
     func noteBuffered(_ channel: any Channel, plus pending: Int) {
         let waiting = (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
         peakBuffered = max(peakBuffered, waiting + pending)

@@ -5,7 +5,7 @@ import Foundation
 
 /// The key of an ACME account, which signs each request as a JSON Web Signature (RFC 8555, section 6.2).
 struct ACMEAccountKey: Sendable {
-    /// The flattened JSON serialization (RFC 7515, section 7.2.2).
+    /// A JSON Web Signature in its flattened JSON serialization (RFC 7515, section 7.2.2).
     struct Signed: Encodable {
         let protected: String
         let payload: String
@@ -34,7 +34,7 @@ struct ACMEAccountKey: Sendable {
         "\(token).\(Base64URL.encode(Array(SHA256.hash(data: try Self.json(jwk)))))"
     }
 
-    /// - Parameter account: the account's URL; nil while it is unknown.
+    /// - Parameter account: the URL of the ACME account. With nil, the header carries the public key instead.
     func sign(_ payload: Data, url: String, nonce: String, account: String?) throws -> Signed {
         let header = Header(
             alg: SignatureAlgorithm.es256.rawValue, url: url, nonce: nonce, kid: account,

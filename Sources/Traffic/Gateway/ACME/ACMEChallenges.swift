@@ -6,7 +6,7 @@ import ApusTraffic
 final class ACMEChallenges: Sendable {
     private static let prefix: String = "/.well-known/acme-challenge/"
 
-    /// Key authorizations by token.
+    /// The response body ("key authorization") for each pending challenge, keyed by the challenge's token.
     private let pending: Locked<[String: String]> = Locked([:])
 
     func serving(_ keyAuthorization: String, token: String, _ body: () async throws -> Void) async throws {
@@ -15,7 +15,8 @@ final class ACMEChallenges: Sendable {
         try await body()
     }
 
-    /// Returns the response to a pending challenge. An unknown token yields nil, since a service may use ACME itself.
+    /// Returns the response to a pending challenge, or nil to route the request normally. An unknown token is routed
+    /// too, because a service behind the gateway may be running ACME challenges of its own.
     func response(to head: RequestHead) -> LocalReply? {
         let token: String? = head.withView { view in
             guard view.path.starts(with: Self.prefix.utf8) else { return nil }

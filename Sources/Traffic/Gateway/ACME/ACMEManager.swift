@@ -10,7 +10,7 @@ import Foundation
 import Logging
 import NIOPosix
 
-/// Keeps the files of automatic certificates up to date. Listeners read them like any other certificate file.
+/// Obtains and renews certificates by ACME, and writes them to files that listeners load like any other certificate.
 final class ACMEManager: Sendable {
     private struct Issued {
         /// The private key and the certificate chain.
@@ -25,14 +25,15 @@ final class ACMEManager: Sendable {
         var certificateStamp: FileStamp?
         /// The `FileStamp` of the schedule file when that file was last read or written.
         var scheduleStamp: FileStamp?
-        /// A certificate that could not be stored yet.
+        /// A certificate that was issued but not yet written to disk. It is kept so that it is not ordered again.
         var issued: Issued?
         var isOrdering: Bool = false
     }
 
     static let maxConcurrentOrders: Int = 4
     static let orderTimeout: Duration = .seconds(300)
-    /// Runs file I/O. Unlike the thread pool, it serves cancelled tasks too, so that a shutdown loses no result.
+    /// The queue for file I/O. Unlike NIO's thread pool, it also runs the work of cancelled tasks, so a certificate
+    /// that is issued during a shutdown is still saved.
     private static let files: BlockingQueue = BlockingQueue("apus.gateway.acme")
 
     let challenges: ACMEChallenges = ACMEChallenges()
@@ -74,7 +75,7 @@ final class ACMEManager: Sendable {
         var due: [String] = []
         for host in hosts {
             let path: String = acme.certificate(for: host).chainFile
-            // While no order is in progress, only this method changes the entry.
+            // Editing a copy outside the lock is safe: only this method changes an entry that is not ordering.
             var entry: Entry =
                 entries.withLock { $0[path] }
                 ?? Entry(

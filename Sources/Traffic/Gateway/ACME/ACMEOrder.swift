@@ -1,7 +1,7 @@
-/// An order that may have been finalized. It stays on disk until its certificate is stored, so that a restart can
-/// resume it: authorities issue only a few certificates a week for a name.
+/// A certificate order, which stays on disk until its certificate is stored. After a restart the order is resumed
+/// instead of repeated, because authorities issue only a few certificates a week for a name.
 struct ACMEOrder: Codable, Sendable {
-    /// After this time, an order that still yields no certificate is replaced.
+    /// The age at which an order that still yields no certificate is abandoned for a new order.
     static let maxAgeSeconds: Int64 = 2 * 86_400
 
     let url: String
@@ -10,7 +10,8 @@ struct ACMEOrder: Codable, Sendable {
     /// The creation time, in seconds since 1970.
     let createdAt: Int64
 
-    /// Returns whether the stored certificate is newer than this order, as after a release that did not resume orders.
+    /// Returns whether the stored certificate, whose period is `validity`, is newer than this order. That happens if an
+    /// older version of the gateway, which does not resume orders, has run in the meantime.
     func isSuperseded(by validity: ClosedRange<Int64>?, at now: Int64) -> Bool {
         validity.map { createdAt < $0.lowerBound && $0.lowerBound <= now } ?? false
     }

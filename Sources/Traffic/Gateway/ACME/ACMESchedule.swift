@@ -7,7 +7,7 @@ struct ACMESchedule: Codable, Sendable {
     private static let day: Int64 = 86_400
     /// The backoff between orders. It grows fast, because authorities allow only a few failed validations an hour.
     static let backoff: Backoff = Backoff(from: .seconds(5), to: .seconds(day), multiplier: 4)
-    /// The longest `Retry-After` that is obeyed, which is the longest window of the usual rate limits.
+    /// The longest `Retry-After` that is obeyed. Authorities usually apply their rate limits over at most a week.
     static let maxRetryAfter: Duration = .seconds(7 * day)
     /// The longest wait between attempts to store an issued certificate, which do not involve the authority.
     static let maxStoreBackoff: Duration = .seconds(60)
@@ -15,15 +15,17 @@ struct ACMESchedule: Codable, Sendable {
     /// The validity of the stored certificate; nil if there is no usable one.
     var validity: ClosedRange<Int64>?
     private(set) var failures: UInt16 = 0
-    /// The end of the backoff.
+    /// The earliest time for the next attempt after a failure.
     private(set) var notBefore: Int64 = 0
-    /// The earliest renewal. It protects the rate limits when a clock that is ahead makes new certificates look old.
+    /// The earliest time for the next renewal. If the local clock is ahead, every new certificate looks due for
+    /// renewal, and without this delay the gateway would exhaust the authority's rate limits.
     private var renewAfter: Int64 = 0
-    /// The earliest time to replace a missing certificate: the `renewAfter` of the certificate before it. A lost file
-    /// is thus replaced immediately, but a program that keeps deleting the file cannot use up the rate limits.
+    /// The earliest time to replace a certificate whose file is missing. It is the previous value of `renewAfter`,
+    /// which has normally passed, so the first loss is repaired immediately. If the file keeps being deleted, further
+    /// orders are delayed, so that they do not exhaust the authority's rate limits.
     private var replaceAfter: Int64 = 0
 
-    /// A certificate is renewed when a third of its lifetime is left, or if it only becomes valid in over a day.
+    /// Returns true if the certificate is missing, is in the last third of its lifetime, or starts over a day from now.
     func needsCertificate(at now: Int64) -> Bool {
         guard let validity else { return true }
         return now >= validity.upperBound - (validity.upperBound - validity.lowerBound) / 3
@@ -31,7 +33,7 @@ struct ACMESchedule: Codable, Sendable {
     }
 
     func isDue(at now: Int64) -> Bool {
-        // A wait above the maximum is ignored: it must have been stored while the clock was ahead.
+        // An `end` more than `seconds` away is ignored: it must have been stored while the clock was wrongly ahead.
         func waits(until end: Int64, atMost seconds: Int64) -> Bool { now < end && end <= now + seconds }
         return needsCertificate(at: now) && !waits(until: notBefore, atMost: Self.maxRetryAfter.components.seconds)
             && !waits(until: validity == nil ? replaceAfter : renewAfter, atMost: Self.day)
@@ -48,7 +50,8 @@ struct ACMESchedule: Codable, Sendable {
 
     /// - Returns: the wait before the next attempt.
     mutating func failed(retryAfter: Duration?, at now: Int64) -> Duration {
-        // The last third of a short lifetime must still have room for several attempts.
+        // While the certificate is valid, cap the backoff at 1/30 of its lifetime (but at least an hour), so that
+        // several renewal attempts fit in before it expires.
         let limit: Int64 = validity.map { now < $0.upperBound ? ($0.upperBound - $0.lowerBound) / 30 : .max } ?? .max
         let asked: Duration = min(retryAfter ?? .zero, Self.maxRetryAfter)
         return backOff(atLeast: asked, atMost: .seconds(min(max(limit, 3600), Self.day)), from: now)

@@ -13,7 +13,7 @@ extension ACMESession {
         let externalAccountBinding: ACMEAccountKey.Signed?
     }
 
-    /// The members of an order, an authorization or a challenge (RFC 8555, section 7.1).
+    /// The JSON fields of an ACME order, authorization or challenge (RFC 8555, section 7.1).
     private struct Resource: Decodable {
         let status: String?
         let error: ACMEError.Document?
@@ -50,12 +50,12 @@ extension ACMESession {
         return ACMEOrder(url: url, key: P256.Signing.PrivateKey().pemRepresentation, createdAt: now)
     }
 
-    /// Completes the order of an earlier attempt. Returns nil if a new order must replace it.
+    /// Completes a stored order, and returns the key and the chain in PEM. Returns nil if a new order is needed.
     mutating func resume(_ order: ACMEOrder, for host: String, at now: Int64) async throws -> String? {
         let isOverdue: Bool = abs(now - order.createdAt) > ACMEOrder.maxAgeSeconds
         let state: Resource
         do { state = try await post(to: order.url).decoded() } catch let error as ACMEError {
-            // The authority has forgotten the order, or it belongs to a former account.
+            // Give up on an order that is unknown to the authority, belongs to a former account, or is too old.
             guard error.status == 404 || error.type == "unauthorized" || isOverdue else { throw error }
             return nil
         }
@@ -80,7 +80,7 @@ extension ACMESession {
         if state.certificate == nil { state = try await poll(order.url, while: "processing", expecting: "valid") }
         guard let issued = state.certificate else { throw ACMEError("the order has no certificate") }
         let chain = String(decoding: try await post(to: issued).body, as: UTF8.self)
-        // A damaged chain must not replace a certificate that works.
+        // Check that the chain parses, so that a damaged download does not replace a certificate that works.
         do { _ = try PEMFile(Array(chain.utf8), path: issued).certificates() } catch { throw ACMEError("\(error)") }
         let leaf = try PEMDocument.parseMultiple(pemString: chain).first.map { try Certificate(pemDocument: $0) }
         guard let leaf, leaf.publicKey == Certificate.PublicKey(certificateKey.publicKey),
@@ -91,7 +91,7 @@ extension ACMESession {
 
     private mutating func authorize(_ url: String, challenges: ACMEChallenges) async throws {
         let authorization = try await post(to: url).decoded(as: Resource.self)
-        // The authority remembers a recent validation.
+        // No challenge is needed if the authority still remembers a recent validation of this name.
         if authorization.status == "valid" { return }
         guard let challenge = authorization.challenges?.first(where: { $0.type == "http-01" }),
             let token = challenge.token, let start = challenge.url

@@ -30,7 +30,7 @@ extension ACMESettings {
 
     func externalCredentials() throws -> (keyID: String, macKey: [UInt8])? {
         try externalAccount.map { account in
-            // Some authorities issue the key with padding.
+            // Strip the Base64 padding ("="), which some authorities include in the key.
             let text = (try? Self.text(at: account.keyFile))?.trimmed.utf8.prefix { $0 != UInt8(ascii: "=") }
             guard let key = text.flatMap({ Base64URL.decode($0) }), !key.isEmpty else {
                 throw ACMEError("'\(account.keyFile)' cannot be read as a MAC key in Base64URL")
@@ -66,7 +66,7 @@ extension ACMESettings {
         return Int64(leaf.notValidBefore)...Int64(leaf.notValidAfter)
     }
 
-    /// Stores the key and the chain of a host, and then deletes the file of their order.
+    /// Stores the private key and the certificate chain of a host, and then deletes the host's pending order.
     func store(_ pem: String, for host: String) throws {
         try createDirectories()
         try DiskFolder.replace(fileAt: certificate(for: host).chainFile, with: Array(pem.utf8))

@@ -29,7 +29,7 @@ public struct ACMESettings: Sendable, Hashable {
     public var email: String?
     /// A PEM file with the root certificates for HTTPS to the authority. Nil uses the system's root certificates.
     public var trustRootsFile: String?
-    /// Nil unless the authority requires external account binding.
+    /// The credentials of an existing account; nil unless the authority requires external account binding.
     public var externalAccount: ExternalAccount?
 
     /// Creates settings for Let's Encrypt.
@@ -42,14 +42,15 @@ public struct ACMESettings: Sendable, Hashable {
     /// - Parameter host: a DNS name. For a wildcard or an IP address, the gateway throws a `GatewayError`.
     public func certificate(for host: String) -> ServerTLS.Certificate {
         let name = host.lowercased()
-        // One file has both the key and the chain, so that one rename replaces them.
+        // The key and the chain share one file, so that a renewal replaces both atomically with one rename.
         let path = "\(authorityDirectory)/certificates/\(name).pem"
         var certificate = ServerTLS.Certificate(chainFile: path, keyFile: path, hosts: [name])
         certificate.isAutomatic = true
         return certificate
     }
 
-    /// The authority's own subdirectory, so that a staging authority's certificates are not served in production.
+    /// The directory for this authority's files. Each authority has its own, so that certificates from a staging
+    /// authority are not served after a switch to the production authority.
     var authorityDirectory: String {
         let name = directoryURL.trimmingPrefix("https://").map { $0.isLetter || $0.isNumber || $0 == "." ? $0 : "-" }
         return "\(stateDirectory)/\(String(name))"

@@ -3,8 +3,8 @@ import ApusPrimitives
 
 /// Enforces an `AccessPolicy`.
 ///
-/// Limits by address are checked before the credentials, which bounds guessing. Limits on all requests come last, so
-/// that neither an unauthenticated client nor a single user can exhaust them.
+/// Rate limits per address are checked before the credentials, which limits how fast a client can guess credentials.
+/// Rate limits that all clients share are checked last, so that requests which other checks reject do not use them up.
 struct AccessFilter: RequestFilter, Sendable {
     typealias Limit = (limit: RateLimit, counter: RequestCounter)
 
@@ -76,6 +76,7 @@ struct AccessFilter: RequestFilter, Sendable {
 }
 
 extension Request {
-    /// Returns a header's values as received, since editing the head drops `X-Forwarded-*` and a client can cause that.
+    /// Returns a header's values as the client sent them, before any edits. Editing the head drops untrusted
+    /// `X-Forwarded-*` headers, so reading the edited head would let a client hide a header by provoking an edit.
     func receivedHeaders(_ name: String) -> [String] { (received ?? head).values(of: name) }
 }

@@ -5,7 +5,8 @@ public struct AccessPolicy: Hashable, Sendable {
     public var credentials: CredentialRules?
     /// The rate limits, all of which a request must pass.
     public var rateLimits: [RateLimit] = []
-    /// The services that must all allow a request. They are asked after the other rules, and before the cache.
+    /// The external authorization services, which must all allow a request. They are called after the other rules have
+    /// passed, and before the response cache is consulted.
     public var external: [ExternalAuthorization] = []
 
     public init() {}

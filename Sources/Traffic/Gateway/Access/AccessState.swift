@@ -3,7 +3,7 @@ import ApusResilience
 import ApusSecurity
 import Logging
 
-/// The access filters of all routes, with the counters and keys that the next configuration takes over.
+/// The access filters of all routes, with the rate limit counters and token verifiers that survive a reload.
 struct AccessState: Sendable {
     private(set) var counters: [String: (limit: RateLimit, counter: RequestCounter)] = [:]
     private var verifiers: [KeySetLocation: JWTVerifier] = [:]
@@ -59,7 +59,7 @@ struct AccessState: Sendable {
         }
     }
 
-    /// Validates and returns the distinct policies in use.
+    /// Validates and returns the distinct access policies that the routes use.
     static func policies(of routes: GatewayPolicy, _ settings: GatewaySettings) throws(GatewayError) -> [AccessPolicy] {
         var (seen, limits) = (Set<AccessPolicy>(), [String: RateLimit]())
         let policies = routes.routes.compactMap { $0.options.access ?? settings.access }.filter {

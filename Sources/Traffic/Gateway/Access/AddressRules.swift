@@ -23,10 +23,11 @@ public struct AddressRules: Hashable, Sendable {
         return forwarded == nil ? peer : forwarded?.address
     }
 
-    /// - Parameter client: the result of `client(of:)`.
+    /// Returns whether the rules allow the request. `client` is the address that `client(of:)` returned for it.
     func admits(_ client: IPAddress?, of request: Request) -> Bool {
         guard trustedProxies.isEmpty, request.forwarded?.isListed == false else { return admits(client) }
-        // Any peer can forge the forwarded address, so it can only be a reason to deny.
+        // Here `client` comes from a header that any peer can forge, so it is checked only against `deny`. The `allow`
+        // list must match the address of the connection itself.
         return admits(IPAddress(request.peer.address)) && !denies(client)
     }
 

@@ -18,7 +18,8 @@ struct CredentialCheck: Sendable {
         keys = Dictionary(uniqueKeysWithValues: rules.apiKeys.map { ($0.digest, $0) })
     }
 
-    /// Finds the caller. A token wins over an API key, since the service may assume that the token was verified.
+    /// Identifies the caller by a bearer token or an API key. If both are present the token is used, because the
+    /// service may assume that the gateway has verified any token that it forwards.
     func identify(_ request: Request) throws(Problem) -> Finding {
         if !verifiers.isEmpty,
             let token = try single("authorization", in: request).flatMap(AuthorizationHeader.bearerToken)
@@ -33,7 +34,7 @@ struct CredentialCheck: Sendable {
                 (verifiers.isEmpty ? [] : ["a bearer token"]) + (keys.isEmpty ? [] : ["a key in \(rules.apiKeyHeader)"])
             throw unauthorized("This route needs \(ways.isEmpty ? "credentials" : ways.joined(separator: " or ")).")
         }
-        // A service might find a token in a header that the gateway cannot parse.
+        // Reject an `Authorization` header without a parsable token, or the service might trust an unverified one.
         guard verifiers.isEmpty || request.headers("authorization").isEmpty else {
             throw Self.invalidToken("the Authorization header has no bearer token")
         }
@@ -73,7 +74,7 @@ struct CredentialCheck: Sendable {
         request.edit(HeadEdits(remove: keys.isEmpty ? [] : [rules.apiKeyHeader], set: fields))
     }
 
-    /// Whether `authorize` decides the value of this header.
+    /// Returns whether `header` is one of the identity or claim headers that `authorize` sets for the service.
     func sets(_ header: String) -> Bool {
         (Principal.headers + rules.claimHeaders.keys).contains { $0.lowercased() == header.lowercased() }
     }

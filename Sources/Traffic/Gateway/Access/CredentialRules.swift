@@ -28,7 +28,7 @@ public struct CredentialRules: Hashable, Sendable {
         }
     }
 
-    /// A long random secret, of which the gateway knows only the digest.
+    /// An API key: a long random secret, of which the gateway stores only the SHA-256 digest.
     public struct APIKey: Hashable, Sendable {
         let name: String
         /// The SHA-256 of the key, in the format of `Secrets.digest`.
@@ -48,7 +48,7 @@ public struct CredentialRules: Hashable, Sendable {
             }
             (self.name, self.scopes) = (name, scopes)
             digest = Base64URL.encode((0..<32).map { digits[2 * $0] << 4 | digits[2 * $0 + 1] })
-            // Catches the mistake of hashing an unset shell variable.
+            // Reject the digest of the empty string, which results from hashing an unset shell variable by mistake.
             guard digest != Secrets.digest("") else { throw .invalid("the API key '\(name)' is empty") }
         }
     }
@@ -58,7 +58,7 @@ public struct CredentialRules: Hashable, Sendable {
     /// The required scopes. The token or key must have all of them.
     public var scopes: [String]
     public var apiKeyHeader = "x-api-key"
-    /// Claims to pass to the service, by the name of their header.
+    /// The token claims to pass to the service. Each key is a header name, and its value is the name of a claim.
     public var claimHeaders: [String: String] = [:]
 
     public init(issuers: [Issuer] = [], apiKeys: [APIKey] = [], scopes: [String] = []) {

@@ -1,8 +1,8 @@
 import ApusHTTP
 import NIOCore
 
-/// Removes from a client's request the headers with which the gateway identifies a caller. Routes without access rules
-/// need this filter too, since they can lead to the same service.
+/// Removes the identity headers, such as `apus-user`, from a client's request, so that a client cannot forge them.
+/// Routes without access rules need this filter too, since they can lead to a service that trusts those headers.
 struct ForgedIdentityFilter: RequestFilter {
     private let names: [[UInt8]]
     private let trailerNames: [String]
@@ -31,7 +31,7 @@ struct ForgedIdentityFilter: RequestFilter {
         }
     }
 
-    /// Normalizes a byte of a header name, because CGI and its successors read `Apus_User` as `apus-user`.
+    /// Lowercases a byte of a header name and maps `_` and `.` to `-`, as CGI servers read `Apus_User` as `apus-user`.
     static func fold(_ byte: UInt8) -> UInt8 {
         byte == UInt8(ascii: "_") || byte == UInt8(ascii: ".") ? UInt8(ascii: "-") : byte | 0x20
     }

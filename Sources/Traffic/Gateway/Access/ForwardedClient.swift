@@ -10,7 +10,7 @@ final class ForwardedClient {
 
     /// The client's IP address; nil if the header entry for the client is not an IP address.
     private(set) var address: IPAddress?
-    /// The client and the proxies, as far as the headers name them.
+    /// The addresses of the client and of the proxies after it, as listed in the forwarding headers.
     private(set) var hops: [String] = []
     private(set) var isSecure: Bool?
     private(set) var authority: String?
@@ -31,7 +31,8 @@ final class ForwardedClient {
         var protos = Self.list("x-forwarded-proto", in: head)
         var hosts = Self.list("x-forwarded-host", in: head)
         let ports = Self.list("x-forwarded-port", in: head)
-        // Prefer `X-Forwarded-*`: a balancer that sets them usually passes on a client's own `Forwarded` unchecked.
+        // Read `Forwarded` only if there are no `X-Forwarded-*` headers. A load balancer that sets `X-Forwarded-*`
+        // usually passes on the client's `Forwarded` header unchecked, so that header could be forged.
         if hops.isEmpty, protos.isEmpty, hosts.isEmpty, ports.isEmpty {
             let elements = Self.list("forwarded", in: head, separators: ",").map(Self.parameters)
             guard !elements.isEmpty else { return nil }
@@ -53,15 +54,16 @@ final class ForwardedClient {
         port = ports.suffix(count).first.flatMap { UInt16($0) }.flatMap { $0 > 0 ? Int($0) : nil }
     }
 
-    /// Splits a header into its elements by byte, so that a forged character cannot merge with the comma after it.
+    /// Splits a header into its list elements. It splits bytes instead of `Character`s, because a client could send a
+    /// Unicode character that combines with the following comma and so hides that separator.
     private static func list(_ name: String, in head: RequestHead, separators: String = ", \t") -> [String] {
         head.values(of: name).flatMap { value -> [String] in
             value.utf8.split { separators.utf8.contains($0) }.map { String(decoding: $0, as: UTF8.self) }
         }
     }
 
-    /// Parses a `Forwarded` element. Quotes are ignored, since no valid value has a separator and a client could hide
-    /// the next hop behind an unclosed quote.
+    /// Parses the `name=value` pairs of a `Forwarded` element. Quoting is ignored: valid values contain no separators,
+    /// and a client could otherwise send an unclosed quote that swallows the entry which a proxy appends.
     private static func parameters(_ element: String) -> [String: String] {
         var found: [String: String] = [:]
         for pair in element.utf8.filter({ !" \t\"".utf8.contains($0) }).split(separator: UInt8(ascii: ";")) {
@@ -73,7 +75,7 @@ final class ForwardedClient {
         return found
     }
 
-    /// Parses the address of a hop, ignoring the port that some proxies add.
+    /// Parses the IP address in one entry of a forwarding header, ignoring the port that some proxies add.
     private static func address(ofHop text: String) -> IPAddress? {
         let host = text.hasPrefix("[") ? text.dropFirst().prefix { $0 != "]" } : text.prefix { $0 != ":" }
         return IPAddress(text) ?? IPAddress(String(host))

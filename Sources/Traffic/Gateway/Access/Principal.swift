@@ -18,7 +18,7 @@ struct Principal: Sendable {
 
     init(_ key: CredentialRules.APIKey) { (name, issuer, scopes, claims) = (key.name, "api-key", key.scopes, nil) }
 
-    /// Returns the identity headers, or nil if a service would read one of their values differently.
+    /// Returns the headers that identify the caller to a service, or nil if a header cannot carry a value unchanged.
     func fields(claimHeaders: [String: String]) -> [(name: String, value: String)]? {
         let values = [name, issuer, scopes.joined(separator: " ")]
         var fields = zip(Self.headers, values).map { (name: $0, value: $1) }

@@ -8,7 +8,7 @@ struct ProxyTrust {
     private static let identityHeaders = Principal.headers + ["x-original-url", "x-rewrite-url"]
 
     private let isEnabled: Bool
-    /// The `trustedProxies` of all routes. Empty trusts every peer.
+    /// The `trustedProxies` of all routes together. If the list is empty, `trustForwarded` trusts every peer.
     private let proxies: [IPNetwork]
 
     init(_ policy: GatewayPolicy, _ settings: GatewaySettings) {
@@ -29,10 +29,11 @@ struct ProxyTrust {
         return (own.isEmpty ? proxies : own).contains { $0.contains(address) }
     }
 
-    /// Records the client that a trusted peer describes. Call it before routing, and again with the route's policy.
+    /// Sets `request.forwarded` from a trusted proxy's headers. Call it before routing, and again once the route's
+    /// `access` policy is known, since that policy may trust other proxies.
     func identifyClient(of request: Request, on access: AccessPolicy? = nil) {
-        // Skip sidecars. The mesh's policy decides which proxies they trust, and any `X-Forwarded-*` from their own
-        // service describes an earlier request.
+        // Do nothing in a sidecar (`role` is set). There the mesh's policy decides which proxies are trusted, and
+        // `X-Forwarded-*` headers from the local service describe a request that it received, not this one.
         guard request.peer.role == nil else { return }
         let own = access?.addresses.trustedProxies ?? []
         let peer = IPAddress(request.peer.address)
@@ -44,7 +45,8 @@ struct ProxyTrust {
             request.head, peer: peer, proxies: own.isEmpty ? proxies : own, readsURL: request.isFromTrustedProxy)
     }
 
-    /// Returns a warning if `trustForwarded` is set without `trustedProxies`, since `allow` then sees only the peer.
+    /// Warns if `allow` lists are used with `trustForwarded` but without `trustedProxies`. The forwarded address could
+    /// then be forged, so `allow` is checked against the proxy's address, which may not be what the operator expects.
     func warnings(for policies: [AccessPolicy]) -> [String] {
         guard isEnabled, proxies.isEmpty, policies.contains(where: { $0.addresses.allow != nil }) else { return [] }
         return [
@@ -53,8 +55,8 @@ struct ProxyTrust {
         ]
     }
 
-    /// Returns whether a header that `FieldKind` classifies as plain is reserved for proxies. CGI and its successors
-    /// read `X_Real_IP` as `X-Real-IP`, so such spellings count too.
+    /// Returns whether only a trusted proxy may send this header, for headers that `FieldKind` does not recognize.
+    /// Spellings such as `X_Real_IP` count too, because CGI-style servers read them as `X-Real-IP`.
     static func reserves(_ name: UnsafeRawBufferPointer) -> Bool {
         guard name.count >= 9,
             starts.contains(where: { start in

@@ -5,11 +5,11 @@ import ApusPrimitives
 public struct RateLimit: Hashable, Sendable {
     /// The property by which requests are counted separately.
     public enum Key: Hashable, Sendable {
-        /// An IPv4 address, or an IPv6 /64.
+        /// Counts each client address separately. All IPv6 addresses in one /64 network count together.
         case address
-        /// The subject of the token, or the name of the API key; on a route without credentials, the address.
+        /// Counts each token subject or API key name separately; on a route without credentials, each address.
         case user
-        /// Each value of this header. Requests without it count together.
+        /// Counts each value of this header separately. Requests without the header count together.
         case header(String)
     }
 

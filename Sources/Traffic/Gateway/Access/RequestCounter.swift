@@ -9,7 +9,7 @@ import ServiceLifecycle
 final class RequestCounter: Sendable {
     enum Bucket: Hashable {
         case address(UInt128?)
-        /// A keyed hash, so that a long name takes no more memory than a short one.
+        /// The hash of a user name or header value, which is stored instead of the text to bound memory use.
         case text(Int)
         case all
     }
@@ -56,7 +56,8 @@ final class RequestCounter: Sendable {
         }
     }
 
-    /// Counts against this gateway's even share of the limit. A shared quota for each bucket would flood the store.
+    /// Counts a request locally, against the limit divided by the number of `gateways`. Limits per address, user or
+    /// header are always counted this way, since coordinating each bucket through the store would overload the store.
     private func countLocally(_ bucket: Bucket, gateways: Int) throws(ResilienceError) {
         try state.withLock { state throws(ResilienceError) in
             let (now, part) = (time.now(), state.limit.part(of: gateways))
@@ -71,7 +72,7 @@ final class RequestCounter: Sendable {
             state.limit = limit
             guard let quota, state.sharing == nil else { return }
             let group = ServiceGroup(services: [quota], logger: logger)
-            // The task outlives the reload that starts it, and must run while the gateway drains. `retire` awaits it.
+            // Detach the task, as it must outlive this reload and keep running during a shutdown. `retire` ends it.
             state.sharing = (group, Task.detached { try await group.run() })
         }
     }

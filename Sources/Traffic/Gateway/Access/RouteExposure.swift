@@ -3,12 +3,13 @@ import ApusHTTP
 import ApusPatterns
 import ApusTraffic
 
-/// Builds the `GatewayRulesHeader` for one routing rule. It tells an Apus service which paths a request may not reach.
+/// Builds the `GatewayRulesHeader` for the requests of one routing rule. The header lists the paths that the gateway
+/// hides or protects with other access rules, so that an Apus service can reject a request that reaches one of them.
 final class RouteExposure {
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
         let (allowed, denied): (String, String)
-        /// The access checks that a request must pass to reach the path; nil if `rule.isAllowed` decides for all.
+        /// The access checks that a request must pass to reach the path; nil if `rule.isAllowed` alone decides.
         let check: RouteGuard?
         /// The conditions on headers, the query and the like, under which the entry applies.
         let conditions: RequestMatch?
@@ -26,7 +27,7 @@ final class RouteExposure {
     private let own: RouteGuard
     private let isCatchAll: Bool
     private var entries: [Entry] = []
-    /// The header, if it is the same for every request.
+    /// The precomputed header value; nil if the value depends on the request.
     private var fixed: String?
     /// Whether the entries exceed the header's size limits, in which case the service denies every RPC call.
     private(set) var isTooLong = false
@@ -55,7 +56,8 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // A rule that rewrites to another service may only protect a specific path of this rule's service.
+            // A rule that rewrites paths for a different service usually says nothing about this service's paths. Keep
+            // it only if it has stricter access rules and its rewritten path is a specific one.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }
@@ -84,7 +86,8 @@ final class RouteExposure {
         }
     }
 
-    /// Returns the header's value, or nil if the request can reach neither an RPC method nor a built-in endpoint.
+    /// Returns the header's value. Returns nil if the rule names a specific path and the method is not POST, because
+    /// such a request can reach neither an RPC method nor a built-in endpoint of the service.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed
@@ -115,12 +118,12 @@ extension GatewayRulesHeader.Rule {
 }
 
 extension TextMatch {
-    /// Whether this matches a specific path. A regular expression has no `bytes`, and may match any path.
+    /// Whether this is an exact path or a prefix longer than `/`. It is false for a regex, which may match any path.
     fileprivate var isSpecific: Bool { kind == .exact || bytes.count > 1 }
 }
 
 extension RequestMatch {
-    /// The methods that can match; nil for all.
+    /// The HTTP methods that a matching request can have; nil if any method matches.
     fileprivate var possibleMethods: [String]? {
         let tests = conditions.filter { $0.subject == .method }
         guard !tests.isEmpty else { return methods }
@@ -131,8 +134,8 @@ extension RequestMatch {
 }
 
 extension TrafficRoute {
-    /// Returns the paths that the service receives for the paths that a rule matches. Returns nil if a regular
-    /// expression or a destination rewrites them.
+    /// Returns the pattern of the paths that the service receives for requests that match `path`, after this route's
+    /// rewrite. Returns nil if that is unknown, because the rewrite uses a regex or is set on a destination.
     func pathAtService(_ path: TextMatch) -> TextMatch? {
         switch (pathRewrite, path.kind) {
         case (nil, _): pathRewrites.isEmpty ? path : nil

@@ -30,7 +30,7 @@ struct RouteGuard: Sendable {
 
     private var scopes: [String] { access.credentials?.scopes ?? [] }
 
-    /// Returns whether `other` asks for nothing more than this guard, apart from scopes and addresses.
+    /// Returns whether passing this guard implies passing `other`, leaving scopes and address rules to the caller.
     private func isComparable(to other: RouteGuard) -> Bool {
         if rejectsAll || other.rejectsAll { return rejectsAll }
         guard other.access.rateLimits.allSatisfy(access.rateLimits.contains) else { return false }

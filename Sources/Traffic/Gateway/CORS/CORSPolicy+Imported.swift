@@ -23,7 +23,7 @@ extension CORSPolicy {
         if allowsCredentials { responseFields += "access-control-allow-credentials: true\r\n".utf8 }
     }
 
-    /// Converts `*`, `https://*`, `https://*.shop.example` or an exact origin.
+    /// Converts an origin pattern (`*`, `https://*`, `https://*.shop.example` or an exact origin) to a `TextMatch`.
     package static func match(forOrigin origin: String) throws(GatewayError) -> TextMatch {
         if origin == "*" || origin.hasSuffix("://*") { return .prefix(String(origin.dropLast())) }
         let text = try AllowedOrigin(origin).text

@@ -15,7 +15,7 @@ extension CORSPolicy {
     ///   - isVaried: whether the response's `Vary` already covers the origin.
     func write(to out: inout ByteBuffer, origin: UnsafeRawBufferPointer?, isVaried: Bool) {
         if origins == nil {
-            // The headers do not depend on the origin, so one cached response serves all clients.
+            // Any origin is allowed, so the response is the same for all origins and needs no `Vary: Origin`.
             out.writeStaticString("access-control-allow-origin: *\r\n")
             out.writeBytes(responseFields)
             return
@@ -49,7 +49,7 @@ extension CORSPolicy {
     private func consent(to head: RequestHead) -> LocalReply {
         var response = emptyReply
         for (name, asked, list) in [("methods", "method", methods), ("headers", "headers", headers)] {
-            // With credentials, browsers take a star literally.
+            // Browsers take `*` literally with credentials, so an imported policy echoes what the preflight asked for.
             let value = isImported && list == "*" ? head.joinedValues(of: "access-control-request-" + asked) : list
             if let value, !value.isEmpty { response.headers.append(("access-control-allow-" + name, value)) }
         }

@@ -10,20 +10,20 @@ public struct CORSPolicy: Sendable, Hashable {
 
     /// The allowed origins; nil allows any.
     var origins: [AllowedOrigin]?
-    /// Further origins, from a policy file.
+    /// Patterns for additional allowed origins, which come from an Istio or Gateway API policy.
     var patterns: [TextMatch] = []
     var otherPreflights = OtherPreflights.refused
     let allowsPrivateNetwork: Bool
     /// The headers that accompany `Access-Control-Allow-Origin` on every response, as lines.
     var responseFields: [UInt8]
-    /// Further headers of a preflight response.
+    /// The value of `Access-Control-Allow-Methods` in a preflight response.
     let methods: String
     let headers: String
     let maxAgeSeconds: Int64
 
     /// - Parameters:
-    ///   - origins: like `https://shop.example`, `http://localhost:3000`, `https://*.shop.example` for all names below that
-    ///     one, `*` for any, or `null`, which files and sandboxed frames have.
+    ///   - origins: like `https://shop.example`, `http://localhost:3000`, `https://*.shop.example` for all subdomains,
+    ///     `*` for any origin, or `null`, which is the origin of local files and sandboxed frames.
     ///   - methods: the methods that pages can use. They are case-sensitive.
     ///   - headers: the request headers that pages can set, besides those that the standard always allows; `*` for all
     ///     except `Authorization`.

@@ -1,6 +1,6 @@
 import ApusHTTP
 
-/// Targeted cache headers, which address only the caches of the service's own operator.
+/// Parses "targeted" cache headers such as `CDN-Cache-Control`, which are meant for a gateway or CDN, not for browsers.
 extension CacheControl {
     /// The header in which a service sets the lifetime for nginx's cache. It is not passed on to clients.
     static let accelExpires: String = "x-accel-expires"
@@ -18,7 +18,7 @@ extension CacheControl {
         return all.first(where: \.forbidsStoring) ?? all.first
     }
 
-    /// Parses a dictionary of Structured Fields. An empty or invalid one is ignored (RFC 9213, section 2.1).
+    /// Parses `CDN-Cache-Control`, a Structured Fields dictionary. Returns nil if it is empty or invalid (RFC 9213).
     private static func structured(_ value: String) -> CacheControl? {
         var control = CacheControl(nil)
         for member in members(of: value.lowercased()) {
@@ -28,14 +28,14 @@ extension CacheControl {
             guard name.first?.isLetter == true, name.utf8.allSatisfy(ASCII.isToken),
                 isString || !argument.contains(" "), !member.hasSuffix("=")
             else { return nil }
-            // A quoted number keeps its quotes, and so counts as zero.
+            // `?0` means false, so that directive is dropped. A quoted number keeps its quotes, and is later read as 0.
             control.directives[String(name)] = argument == "?0" ? nil : String(argument)
         }
         return control.directives.isEmpty ? nil : control
     }
 
-    /// Parses `no-store` and `max-age=N+M` of the W3C's Edge Architecture, in which M is the time for which a stale
-    /// response can stand in for an error. Directives for a named device and those about ESI are left out.
+    /// Parses `Surrogate-Control` (W3C Edge Architecture). `max-age=N+M` is read as `max-age=N, stale-if-error=M`.
+    /// Directives that target a named device (after a `;`) are ignored, as are those for Edge Side Includes.
     private static func surrogate(_ value: String) -> CacheControl? {
         let own = elements(of: value.lowercased()).filter { !$0.contains(";") }
         let control = CacheControl(own.joined(separator: ",").replacing("+", with: ",stale-if-error="))

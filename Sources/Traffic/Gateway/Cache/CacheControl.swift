@@ -1,6 +1,6 @@
 /// The directives of `Cache-Control` (RFC 9111, section 5.2).
 struct CacheControl: Sendable {
-    /// Larger numbers of seconds are clamped to this (section 1.2.2).
+    /// The maximum number of seconds in a directive. Larger values are clamped to it (RFC 9111, section 1.2.2).
     private static let most: Int64 = 1 << 31
 
     var directives: [String: String] = [:]
@@ -28,12 +28,12 @@ struct CacheControl: Sendable {
         return min(Int64(text) ?? most, most)
     }
 
-    /// The non-empty elements of a field that is a list, without any blanks.
+    /// Splits a comma-separated header value into its non-empty elements, and removes all whitespace from them.
     static func elements(of value: String?) -> [String] {
         split(value).map { String(decoding: $0.filter { $0 > 0x20 }, as: UTF8.self) }.filter { !$0.isEmpty }
     }
 
-    /// The elements of a list with their inner blanks, for a strict grammar.
+    /// Splits a comma-separated header value into trimmed elements. Inner whitespace is kept, so it can be validated.
     static func members(of value: String) -> [String] {
         split(value).map { part in
             let rest = part.drop { $0 <= 0x20 }

@@ -2,9 +2,9 @@ import ApusChannels
 import ApusPrimitives
 import ApusResilience
 
-/// A request to the service that other requests for the same response wait for, on any event loop.
+/// A fetch from the service after a cache miss. Other requests for the same response wait for it, on any event loop.
 ///
-/// It does not deliver the response. Each waiter repeats its cache lookup, and so gets only a response it may see.
+/// Waiters do not get the response directly. Each repeats its cache lookup, which checks that it may see the response.
 final class CacheFill: Sendable {
     enum Outcome: Sendable {
         /// A response was stored, or the request was cancelled. The waiters repeat their lookup.

@@ -6,12 +6,13 @@ struct CacheFills {
         case bypass
     }
 
-    /// How long requests skip request collapsing after an uncacheable response, unless a cacheable response arrives.
+    /// How long requests for a key go straight to the service after its response was uncacheable, instead of waiting
+    /// for each other. A cacheable response ends this period early.
     static let bypassSeconds: Int64 = 120
-    /// The size of the hash table `bypassed`. After a collision, requests for the evicted key wait once more.
+    /// The number of slots in `bypassed`. A hash collision evicts a key, whose requests then wait for a fill once more.
     private static let bypassSlots: Int = 4096
 
-    /// The fills in progress. Each belongs to a request in flight, which bounds their number.
+    /// The fetches in progress, by cache key. It needs no size limit, since each entry belongs to an active request.
     private var running: [String: CacheFill] = [:]
     private var bypassed: [Int: (hash: Int, until: Int64)] = [:]
 
@@ -22,14 +23,13 @@ struct CacheFills {
         return (mayFetch ? begin(key) : nil).map(Role.fetch) ?? .bypass
     }
 
-    /// Registers a new `CacheFill` for `key`. Returns nil if one is in progress already.
     mutating func begin(_ key: String) -> CacheFill? {
         guard running[key] == nil else { return nil }
         running[key] = CacheFill()
         return running[key]
     }
 
-    /// Records whether the latest response could serve other requests.
+    /// Records whether the latest response for `key` could be reused. If not, requests for `key` bypass waiting.
     mutating func note(_ key: String, isReusable: Bool, now: Int64) {
         let hash = key.hashValue
         bypassed[hash & (Self.bypassSlots - 1)] = isReusable ? nil : (hash, now + Self.bypassSeconds)

@@ -5,7 +5,7 @@ import NIOCore
 /// Responds from a `ResponseCache`, collapses concurrent misses, and stores the responses of the service.
 struct CacheFilter: RequestFilter {
     let cache: ResponseCache
-    /// Distinguishes the routes that one URL can take, for example by a header.
+    /// A part of the cache key that names the route and destination, since one URL can match different routes.
     let scope: String
 
     /// The headers in which a trusted proxy describes the URL that its client requested.
@@ -13,8 +13,8 @@ struct CacheFilter: RequestFilter {
     /// Requests with these headers bypass the cache, because only the service can evaluate them.
     private static let bypassing = ["range", "if-match", "if-unmodified-since"]
     private static let conditions: [String] = ["if-none-match", "if-modified-since"]
-    /// A request waits for at most two `CacheFill`s: the first reveals the URL's `Vary` header, and the second fetches
-    /// the variant that the request needs.
+    /// The maximum number of times that a request waits for another request's fetch. Two waits can be needed: the first
+    /// response shows which headers the URL varies by, and the second is the variant that this request needs.
     private static let maxWaits: Int = 2
 
     func inspect(_ request: Request) -> Verdict {
@@ -30,7 +30,7 @@ struct CacheFilter: RequestFilter {
         let control = CacheControl(request.header("cache-control") ?? request.header("pragma"))
         guard request.head.body == .none, !request.head.wantsUpgrade, !control.has("no-store"),
             Self.bypassing.allSatisfy({ request.header($0) == nil }),
-            // Non-ASCII strings can compare equal although their bytes differ.
+            // Cache only ASCII targets: Swift compares strings by Unicode equivalence, so two URLs could collide.
             request.target.utf8.allSatisfy({ $0 < 0x80 })
         else { return .pass }
         let origin = request.trustsForwarded ? Self.originFields.map { request.header($0) ?? "" } : []
@@ -62,7 +62,8 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // A 304 in response to the client's own conditional headers would be of no use to waiting requests.
+        // Other requests must not wait for this one if it forwards the client's own conditional headers, because the
+        // service might respond with a 304, which has no body to cache.
         let mayFetch =
             lookup.stored?.conditions.isEmpty == false || Self.conditions.allSatisfy { request.header($0) == nil }
         let key = lookup.key

@@ -18,7 +18,7 @@ final class CacheLookup: ExchangeObserver {
     private let url: String
     private let scope: String
     private let version: Int
-    /// The `Vary` of the latest response for the URL.
+    /// The header names in the `Vary` of the most recently stored response for this URL.
     private let varies: [String]
     /// The head as the client sent it, with its own conditional headers.
     private let head: RequestHead
@@ -64,7 +64,7 @@ final class CacheLookup: ExchangeObserver {
         return reply
     }
 
-    /// Returns the stored response if it may stand in for an error, and no write has removed it meanwhile.
+    /// Returns the stale cached response if `stale-if-error` allows it and it has not been invalidated meanwhile.
     func replyDespiteError(note: String) -> LocalReply? {
         guard let stale = cache.look(up: url).variants.first(where: selects),
             stale.replacesError(for: control, now: cache.now())
@@ -94,7 +94,7 @@ final class CacheLookup: ExchangeObserver {
         }
         let fresh = StoredResponse(
             status: response.status, fields: response.fields, requestTime: requestTime, now: cache.now())
-        // If closing the connection ends the body, a truncated body looks complete.
+        // Do not store a body that ends when the connection closes, because truncation could not be detected.
         if mayKeep(fresh), response.length ?? 0 <= cache.maxEntryBytes, response.head.body != .untilClose {
             arriving = fresh
         } else {
@@ -132,7 +132,7 @@ final class CacheLookup: ExchangeObserver {
     private func giveUp(isUncacheable: Bool = true) {
         releaseBody()
         if isUncacheable { cache.endFill(of: key, isReusable: false) }
-        // End a request that has no client: the rest of its response is not needed, and may be an endless stream.
+        // A request without a client runs only to fill the cache, so end it. Its response might stream forever.
         guard let detached = request.downstream as? DetachedRequest else { return }
         request.loop.assumeIsolated().execute { detached.end() }
     }
@@ -155,7 +155,7 @@ final class CacheLookup: ExchangeObserver {
         for name in response.varies { response.selectors.updateValue(head.joinedValues(of: name), forKey: name) }
         cache.store(response, as: url, version: version)
         let (none, now) = (CacheControl(nil), cache.now())
-        // If the response must be revalidated for each request, waiting for another request gains nothing.
+        // Mark a response that is stale on arrival as not reusable: each waiter would have to revalidate it anyway.
         cache.endFill(
             of: key,
             isReusable: response.isFresh(for: none, now: now) || response.servesWhileRevalidating(for: none, now: now))

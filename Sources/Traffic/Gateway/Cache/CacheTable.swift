@@ -1,7 +1,7 @@
 /// A least-recently-used table of responses by URL, bounded in bytes.
 struct CacheTable: Sendable {
     private struct Entry {
-        /// Newest first.
+        /// The responses that are stored for the URL, newest first.
         var variants: [StoredResponse]
         var bytes: Int
         var older: String?

@@ -8,7 +8,8 @@ public final class ResponseCache: Sendable {
         var fills: CacheFills = CacheFills()
         /// The size of the bodies that are still arriving.
         var arrivingBytes = 0
-        /// Invalidation counts, by URL hash. A response is not stored if the count changed while it was fetched.
+        /// The number of invalidations, indexed by a hash of the URL. A response is not stored if its URL's count
+        /// changed while it was being fetched, because it may predate the write that caused the invalidation.
         var writes = [Int](repeating: 0, count: ResponseCache.writeCounters)
     }
 
@@ -53,7 +54,7 @@ public final class ResponseCache: Sendable {
         state = Locked(State(table: CacheTable(maxBytes: maxBytes)))
     }
 
-    /// Returns the responses for a URL, and the `version` to pass to `store`.
+    /// Returns the stored responses for a URL, and a `version` by which `store` detects an invalidation in between.
     func look(up url: String) -> (variants: [StoredResponse], version: Int) {
         state.withLock { ($0.table.variants(of: url), $0.writes[Self.counter(url)]) }
     }
@@ -76,7 +77,7 @@ public final class ResponseCache: Sendable {
         withFills { $0.remove(key, expected: fill) }?.end(outcome)
     }
 
-    /// Wakes the requests that wait for a key. Any request that has received a response may call this.
+    /// Wakes the requests that wait for `key`, whichever request is fetching it, and records `isReusable` for the key.
     func endFill(of key: String, isReusable: Bool) {
         let now = now()
         let fill = withFills { fills in

@@ -1,20 +1,20 @@
 import ApusPrimitives
 
-/// A response in a shared cache, and the rules of RFC 9111 for it. Pure; times are seconds since 1970.
+/// A cached response, with the rules of RFC 9111 for storing and reusing it. Times are seconds since 1970.
 struct StoredResponse: Sendable {
     typealias Fields = [(name: String, value: String)]
 
     /// The statuses that are stored: no partial content and no server errors.
     private static let statuses: Set = [200, 203, 204, 300, 301, 302, 307, 308, 404, 405, 410]
-    /// A response that varies by these headers is not stored, because the cache cannot see their values.
+    /// The `Vary` values that prevent caching. The gateway adds these headers only after the lookup; `*` never matches.
     private static let unseen: Set = ["*", "x-forwarded-for", "client-cert"]
-    /// The fields that a 304 repeats (RFC 9110, section 15.4.5).
+    /// The headers of the stored response that are included in a 304 response (RFC 9110, section 15.4.5).
     private static let repeated: Set = [
         "cache-control", "cdn-cache-control", "content-location", "date", "etag", "expires", "surrogate-control",
         "vary",
     ]
 
-    /// A smaller difference between the wall clock and the monotonic clock does not count as a clock jump.
+    /// How many seconds the wall clock may fall behind the monotonic clock before it is taken to have been set back.
     private static let clockToleranceSeconds: Int64 = 30
 
     let status: Int
@@ -28,7 +28,7 @@ struct StoredResponse: Sendable {
     /// Whether the response may also be served to requests with credentials (section 3.5). `must-revalidate` does not
     /// count as permission, because personal pages have that directive too.
     private(set) var isPublic: Bool = false
-    /// The directives in force: those of a targeted header, or else of `Cache-Control`.
+    /// The cache directives in force: from a header such as `CDN-Cache-Control` if present, else from `Cache-Control`.
     private var control = CacheControl(nil)
     private var lifetime: Int64?
     /// The time at which the response's age was zero.
@@ -68,7 +68,7 @@ struct StoredResponse: Sendable {
             + selectors.reduce(0) { $0 + $1.key.utf8.count + ($1.value?.utf8.count ?? 0) + 64 }
     }
 
-    /// Whether section 3 allows storing, without heuristic freshness. A response that sets a cookie counts as private.
+    /// Whether RFC 9111, section 3, allows storing. The response must state its lifetime, and must not set a cookie.
     var isStorable: Bool {
         guard let lifetime, Self.statuses.contains(status), !control.forbidsStoring else { return false }
         return self["set-cookie"] == nil && !varies.contains(where: Self.unseen.contains)
@@ -95,8 +95,8 @@ struct StoredResponse: Sendable {
         mayBeStale(for: request.seconds("stale-if-error") ?? control.seconds("stale-if-error"), now: now)
     }
 
-    /// Returns whether the response may be served up to `seconds` after it expired. As in nginx, `s-maxage` does not
-    /// forbid that, because frameworks send it together with `stale-while-revalidate`.
+    /// Returns whether the response expired less than `seconds` ago and may be served stale. As in nginx, `s-maxage`
+    /// does not forbid serving it stale, because frameworks send `s-maxage` together with `stale-while-revalidate`.
     private func mayBeStale(for seconds: Int64?, now: Int64) -> Bool {
         guard let seconds, !["no-cache", "must-revalidate", "proxy-revalidate"].contains(where: control.has) else {
             return false

@@ -42,7 +42,7 @@ struct CheckedRule {
         }
     }
 
-    /// A fast test that is false for most pairs of rules that share no request.
+    /// Returns false if the two rules certainly match no common request. It is a cheap test before a full comparison.
     func mayOverlap(_ other: CheckedRule) -> Bool {
         rule.match.isTunnel == other.rule.match.isTunnel && zip(start, other.start).allSatisfy { $0 == $1 }
     }
@@ -53,8 +53,8 @@ struct CheckedRule {
             && path.includes(other.path, start: "/")
     }
 
-    /// Returns whether this rule accidentally matches some requests of `other`. A narrower rule does not count, because
-    /// it is a deliberate exception.
+    /// Returns whether this rule takes some requests that seem to be meant for `other`. A rule with a narrower path
+    /// than `other` does not count, because it is presumably a deliberate exception.
     func intrudes(on other: CheckedRule) -> Bool {
         if let methods, let others = other.methods, methods.isDisjoint(with: others) { return false }
         guard !conditions.contains(where: { other.conditions.contains(where: $0.contradicts) }) else { return false }

@@ -30,7 +30,7 @@ extension GatewayPolicy {
             return names.map { String(decoding: $0.contents, as: UTF8.self).lowercased() }
         }
         guard !names.isEmpty, !names.contains([]) else { return [] }
-        // Listeners share routes, so a host that another listener also routes may be meant only for that listener.
+        // Skip hosts that another listener routes too: their certificate may be needed only on that listener.
         let elsewhere = settings.listeners.filter { $0.name != listener.name }.flatMap { tables[$0.name]?.hosts ?? [] }
         let routed = (tables[listener.name]?.hosts ?? []).map(\.pattern).filter { host in
             host != .any && !elsewhere.contains { $0.pattern == host }
@@ -40,7 +40,7 @@ extension GatewayPolicy {
             + zip(certificates, names).flatMap { certificate, names in certificate.hosts.map { ($0, names) } }
         var reported: Set<String> = []
         return needs.compactMap { host, names in
-            // A wildcard in a certificate stands for one label.
+            // A wildcard certificate covers one label, so `a.shop.example` is covered by `*.shop.example`.
             let wildcard = "*" + host.drop { $0 != "." }
             let isCovered = names.contains { $0 == wildcard || HostPattern(host).includes(HostPattern($0)) }
             guard !isCovered, IPAddress(host) == nil, reported.insert(host).inserted else { return nil }

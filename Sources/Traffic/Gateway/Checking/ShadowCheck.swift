@@ -2,7 +2,7 @@ import ApusTraffic
 
 /// Finds routing rules that no request reaches, and rules whose access checks an earlier rule lets requests bypass.
 struct ShadowCheck {
-    /// The limit on the work of comparing rules in pairs. Once it is reached, the remaining rules count as reachable.
+    /// The budget for comparing rules pairwise. Once `work` reaches it, the remaining rules are assumed reachable.
     static let maxWork: Int = 20_000_000
     /// The cost of fully comparing two rules, where one call of `CheckedRule.mayOverlap` costs 1.
     private static let comparisonWork: Int = 100

@@ -1,11 +1,12 @@
 import NIOCore
 
 protocol AlarmTarget: AnyObject {
-    /// Called when the alarm fires. The target must create a new `Alarm`, and set it if there is still a deadline.
+    /// Called when the alarm fires. The target must replace its `Alarm` with a new one before it sets another deadline.
     func alarmRang(at now: NIODeadline)
 }
 
-/// A timer that is rescheduled for a later deadline only when it fires, since most deadlines are never reached.
+/// A timer for a deadline that is often postponed. To avoid rescheduling each time, a later deadline is ignored: the
+/// alarm fires at the earlier time, and its target then sets it again.
 struct Alarm {
     private var task: Scheduled<Void>?
     private(set) var due = NIODeadline.distantFuture

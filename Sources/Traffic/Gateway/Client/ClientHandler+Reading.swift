@@ -8,11 +8,11 @@ extension ClientHandler {
         isProcessing = true
         while step() {}
         isProcessing = false
-        // Releasing the buffer lets the channel reuse it for the next read.
+        // Drop the reference to the consumed buffer, so that NIO can reuse its storage for the next read.
         if inbound.readableBytes == 0 { inbound = ByteBuffer() }
         request?.exchange?.flushToUpstream()
         if state.phase == .waiting, inbound.readableBytes > worker.settings.maxPipelinedBytes + 2 * Worker.readBytes {
-            // After a half-close, NIO reads the remaining bytes despite back-pressure. Such a client gets no response.
+            // The client has pipelined too much. Pausing reads cannot stop that after a half-close, so disconnect it.
             abort()
         }
         armTimer()

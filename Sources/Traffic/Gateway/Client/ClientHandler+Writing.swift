@@ -13,7 +13,7 @@ extension ClientHandler: Downstream {
         let isTunnel = request.isTunnel
         guard isTunnel || !isBareTunnel else { return abort() }
         let framing = isTunnel ? .close : head.framing(forHTTP10: request.head.isHTTP10)
-        // The connection must close if the unread rest of a body could be mistaken for the next request.
+        // `isInStep` is false if unread body bytes could be mistaken for the next request. The connection then closes.
         let isInStep = isOwn ? !state.takesRequests && restIsShort : request.isComplete
         if !isInStep || framing == .close || request.endsConnection || request.head.method == .connect {
             state.closeAfterResponse()
@@ -43,7 +43,7 @@ extension ClientHandler: Downstream {
         return request.head.isHTTP10 ? "connection: keep-alive\r\n\r\n" : "\r\n"
     }
 
-    /// Starts the tunnel. Bytes after the request head were held back until the service accepted the upgrade.
+    /// Switches to tunnelling after a 101 response, and forwards the client's bytes that were held back until then.
     private func switchProtocols() {
         state.tunnelOpened()
         body = .untilClose
@@ -65,7 +65,7 @@ extension ClientHandler: Downstream {
     func sendEnd(_ trailers: Trailers?) {
         guard let context, let output = output.take() else { return }
         if responseIsChunked { output.appendLastChunk(trailers) }
-        // Flush before the state changes: a flush can re-enter, and the next response must not begin during it.
+        // Flush before changing `state`. Flushing can call back into this handler, which would start the next request.
         output.flush(to: context, or: plaintextWriter)
         worker.giveBack(output)
         if !isWritable { worker.noteBuffered(context.channel, plus: 0) }
@@ -76,7 +76,7 @@ extension ClientHandler: Downstream {
         requestTakesMore()
     }
 
-    /// Resets the connection, because a client may mistake a normal close for the end of the body.
+    /// Aborts an incomplete response with a TCP reset, since a client may mistake a normal close for the body's end.
     func truncate(_ code: HTTP2ErrorCode) {
         request = nil
         state.closed()
@@ -85,8 +85,8 @@ extension ClientHandler: Downstream {
         abort()
     }
 
-    /// Closes only the output after the last response. Input is still read, because unread input would cause a reset,
-    /// which can discard the response before the client reads it.
+    /// Closes the sending side after the last response, but keeps reading. Closing the whole socket with unread input
+    /// would cause a TCP reset, which can discard the response before the client has read it.
     func shutIfLingering() {
         if state.phase == .lingering { shutOutput() }
     }

@@ -18,9 +18,9 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
 
     enum Origin {
         case accepted
-        /// The connection uses the PROXY protocol, whose handler calls `identified`.
+        /// The connection starts with a PROXY protocol header. `ProxyHeaderReader` calls `identified` after it.
         case proxied
-        /// The connection was woken from `ParkedConnections`, and has been admitted already.
+        /// The idle connection was restored from `ParkedConnections`, and already counts towards the limits.
         case parked
     }
 
@@ -93,8 +93,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
         }
     }
 
-    /// Applies `maxConnectionsPerSource` once `peer.address` is final. A connection above the limit is closed without a
-    /// response, because sending a response would keep it open.
+    /// Called once the client's address is known. Closes the connection if it exceeds `maxConnectionsPerSource`. No
+    /// error response is sent, because that would keep the excess connection open for longer.
     func identified() {
         if state.takesRequests, !worker.core.admit(peer, limit: worker.settings.maxConnectionsPerSource) { abort() }
         if peer.isTCP { beginTunnel() }
@@ -119,7 +119,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
 
     func channelReadComplete(context: ChannelHandlerContext) {
         if http2 != nil { context.fireChannelReadComplete() }
-        // Write the batched output now: if the client has half-closed, the channel closes before the batch runs.
+        // Write the deferred output now. If the client has half-closed, NIO closes the channel before the deferred
+        // write would run, and the output would be lost.
         writer?.writeBatch()
     }
 
@@ -138,7 +139,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
             peer.certificate = certificate.map { Data($0).base64EncodedString() }
             if peer.isTCP { beginTunnel() }
         } else if event as? ChannelEvent == .inputClosed {
-            // Only a tunnel enables half-closure, and so receives this event.
+            // The client has closed its sending side. Only tunnels get this event, as only they allow half-closure.
             request?.bodyEnded()
         } else if event is MutualPeer.RetireEvent {
             if let http2 { http2.drain() } else { state.closeAfterResponse() }
@@ -148,7 +149,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Many clients end TLS by closing the socket. What they have sent must still reach the service.
+        // Many clients close without TLS's `close_notify`. Ignore that, so that their data still reaches the service.
         if peer.isTCP, isBareTunnel, error as? NIOSSLError == .uncleanShutdown { return }
         abort()
     }
@@ -164,8 +165,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
 
     // MARK: The connection
 
-    /// Whether more input can be accepted. Reading continues while a response is pending, because only a read detects a
-    /// disconnect; pipelined input is bounded.
+    /// Whether more input can be read from the client. Reading continues while a response is pending, up to
+    /// `maxPipelinedBytes`, because a disconnect can only be detected by reading.
     private var takesMore: Bool {
         switch state.phase {
         case .idle, .head: isWritable
@@ -175,7 +176,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
         }
     }
 
-    /// Whether a `ReadBatch` may read the socket. It may not for HTTP/2, which applies its own back-pressure.
+    /// Whether a `ReadBatch` may read this socket directly. It is false for HTTP/2, which has its own back-pressure.
     var takesInput: Bool { http2 == nil && takesMore }
 
     func requestTakesMore() {

@@ -7,7 +7,7 @@ final class Peer {
     var address = "unknown"
     /// The client's connection as a PROXY protocol header describes it; nil if no such header has named a client.
     var proxied: ProxiedConnection?
-    /// The two ends of the connection itself.
+    /// The remote address of the socket, which is the load balancer's address if the PROXY protocol is used.
     var remoteSocket: SocketAddress?
     var localSocket: SocketAddress?
     let listener: String
@@ -20,7 +20,7 @@ final class Peer {
     var certificate: String?
     /// Whether the connection counts towards `maxConnectionsPerSource`.
     var isCounted = false
-    /// The name in SNI, where the listener's `ConnectionRouter` needs it.
+    /// The server name (SNI) from the TLS handshake. It is recorded only if a `ConnectionRouter` handles the listener.
     var serverName: String?
     /// Whether the connection's protocol is unknown until its ClientHello has arrived.
     var awaitsServerName: Bool = false
@@ -29,7 +29,7 @@ final class Peer {
     /// The destinations of the connection's TCP route; nil without a route, and once a destination has been chosen.
     var tcpTarget: RouteTarget?
 
-    /// Nil unless the listener belongs to a sidecar. The properties below apply only to sidecars.
+    /// The listener's role in a sidecar; nil in an ordinary gateway. The properties below apply only to sidecars.
     let role: SidecarRole?
     var mutual: MutualPeer?
     /// The IP address that the client connected to.

@@ -8,7 +8,7 @@ struct ClientState: Hashable {
         case idle
         /// Part of a head has arrived. Leads to `body`, `waiting`, `lingering`, `closed`.
         case head
-        /// The body is arriving, the exchange is under way. Leads to `waiting`, `discarding`, `lingering`, `closed`.
+        /// The request body is still arriving. Leads to `waiting`, `discarding`, `lingering`, `closed`.
         case body
         /// The request is complete, and its response is pending. Leads to `idle`, `lingering`, `closed`.
         case waiting
@@ -47,7 +47,7 @@ struct ClientState: Hashable {
     /// Whether the connection closes after the current exchange.
     private(set) var closesAfter = false
     var limits: Limits
-    /// When `discarding` or `lingering` began.
+    /// The time at which the response was written, and the phase became `discarding` or `lingering`.
     private var respondedAt: NIODeadline = .distantPast
 
     /// Creates the state of a new connection, whose first request must arrive within the header timeout.
@@ -67,7 +67,7 @@ struct ClientState: Hashable {
         deadline = now + limits.header
     }
 
-    /// - Parameter responseDue: the deadline of the exchange.
+    /// - Parameter responseDue: the time at which the request times out unless it makes progress.
     mutating func headRead(hasBody: Bool, keepAlive: Bool, responseDue: NIODeadline) {
         guard phase == .head else { return }
         phase = hasBody ? .body : .waiting
@@ -97,7 +97,7 @@ struct ClientState: Hashable {
         if phase != .closed { deadline = moment }
     }
 
-    /// Closes the connection after the current response, whose head must announce that.
+    /// Marks the connection to be closed after the current response, which then gets `Connection: close`.
     mutating func closeAfterResponse() {
         closesAfter = true
     }

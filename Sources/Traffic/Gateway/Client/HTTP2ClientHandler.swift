@@ -7,7 +7,7 @@ final class HTTP2ClientHandler: BatchingHTTP2Driver, AlarmTarget {
     private let peer: Peer
     private var streams = StreamSlots<HTTP2ClientStream>()
     private var alarm = Alarm()
-    /// When the connection ends unless a stream is open.
+    /// The time at which the connection is closed as idle, if no stream is open then.
     private var idleDue: NIODeadline
 
     init(peer: Peer, worker: Worker, channel: any Channel) {

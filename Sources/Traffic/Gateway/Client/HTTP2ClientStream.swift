@@ -6,15 +6,15 @@ final class HTTP2ClientStream: Downstream {
     private let id: HTTP2Stream
     private let connection: HTTP2ClientHandler
     private var request: Request?
-    /// The bytes whose flow-control window is withheld from the client until the service catches up.
+    /// The request bytes not yet credited to the client's flow-control window, because the service is reading slowly.
     private var unconsumed = 0
-    /// The latest chunk of the response. It is held until the flush, so that it can carry END_STREAM.
+    /// The latest chunk of the response. It is held until the next flush, so that a final chunk can carry END_STREAM.
     private var pending: ByteBuffer?
     /// The deadline for the client to read the rest of a complete response.
     private var restDue = NIODeadline.distantFuture
     /// The request's `stallTimeout`, saved when the request ends with part of its response still queued.
     private var restTimeout: TimeAmount?
-    /// When a slowly reading client is checked again.
+    /// The time of the next check whether a slow client is still reading the response.
     private var nextCheck: NIODeadline = .distantPast
     private var unsentWatch: UnsentWatch = UnsentWatch()
     private(set) var isWritable = true
@@ -71,8 +71,8 @@ final class HTTP2ClientStream: Downstream {
         if let request { request.timerFired(at: now) } else { truncate(.cancel) }
     }
 
-    /// Returns whether the response waits for a client that is still reading. A stream with an open flow-control window
-    /// only waits behind other streams, so any progress of the connection counts as progress of the stream.
+    /// Returns whether the client is still reading the queued response, however slowly. If the stream's flow-control
+    /// window is open, the stream is only queued behind other streams, so progress on any of them counts.
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall

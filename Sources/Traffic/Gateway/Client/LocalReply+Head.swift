@@ -2,7 +2,7 @@ import ApusHTTP
 import NIOCore
 
 extension LocalReply {
-    /// Returns nil if the response is not valid HTTP. `forHead` says whether the request's method is HEAD.
+    /// Builds the response head, or returns nil if it would be invalid. `forHead` is true for a HEAD request.
     func head(forHead: Bool) -> ResponseHead? {
         guard status >= 200, headers.allSatisfy(Field.isValid), reason.utf8.allSatisfy(ASCII.isFieldValue) else {
             return nil
@@ -19,7 +19,7 @@ extension LocalReply {
         return (try? head.parse(out, forHead: forHead, maxFields: .max)).map { head }
     }
 
-    /// An error in the form that gRPC clients read.
+    /// This reply as a gRPC client expects it: an HTTP error becomes a 200 response with the matching `grpc-status`.
     var forGRPC: LocalReply {
         guard status >= 400 else { return self }
         let code =

@@ -50,7 +50,7 @@ extension LocalReply {
 }
 
 extension Problem {
-    /// Creates the reply to a failed exchange. It does not name the service, whose name can be an address.
+    /// Creates the error for a request that failed upstream. It omits the service's name, which may be an address.
     ///
     /// - Parameter budgetError: the retry budget's error, if it denied a retry.
     init(_ failure: ExchangeState.Failure, budgetError: ResilienceError? = nil) {

@@ -28,7 +28,7 @@ final class Compressor: ExchangeObserver {
     }
 
     func responseBegan(_ response: inout Response) {
-        // A 304 has no content type, but must be edited too, since its `Vary` replaces that of the cached response.
+        // A 304 has no content type to check, but is edited too: its `Vary` overwrites the one in the client's cache.
         guard response.status == 304 || isCovered(response) else { return }
         var edits = HeadEdits()
         let varies = CacheControl.elements(of: response.header("vary")?.lowercased())
@@ -38,7 +38,7 @@ final class Compressor: ExchangeObserver {
         bytesLeft = response.length
         if bytesLeft ?? .max >= max(1, settings.minimumBytes), ResponseCompression.acceptsGzip(acceptEncoding), begin()
         {
-            // These headers describe the uncompressed bytes.
+            // Remove the headers that describe the uncompressed body, since they are wrong for the compressed body.
             edits.remove = ["accept-ranges", "content-digest", "repr-digest", "content-md5", "digest"]
             edits.set = [("content-encoding", "gzip")]
             if let tag = response.header("etag"), !tag.hasPrefix("W/") { edits.set.append(("etag", "W/" + tag)) }

@@ -4,7 +4,8 @@ public struct ResponseCompression: Sendable, Hashable {
     public var level = 1
     /// The minimum body size. A body that is known to be shorter is not compressed.
     public var minimumBytes = 1024
-    /// Media types in lower case, with `*` at either end for any text. `text/event-stream` counts only by its full name.
+    /// The media types to compress, in lower case. A `*` at the start or the end matches any text, but
+    /// `text/event-stream` is compressed only if it is listed by its full name.
     public var types = ["text/*", "*/json", "*+json", "*/xml", "*+xml", "application/javascript", "application/wasm"]
 
     public init() {}
@@ -12,14 +13,14 @@ public struct ResponseCompression: Sendable, Hashable {
     func covers(_ contentType: String) -> Bool {
         let type = contentType.prefix { $0 != ";" && !$0.isWhitespace }.lowercased()
         if types.contains(type) { return true }
-        // An event stream would hold an encoder for as long as it lasts.
+        // Wildcards do not match event streams, which are long-lived and would tie up one of the limited encoders.
         guard type != "text/event-stream" else { return false }
         return types.contains {
             $0.hasPrefix("*") && type.hasSuffix($0.dropFirst()) || $0.hasSuffix("*") && type.hasPrefix($0.dropLast())
         }
     }
 
-    /// Follows RFC 9110, section 12.5.3. Without the header, the response is not compressed.
+    /// Returns whether `Accept-Encoding` allows gzip (RFC 9110, section 12.5.3). Returns false without the header.
     static func acceptsGzip(_ acceptEncoding: String?) -> Bool {
         var weights: [Substring: Double] = [:]
         for element in CacheControl.elements(of: acceptEncoding?.lowercased()) {

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import NIOCore
 
-/// The tasks that the requests of one event loop wait for. A task that outlives the loop must not schedule work on it.
+/// Runs the async work of request filters, and delivers each result to the event loop unless that has shut down.
 final class FilterTasks: Sendable {
     private let cancellations = Locked<[ObjectIdentifier: @Sendable () -> Void]>([:])
 
@@ -12,7 +12,7 @@ final class FilterTasks: Sendable {
         cancellations.withLock { $0[id] = { promise.fail(CancellationError()) } }
         Task {
             let value = await work()
-            // The lock keeps the loop from shutting down between the check and `execute`.
+            // Call `execute` under the lock, so that `abandon` and the loop's shutdown cannot come after the check.
             cancellations.withLock {
                 guard $0.removeValue(forKey: id) != nil else { return }
                 promise.futureResult.eventLoop.execute { promise.succeed(value) }
@@ -20,7 +20,7 @@ final class FilterTasks: Sendable {
         }
     }
 
-    /// Fails all promises. Call before the event loop ends.
+    /// Fails the promises of all unfinished tasks. Call it before the event loop shuts down.
     func abandon() {
         for cancel in cancellations.withLock({ exchange(&$0, with: [:]) }).values { cancel() }
     }

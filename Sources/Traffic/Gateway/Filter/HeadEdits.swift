@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusTraffic
 import NIOCore
 
-/// Changes to a head. Names are case-insensitive. Framing and hop-by-hop headers are never changed.
+/// Changes to a request or response head. Names are case-insensitive. Framing and hop-by-hop headers never change.
 struct HeadEdits: Sendable {
     var remove: [String] = []
     var set: [(name: String, value: String)] = []

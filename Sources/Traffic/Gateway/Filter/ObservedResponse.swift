@@ -1,12 +1,12 @@
 import ApusHTTP
 import NIOCore
 
-/// The head of a response on its way through the observers.
+/// The head of a response, which each `ExchangeObserver` of the request may inspect and edit before it is sent.
 struct Response {
     private(set) var head: ResponseHead
     /// Whether the gateway or one of its filters generated the response.
     let isOwn: Bool
-    /// Replaces this response for the remaining observers and the client.
+    /// A reply that an observer sets to replace this response, for the remaining observers and for the client.
     var replacement: LocalReply?
 
     var status: Int { head.status }

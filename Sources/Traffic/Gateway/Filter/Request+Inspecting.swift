@@ -48,7 +48,8 @@ extension Request {
         }
     }
 
-    /// Whether the `X-Forwarded-*` headers in `head` are passed on. An edited head has no untrusted ones left.
+    /// Whether the `X-Forwarded-*` headers in `head` can be trusted and forwarded. That is always so after an edit
+    /// (`received` is then set), because editing removes the untrusted ones.
     var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {

@@ -20,11 +20,11 @@ protocol ExchangeObserver: AnyObject {
     var outlivesClient: Bool { get }
 
     func requestContinued(_ chunk: ByteBuffer)
-    /// A forwarded request is complete, with or without a body.
+    /// Called when the whole request has arrived and is being forwarded, even if it has no body.
     func requestEnded()
     /// Called with the response head, also for local replies.
     func responseBegan(_ response: inout Response)
-    /// After `Response.forgetLength`, the chunk may be changed or emptied. Not called for the bytes of a tunnel.
+    /// Called for each body chunk, except in a tunnel. To change the chunk, first call `Response.forgetLength`.
     func responseContinued(_ chunk: inout ByteBuffer)
     /// Called when the body is complete. Returns bytes to append to it.
     func responseEnding() -> ByteBuffer?

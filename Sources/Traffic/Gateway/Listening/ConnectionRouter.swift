@@ -18,7 +18,7 @@ final class ConnectionRouter {
     private var targets: [Int: RouteTarget] = [:]
     private let challenges: ACMEChallenges?
 
-    /// Returns nil for a gateway without TCP routes, server name checks and ACME, so that it has no overhead.
+    /// Returns nil if the gateway uses no TCP routes, server name checks or ACME, so that requests skip this step.
     init?(_ routing: Routing, worker: Worker) {
         challenges = worker.settings.acme == nil ? nil : worker.core.acme.challenges
         for listener in worker.settings.allListeners {
@@ -41,7 +41,8 @@ final class ConnectionRouter {
     /// Returns whether `assign` has anything to decide for the connections of a listener.
     func routes(_ listener: GatewayListener) -> Bool { listeners[listener.name] != nil }
 
-    /// Returns whether routing must wait for the TLS ClientHello. Needless waiting blocks a server that speaks first.
+    /// Returns whether routing needs the server name from the TLS ClientHello. The gateway waits for it only if so,
+    /// because in protocols where the server speaks first, the client would never send anything.
     func needsServerName(on listener: GatewayListener) -> Bool {
         listener.tls != nil || listeners[listener.name]?.table.rules.contains { $0.host != .any } == true
     }

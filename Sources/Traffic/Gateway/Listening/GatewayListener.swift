@@ -7,7 +7,7 @@ public struct GatewayListener: Sendable, Hashable {
     public var host: String
     /// The port to listen on. With 0, any free port is used, which `Gateway.boundAddress(of:)` returns.
     public var port: Int
-    /// Nil for plaintext.
+    /// The TLS settings; nil for a plaintext listener.
     public var tls: ServerTLS?
     /// Whether every connection begins with a header of the PROXY protocol, version 1 or 2, which names the client.
     /// Any peer that can connect can then claim any address, unless `proxyProtocolSources` is set.

@@ -6,7 +6,7 @@ import NIOCore
 /// A listener with its loaded certificates, which sets up new connections.
 struct ListenerSetup: Sendable {
     let listener: GatewayListener
-    /// Nil for plaintext, and while there is a `fault`.
+    /// The loaded TLS configuration; nil for a plaintext listener, and if loading failed (see `fault`).
     private(set) var tls: TLSFront?
     /// The reason why TLS could not be set up at all, such as a missing CA file for client certificates.
     private(set) var fault: String?
@@ -22,12 +22,12 @@ struct ListenerSetup: Sendable {
         }
     }
 
-    /// The errors in the TLS files that users provide.
+    /// The errors in the listener's TLS files, except for those of certificates that are obtained by ACME.
     var faults: [String] {
         fault.map { [$0] } ?? tls?.certificates.compactMap { $0.isAutomatic ? nil : $0.fault } ?? []
     }
 
-    /// Returns whether any client could be served. Otherwise the port stays closed.
+    /// Returns whether to open the port, which needs plaintext, a usable or ACME certificate, or a passthrough route.
     func canOpen(under policy: GatewayPolicy) -> Bool {
         listener.tls == nil || tls?.certificates.contains { $0.isAutomatic || $0.fault == nil } == true
             || policy.serverNames[listener.name]?.rules.contains {

@@ -9,19 +9,19 @@ import NIOPosix
     import Darwin
 #endif
 
-/// Holds ("parks") the idle plaintext HTTP/1.1 connections of an event loop above `parkingThreshold` as bare sockets.
-/// A NIO channel costs kilobytes, and holds no state between requests.
+/// Saves memory by "parking" idle plaintext HTTP/1.1 connections: it keeps the socket and drops the NIO channel, which
+/// takes kilobytes. Parking starts when an event loop has more connections than `parkingThreshold`.
 final class ParkedConnections {
     /// How long a connection is idle before it is parked.
     static let delay = TimeAmount.seconds(1)
-    /// The delay for a connection that has been parked before, because a new channel costs more than a request.
+    /// The idle time before a connection is parked again. It is longer, because restoring a channel is expensive.
     static let laterDelay = TimeAmount.seconds(15)
     /// The most connections that are parked in one iteration of the event loop.
     private static let batch = 64
     /// Free memory is returned to the system after this many connections have been parked.
     private static let releaseEvery = 256
 
-    /// A parked connection. It stores no `Peer`: one heap object each would fragment pages and prevent their release.
+    /// A parked connection. It copies the fields of `Peer`, since keeping those objects would pin many heap pages.
     private struct Entry {
         let address: String
         let listener: String
@@ -113,7 +113,7 @@ final class ParkedConnections {
         forget(socket)
         var byte: UInt8 = 0
         let count = recv(socket, &byte, 1, CInt(MSG_PEEK))
-        // EAGAIN means that the event was for an earlier socket with the same descriptor.
+        // Close the socket on EOF or an error. EAGAIN is no error: the event was for an earlier use of the descriptor.
         guard count > 0 || count < 0 && errno == EAGAIN else {
             release(socket)
             return worker.core.connectionClosed(of: peer)

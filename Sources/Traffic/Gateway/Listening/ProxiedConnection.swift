@@ -3,12 +3,12 @@ import ApusPrimitives
 
 /// The details that a PROXY protocol header gives about the client's connection, besides its address.
 struct ProxiedConnection: Equatable {
-    /// `PP2_TYPE_SSL`, whose first byte has the bit `PP2_CLIENT_SSL`.
+    /// The type of the version 2 extension `PP2_TYPE_SSL`. Bit 0 of its first byte is set if the client used TLS.
     private static let tlsExtension: UInt8 = 0x20
 
     let sourcePort: UInt16
     let destinationPort: UInt16
-    /// Whether the balancer has terminated TLS. Only version 2 can say so.
+    /// Whether the client used TLS to the load balancer. Only version 2 of the PROXY protocol reports this.
     private(set) var isTLS: Bool = false
 
     /// - Parameter header: a complete `ProxyHeader` that names a source.

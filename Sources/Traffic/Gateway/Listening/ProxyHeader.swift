@@ -5,10 +5,10 @@ import NIOCore
 enum ProxyHeader: Equatable {
     case incomplete
     case invalid
-    /// - Parameter source: nil for the balancer's own connections, and for clients without an IP address.
+    /// A valid header. `source` is the client's IP address; nil if there is none, as in a balancer's health check.
     case complete(length: Int, source: String?)
 
-    /// The protocol's limit for version 1.
+    /// The maximum length of a version 1 header, as the protocol specifies it.
     static let maxLineBytes = 107
     /// The maximum size of a version 2 header, with its extensions.
     static let maxBytes = 4096
@@ -57,7 +57,7 @@ enum ProxyHeader: Equatable {
     }
 }
 
-/// Consumes the header, or closes the connection if it is invalid. `headerTimeout` bounds the wait.
+/// Reads and strips the PROXY protocol header. An invalid header closes the connection, as does `headerTimeout`.
 final class ProxyHeaderReader: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 

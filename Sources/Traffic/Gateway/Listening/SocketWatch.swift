@@ -9,7 +9,7 @@
         import Musl
     #endif
 
-    /// Reports when sockets that belong to no event loop become readable. Only the kernel keeps state for each socket.
+    /// Uses epoll to report when sockets that are not registered with any event loop become readable.
     final class SocketWatch {
         private let epoll: CInt
         private let source: any DispatchSourceRead

@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusTraffic
 import CoreMetrics
 
-/// Counts a connection of a TCP route, which the gateway represents internally as a CONNECT request.
+/// Records the metrics of a TCP route's connection, which the gateway represents internally as a CONNECT request.
 final class TCPConnectionObserver: ExchangeObserver {
     private let request: Request
     private let labels: [(String, String)]

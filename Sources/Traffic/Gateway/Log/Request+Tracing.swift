@@ -16,7 +16,7 @@ extension Request {
     /// Ends the request's span, and returns it if it is recorded.
     func endSpan(took: TimeAmount) -> TraceContext? {
         guard TelemetryRecorder.isOn, let forwarding, var span = (exchange?.newTrace ?? makeSpan())?.context,
-            // A long-lived stream must not be recorded as a slow request.
+            // Skip a stream unless it is sampled or has failed, or its long duration would get it recorded as slow.
             !isStream || span.isSampled || callStatus >= 500
         else { return nil }
         span.origin = worker.core.origin

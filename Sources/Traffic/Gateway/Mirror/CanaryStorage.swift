@@ -13,7 +13,7 @@ import NIOPosix
 /// Each synchronization adopts the most advanced state from memory, disk and store, and writes it where it is missing.
 /// If another gateway overwrites that state with an older one, the next synchronization therefore restores it.
 final class CanaryStorage: Sendable {
-    /// The polling interval, which bounds how soon a gateway follows another gateway's decision.
+    /// How often the stored state is read, and so how long it can take to notice that another gateway changed a canary.
     static let pollInterval: Duration = .seconds(1)
     static let storeTimeout: Duration = .seconds(2)
     private static let keyPrefix: String = "apus/gateway/canaries/v1/"
@@ -55,7 +55,7 @@ final class CanaryStorage: Sendable {
         }
     }
 
-    /// - Returns: the last error.
+    /// Synchronizes one canary with the directory and the store. Returns the last error's text, or nil on success.
     private static func synchronize(
         _ canary: Canary, _ directory: DiskFolder?, _ store: (any CoordinationStore)?, _ logger: Logger
     )
@@ -74,7 +74,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // Treat "permission denied" as a successful read: this gateway cannot have stored any state there.
+                // A failed read keeps the canary from getting traffic. "Permission denied" is the exception, because
+                // this gateway cannot have saved any state in a store that it may not use.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

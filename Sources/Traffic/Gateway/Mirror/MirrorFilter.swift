@@ -16,7 +16,7 @@ final class MirrorFilter: RequestFilter {
     fileprivate let now: Routing.Now
     fileprivate var inFlight = 0
 
-    /// - Parameter canary: receives the results, and decides when to mirror.
+    /// - Parameter canary: the canary that gets the comparisons and decides when to mirror; nil for a plain mirror.
     init(_ record: MirrorRecord, canary: Canary? = nil, route: TrafficRoute, worker: Worker, now: @escaping Routing.Now)
     {
         self.record = record
@@ -47,7 +47,7 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// The request's heads before the edits for the real destination, which may add credentials for that service.
+    /// The request's heads, saved before the real destination's filters can add credentials meant only for it.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()
@@ -102,7 +102,7 @@ private final class MirroredExchange: ExchangeObserver {
         var sample = mirrored.sample
         sample.difference = mirrored.difference(from: real, by: filter.record.rule.body).map { "\(title): \($0)" }
         filter.record.record(real: real.sample, mirrored: sample)
-        // The canary compares failure rates separately. A failure of the stable version must not count as a difference.
+        // If either response failed, do not report a difference to the canary, which compares failure rates separately.
         if sample.isFailure || real.sample.isFailure { sample.difference = nil }
         filter.canary?.record(sample, at: filter.now(), core: request.worker.core)
     }

@@ -7,7 +7,6 @@ struct RolloutState: Sendable {
     private(set) var canary: Canary?
     private(set) var mirrors: [MirrorRecord]
 
-    /// Returns nil for a route that has neither a canary nor mirrors.
     init?(_ route: TrafficRoute) {
         guard route.canary != nil || !route.mirrors.isEmpty else { return nil }
         name = route.name

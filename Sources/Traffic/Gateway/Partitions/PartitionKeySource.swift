@@ -17,7 +17,7 @@ public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
     /// The user that the route's access policy has verified, or else the unverified `sub` claim of the bearer token.
     public static let tokenSubject: PartitionKeySource = PartitionKeySource(header: nil)
 
-    /// The value of the first header with this name, in any case, after the route's changes to the headers.
+    /// Takes the key from the first header with this name (case-insensitive), after the route's header changes.
     public static func header(_ name: String) -> PartitionKeySource { PartitionKeySource(header: name.lowercased()) }
 
     public var description: String { header.map { "the header \($0)" } ?? "the subject of the token" }
@@ -36,7 +36,7 @@ public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
     private static func subject(of field: String) -> String? {
         let parts: [ArraySlice<UInt8>] = Array(field.utf8).split(separator: UInt8(ascii: "."), maxSplits: 2)
         guard parts.count == 3, let claims = Base64.url.decode(parts[1]) else { return nil }
-        // Fast path: without escapes and nested objects, `"sub":"` can only be the start of the claim.
+        // Fast path without a JSON parser: if there are no escapes or nested objects, `"sub":"` must start the claim.
         if !claims.dropFirst().contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "{") }),
             let start = claims.indices.first(where: { claims[$0...].starts(with: subjectStart) })
         {

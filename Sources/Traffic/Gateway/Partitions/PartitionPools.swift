@@ -12,12 +12,12 @@ final class PartitionPools {
     private let worker: Worker
     private var registered: [ServiceInstance] = []
     private var refreshed: NIODeadline = .distantPast
-    /// Nil while the service has no partitions.
+    /// The current assignment of partitions to instances; nil while the service has no partitions.
     private var map: ServicePartitions?
     /// The pools by partition number.
     private(set) var pools: [Int: UpstreamPool] = [:]
 
-    /// Returns nil for a cluster with fixed addresses.
+    /// Returns nil if `plan` lists fixed addresses, since only a service in the registry can have partitions.
     init?(_ plan: UpstreamCluster, worker: Worker) {
         guard case .registry(let service, _) = plan.source else { return nil }
         self.service = service
@@ -30,7 +30,7 @@ final class PartitionPools {
         return map != nil
     }
 
-    /// Returns the pool for a request, or nil while its partition has no owner.
+    /// Returns the pool of the request's partition, or nil while no instance owns that partition.
     func pool(for request: Request, by source: PartitionKeySource?) -> UpstreamPool? {
         guard let source else { return map?.owners[1] == nil ? nil : pools[1] }
         guard let key = source.key(of: request) else { return anyPool() }

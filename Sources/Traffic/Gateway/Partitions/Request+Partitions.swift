@@ -7,7 +7,8 @@ extension Request {
     private static let noOwner: LocalReply = LocalReply(
         .unavailable("The partition of this request has no owner.", policy: "partition", retryAfter: .seconds(1)))
 
-    /// Returns the pool of the request's partition. Nil means that the request got a reply, or is resumed later.
+    /// Returns the connection pool of the request's partition. If no instance owns the partition, this returns nil, and
+    /// either schedules another try or responds with 503.
     func pool(among partitions: PartitionPools, by forwarding: Forwarding) -> UpstreamPool? {
         if !headers(ServicePartitions.forwardedHeader).isEmpty {
             edit(HeadEdits(remove: [ServicePartitions.forwardedHeader]))

@@ -20,7 +20,7 @@ package struct GatewayPolicy: Sendable {
     package var tables: [String: RuleTable] = [:]
     /// The SNI rules, by listener name. Only listeners with TCP routes or with several TLS servers have any.
     package var serverNames: [String: ServerNameTable] = [:]
-    /// The rules of listeners without an entry in `tables`. Only such listeners serve `/livez`, `/readyz`, `/metrics`.
+    /// The HTTP rules for listeners that are not in `tables`. Only those serve `/livez`, `/readyz` and `/metrics`.
     package var sharedTable = RuleTable([:])
     package var listenerPolicies: ListenerPolicies = ListenerPolicies()
 

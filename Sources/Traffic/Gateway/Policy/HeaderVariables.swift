@@ -11,7 +11,8 @@ import NIOCore
     import Foundation
 #endif
 
-/// The values of the variables in headers, for one request. Nothing is decoded, so no value can contain a line break.
+/// Expands variables such as `$remote_addr` in the header rules of one request. Values are not percent-decoded, so a
+/// client cannot inject a line break through them.
 struct HeaderVariables {
     private static let hostName: String = ProcessInfo.processInfo.hostName
 
@@ -83,7 +84,7 @@ struct HeaderVariables {
         return id
     }
 
-    /// Returns the header as the service will receive it, so that a value which a client has forged is never copied.
+    /// Returns a request header as the service will receive it, so that a forged `X-Forwarded-*` value is never used.
     private func requestHeader(_ name: String) -> String? {
         let kept = request.trustsForwarded ? request.header(name) : nil
         switch FieldKind(name) {

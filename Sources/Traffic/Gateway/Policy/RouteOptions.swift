@@ -9,7 +9,7 @@ package struct RouteOptions: Sendable {
 
     package init() {}
 
-    /// The lines for `RequestExplainer`.
+    /// A description of each option, for the output of `RequestExplainer`. The text is nil if the option is not set.
     var explanation: [(topic: String, text: String?)] {
         [
             ("limits", limits.summary),

@@ -1,7 +1,7 @@
 import ApusHTTP
 import NIOCore
 
-/// Stands in for the client of a request that the gateway sends by itself.
+/// Stands in for the client of a request that has none, such as a mirrored copy or a background cache refresh.
 final class DetachedRequest: Downstream, AlarmTarget {
     /// The maximum number of detached requests per event loop. Further ones fail with 503.
     static let maxCount = 4096

@@ -2,21 +2,21 @@ import ApusHTTP
 import ApusTraffic
 import NIOCore
 
-/// The filters, limits and pool for one destination of a rule, on one event loop.
+/// The filters, limits and connection pool for one destination of a routing rule, on one event loop.
 final class Forwarding {
     /// The route's name in metrics and in the access log.
     let label: String
     /// The connections to the service; nil if a filter responds instead.
     let pool: UpstreamPool?
     let metrics: RouteMetrics
-    /// The service's name, without its subset, as a sidecar's metrics report it.
+    /// The service's name for a sidecar's metrics. A suffix that names a subset of instances, as in `/v1`, is removed.
     var peer: String
     var filters: [any RequestFilter] = []
     /// The time until the response must begin; nil uses `streamIdleTimeout`.
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// Whether the configuration suggests that the service does not exist. If it has no endpoints, requests get 500.
+    /// Whether the configuration seems to name a nonexistent service. Without endpoints, requests get 500, not 503.
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

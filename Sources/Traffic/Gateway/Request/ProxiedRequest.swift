@@ -3,8 +3,8 @@ import ApusJSON
 import ApusPrimitives
 import NIOCore
 
-/// One request of any protocol, from its head to the end of its response. It is routed and filtered, and then gets a
-/// local reply or an `Exchange`. Confined to its event loop.
+/// One request of any protocol, from its head to the end of its response. After routing and filtering, the gateway
+/// either responds itself or forwards it through an `Exchange`. It is used only on its event loop.
 final class Request {
     let worker: Worker
     let peer: Peer
@@ -14,7 +14,7 @@ final class Request {
     var head = RequestHead()
     /// The head as it was received; nil until `head` is edited.
     var received: RequestHead?
-    /// Fields that filters have set or removed; trailers must not bring them back.
+    /// The names of headers that filters have set or removed. Trailers with these names are not forwarded.
     var editedNames: [String] = []
     /// Whether the peer may send `X-Forwarded-*` and the other headers of a proxy.
     var isFromTrustedProxy = true
@@ -22,11 +22,12 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID, which is generated when a header variable first needs it.
     var id: String?
-    /// The access filters of other routes that an ambiguous request could match. They run before the route's filters.
+    /// The access filters of other routes that a service could take this request to match, for example because its path
+    /// is ambiguous. They run before the filters of the request's own route.
     var otherGuards: [any RequestFilter] = []
-    /// Builds the request's `GatewayRulesHeader`; nil in a sidecar.
+    /// Builds the header that tells the service which paths this request may not reach; nil in a sidecar.
     var exposure: RouteExposure?
-    /// The scopes of the credentials that the route has checked.
+    /// The OAuth scopes of the token or API key with which the request was authenticated.
     var scopes: [String] = []
     var editFault: RequestFault?
     /// The authenticated user, for the access log.
@@ -35,7 +36,7 @@ final class Request {
     var isAuthorizedExternally: Bool = false
     /// The key for consistent hashing.
     var routingKey: Bytes?
-    /// The time that filters may take in addition to `stallTimeout`.
+    /// The time that filters spend waiting on purpose, which is added to their time limit of `stallTimeout`.
     var injectedDelay = TimeAmount.zero
     /// The CORS policy for the response; nil if the gateway adds no CORS headers.
     private(set) var cors: CORSPolicy?
@@ -43,11 +44,12 @@ final class Request {
     private(set) var isGRPC = false
     private(set) var bodyBytes = 0
 
-    /// Nil once the request is over.
+    /// The client connection or HTTP/2 stream that receives the response; nil once the request has ended.
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of observers at the end of `observers` that are skipped, because one of them replaced the response.
+    /// The number of entries at the end of `observers` that no longer see the response, either because one of them has
+    /// replaced it or because the request has become a tunnel.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -62,7 +64,7 @@ final class Request {
     var nextFilter = 0
     /// The body that arrives while a filter is pending.
     private(set) var heldBody: ByteBuffer?
-    /// The number of body bytes that a filter waits for, or 0. The filter resumes when the body ends or is longer.
+    /// How many body bytes a filter is waiting for, or 0. The filter resumes once more have arrived or the body ends.
     var awaitedBodyBytes: Int = 0
     private var trailerSection: ByteBuffer?
     private(set) var isComplete = false
@@ -84,10 +86,10 @@ final class Request {
     var maxBodyBytes: Int { forwarding?.limits.maxBodyBytes ?? worker.settings.maxBodyBytes }
     var stallTimeout: TimeAmount { forwarding?.limits.stall ?? worker.timeouts.stall }
 
-    /// When `timerFired` is to be called.
+    /// The request's next deadline, at which `timerFired` must be called.
     var due: NIODeadline { exchange?.due ?? started + injectedDelay + worker.timeouts.stall }
 
-    /// Whether the response has switched to plain bytes in both directions.
+    /// Whether the request has become a tunnel of raw bytes, through a protocol upgrade or a successful CONNECT.
     var isTunnel: Bool { status == 101 || head.method == .connect && status == 200 && exchange != nil }
 
     /// Whether the body is a bidirectional stream, to which no limits on size and total time apply.
@@ -138,7 +140,8 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // A 401 from `otherGuards` becomes a 403, because credentials for this route would not help.
+            // While `nextFilter` is 0, a 401 comes from the access filters of another route (`otherGuards`). Send 403
+            // instead, because credentials for the request's own route would not help.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:
@@ -175,7 +178,7 @@ final class Request {
         resumeIfBodyArrived()
     }
 
-    /// - Parameter section: the lines of the trailers, and a blank one.
+    /// - Parameter section: the trailer lines in HTTP/1.1 form, followed by a blank line; nil without trailers.
     func bodyEnded(trailers section: ByteBuffer? = nil) {
         guard !isComplete || isTunnel else { return }
         isComplete = true
@@ -206,7 +209,7 @@ final class Request {
         guard downstream != nil, !continuesDetached() else { return }
         exchange?.abandon()
         let wasTunnel = isTunnel
-        // nginx logs this status for a client that disconnects early.
+        // 499 is never sent. As in nginx, it records in logs and metrics that the client disconnected early.
         if !wasTunnel { status = 499 }
         finish(isComplete: wasTunnel)
     }

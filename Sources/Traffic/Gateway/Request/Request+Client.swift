@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-// The client's own address and URL, also behind a trusted proxy. `peer` describes only the connection.
+// These properties describe the original client, even behind a trusted proxy, while `peer` describes the connection.
 extension Request {
     var clientAddress: String { forwarded?.address?.description ?? peer.address }
 

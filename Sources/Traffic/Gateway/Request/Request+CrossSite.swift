@@ -2,15 +2,14 @@ import ApusHTTP
 import ApusJSON
 
 extension Request {
-    /// Applies the `CrossSiteGuard`. Services skip their own check for requests with `Via`, and so rely on this one.
-    ///
-    /// - Returns: the response to a request that is rejected.
+    /// Returns a 403 reply if `CrossSiteGuard` rejects the request as cross-site or as DNS rebinding, and otherwise
+    /// nil. Services rely on this check, because they skip their own for requests that have a `Via` header.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
-        // Browsers send neither mesh certificates, gRPC nor CONNECT to a server.
+        // The check concerns only browsers, which never present a mesh certificate or send gRPC or CONNECT to a server.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
         let forwarding: Forwarding? = if case .forward(let forwarding) = decision { forwarding } else { nil }
         let isRead = head.method == .get || head.method == .head
-        // `Host` has the gateway's own port only if the browser connected directly, and not through another proxy.
+        // A browser that connects directly puts the gateway's port in `Host`. Another port means a proxy is in between.
         var isDirect: Bool {
             peer.loopbackPort != nil && peer.proxied == nil
                 && CrossSiteGuard.split(authority ?? "").port ?? 80 == peer.loopbackPort
@@ -21,15 +20,15 @@ extension Request {
             guard peer.listener == GatewayPolicy.adminListener else { return nil }
             checksHost = true
         case nil:
-            // Routes are public, so other sites may link to them, embed them and post forms to them. The exception is a
-            // gateway on the browser's own machine, which can expose otherwise unreachable services.
+            // A gateway's routes are normally public, so other sites may send requests to them. Check only writes and
+            // upgrades from a browser on this machine, as those could reach services that are not public.
             let changes = head.wantsUpgrade || !isRead && head.method != .options
             guard changes, head.withValue(of: "origin", { $0 != nil }), isDirect else { return nil }
             checksHost = worker.router?.namesHost(of: self) != true
         case .inbound: checksHost = true
         case .upstream(let service): checksHost = authority?.hasPrefix(service) != true || isDirect
         case .proxy:
-            // Here `Host` names the destination. A web page cannot send an absolute URL or CONNECT, so skip those.
+            // A proxy request has an absolute URL or is inside a CONNECT. Web pages can send neither, so allow those.
             guard head.authority == nil, peer.destination == nil else { return nil }
             checksHost = isDirect
         case .inboundTCP, .redirected: return nil
@@ -38,7 +37,8 @@ extension Request {
             authority: authority ?? "", isRead: isRead,
             checksHost: checksHost && !peer.isTLS && peer.loopbackPort != nil, header: header)
         guard let rejection else { return nil }
-        // A trusted proxy may have replaced `Host`. Other sites cannot send `X-Forwarded-*` without a preflight.
+        // Allow a request that a trusted proxy forwarded: it may look cross-site only because the proxy changed `Host`.
+        // A page on another site cannot fake this, as sending `X-Forwarded-*` needs a CORS preflight.
         if rejection == .crossSite, forwarding != nil, isFromTrustedProxy, forwarded != nil { return nil }
         if rejection == .crossSite, let cors = forwarding?.cors,
             head.withValue(of: "origin", { $0.map(cors.allows) }) == true

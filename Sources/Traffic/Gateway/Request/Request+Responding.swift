@@ -2,7 +2,7 @@ import ApusHTTP
 import NIOCore
 
 extension Request {
-    /// Sends a local reply.
+    /// Sends a complete response that the gateway has generated itself.
     func respond(_ response: LocalReply) {
         guard downstream != nil else { return }
         let response = isGRPC ? response.forGRPC : response
@@ -69,7 +69,7 @@ extension Request {
     private func send(_ chunk: ByteBuffer, through count: Int) {
         var chunk = chunk
         for index in (0..<count).reversed() where chunk.readableBytes > 0 { observers[index].responseContinued(&chunk) }
-        // An empty chunk would end the body.
+        // Skip an empty chunk, because in chunked encoding it would mark the end of the body.
         guard chunk.readableBytes > 0 else { return }
         responseBytes += chunk.readableBytes
         downstream?.send(chunk)

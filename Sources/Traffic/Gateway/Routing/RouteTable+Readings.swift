@@ -29,7 +29,8 @@ extension RouteTable {
         func strictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { note(other) } else if needsRoute { isUnrouted = true }
         }
-        // Only a rule of higher precedence counts, so a catch-all that matches `/docs` leaves a public `/docs/` open.
+        // Checks a looser spelling of the path, such as one without the final slash. Only a rule that precedes the
+        // matched rule counts, so that a protected catch-all which matches `/docs` does not block a public `/docs/`.
         func leniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { note(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -61,7 +62,7 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // If the route's own path has a `;` parameter, the reading without that parameter needs no route.
+        // Some servers strip `;parameters`. If the rule's own path has one, the stripped path need not match any route.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -69,8 +70,8 @@ extension RouteTable {
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
     }
 
-    /// Returns the rules that match the path after the rewrite of `own`, and lead to the same service. A rule that also
-    /// matches the rewrite's configured target does not count, since the operator intends that access.
+    /// Returns the other rules for the same service that match the path after `own` has rewritten it. A rule that
+    /// matches the rewrite's configured target is left out, since the operator evidently intends that access.
     private func rulesReached(byRewriting head: RequestHead, _ view: RequestView, of own: RuleTable.Rule) -> [Int] {
         guard let guardedRules, case let rewrites = traffic[own.route].pathRewrites, !rewrites.isEmpty else {
             return []

@@ -9,9 +9,10 @@ final class RouteTable: Sendable {
 
     enum Resolution {
         case rule(Int)
-        /// A service could read the request as matching `routes`, so it must pass their access rules too.
+        /// The request matches `rule`, but a service could interpret its path or method as matching one of `routes`. It
+        /// must therefore pass the access rules of those routes too.
         case ambiguous(rule: Int, routes: [Int])
-        /// - Parameter route: the route whose CORS policy applies.
+        /// The gateway sends this reply itself. `route` is the index of the route whose CORS policy applies.
         indirect case reply(LocalReply, route: Int?)
         case page(LocalPage)
         case rejected(RequestFault)
@@ -42,7 +43,8 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns the property that a condition on `header` tests instead if the peer is not a trusted proxy.
+    /// Returns what a route's condition on `header` is tested against if the peer is not a trusted proxy and could
+    /// forge the header. For example, `X-Forwarded-Proto` is replaced by the connection's real scheme.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme
@@ -85,7 +87,8 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Returns the path to route by: the normalized path, unless a higher-ranking rule matches the original slashes.
+    /// Returns the path to route by. That is the normalized path, unless a rule of higher precedence matches the path
+    /// with its slashes as they were sent, such as `//` or `%2F`.
     func spelling(of path: RoutingPath, in view: RequestView) -> [UInt8] {
         guard path.isIrregular else { return path.bytes }
         func rank(_ spelling: [UInt8]) -> Int {

@@ -5,7 +5,7 @@ import ApusTraffic
 final class Router {
     enum Decision {
         case forward(Forwarding)
-        /// - Parameter cors: the CORS policy for the response.
+        /// The gateway sends this reply itself, with the headers of the CORS policy `cors`.
         indirect case reply(LocalReply, cors: CORSPolicy?)
         /// A response that is computed off the event loop, such as `/readyz` or `/metrics`.
         case later(@Sendable () async -> LocalReply)
@@ -17,7 +17,7 @@ final class Router {
         /// The variant of `table` for requests from trusted proxies, whose `X-Forwarded-*` headers can be matched.
         let proxied: RouteTable
         let targets: [RouteTarget]
-        /// The `RouteExposure` of each rule in `table`, followed by those for `proxied`. Each is built at first use.
+        /// The `RouteExposure` of each rule in `table`, followed by that of each rule in `proxied`, built on first use.
         private var exposures: [RouteExposure?]
 
         init(name: String, table: RouteTable, proxied: RouteTable, targets: [RouteTarget]) {
@@ -35,10 +35,10 @@ final class Router {
         }
     }
 
-    /// The destinations of hosts that no route names; nil unless this is a sidecar.
+    /// Routes a sidecar's outgoing requests to hosts that have no configured route; nil except in an outbound sidecar.
     let outbound: OutboundRoutes?
     let crossSite: CrossSiteGuard
-    /// Nil unless the gateway has TCP routes, decides by server names, or uses ACME.
+    /// Handles TCP routes, checks of the TLS server name and ACME challenges; nil if the gateway uses none of them.
     let connections: ConnectionRouter?
     private let routing: Routing
     private let trust: ProxyTrust
@@ -74,7 +74,7 @@ final class Router {
         let peer = request.peer
         if trust.trusts(peer) { trust.identifyClient(of: request) } else { request.distrustPeer() }
         let table = request.isFromTrustedProxy ? listener.proxied : listener.table
-        // An inbound sidecar forwards every path: the mesh's authorization policy deals with ambiguous paths.
+        // An inbound sidecar has a single route, so skip path matching. The mesh's authorization checks the path later.
         if peer.role == .inbound, !request.head.isAsterisk, let only = listener.targets.first {
             return .forward(only.choose(for: request))
         }
@@ -93,7 +93,7 @@ final class Router {
             return forward(request, by: rule, of: table, on: listener)
         case .rejected(let fault): throw fault
         case .reply(let response, let route):
-            // If the host has routes only for other ports, a sidecar treats this port like a host without routes.
+            // If the host has routes only for other ports, a sidecar forwards the request as if it had no routes.
             if let outbound, peer.role != nil,
                 !table.hasPort(of: request.head, isTLS: request.isSecure, to: peer.destination)
             {

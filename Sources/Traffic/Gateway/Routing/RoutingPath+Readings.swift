@@ -9,7 +9,7 @@ extension RoutingPath {
 
     /// How often a path may be percent-decoded: once by a proxy, and once by the server behind it.
     private static let maxDecodings: Int = 2
-    /// The limit on the total size of the paths that `allReadings` derives. Each counts `readingOverhead` extra bytes.
+    /// The limit on the total size of the paths from `allReadings`, counting `readingOverhead` extra bytes per path.
     static let maxReadingBytes: Int = 128 << 10
     private static let readingOverhead: Int = 256
 

@@ -6,17 +6,18 @@ import ApusTraffic
 struct RoutingPath {
     /// The byte that stands for an escaped slash (`%2F`) that does not divide segments. No valid path contains NUL.
     static let escapedSlash: UInt8 = 0
-    /// The byte that replaces a line feed. A regex's `.` does not match a line feed, so a path could evade a route.
+    /// The byte that replaces a decoded line feed. In a regex, `.` does not match a line feed, so a client could
+    /// otherwise put `%0A` in a path to evade a route such as `/admin/.*`.
     private static let lineFeed: UInt8 = 1
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
     let bytes: [UInt8]
-    /// The decoded path with its slashes as they were sent, for routes that name `//` or `%2F`. Empty if the path has
-    /// dot segments.
+    /// The path decoded but with slashes not merged, once with `%2F` as `/` and once as `escapedSlash`. Routes that
+    /// contain `//` or `%2F` are matched against these forms. Empty if the path has `.` or `..` segments.
     let literal: [[UInt8]]
-    /// Whether servers can disagree about the path's segments.
+    /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
-    /// `bytes` before decoding.
+    /// The normalized path like `bytes`, but with its remaining percent escapes not decoded.
     private let escaped: [UInt8]
 
     /// Returns nil for a path that needs no change, which is nearly every path.
@@ -108,7 +109,7 @@ struct RoutingPath {
 }
 
 extension PathRewrite {
-    /// Rewrites a path as a client sent it; the rule may have matched only its normalized form.
+    /// Rewrites the path that a client sent. If `match` accepts only the normalized path, that one is rewritten.
     func apply(toSent path: String, matchedBy match: TextMatch) -> String? {
         apply(to: RoutingPath.source(forRewriting: path, matchedBy: match), matchedBy: match)
     }

@@ -5,9 +5,9 @@ import NIOCore
 /// Sends the requests for one destination to the first of its `failoverZones` that has a healthy instance.
 final class ZoneFailover {
     private let cluster: UpstreamCluster?
-    /// The failover tiers, each with its own pool. There is at least one.
+    /// One `Forwarding` for each group of zones ("tier"), in order of preference. There is always at least one.
     private let tiers: [Forwarding]
-    /// The registered instances when `occupied`, the list of tiers that have instances, was last computed.
+    /// The instance list from which `occupied` was computed. `occupied` is recomputed only when this list changes.
     private var registered: [ServiceInstance]?
     private var occupied: [Forwarding] = []
 
@@ -22,7 +22,7 @@ final class ZoneFailover {
         let now = NIODeadline.now()
         let healthy = occupied.first { tier in
             guard let set = tier.pool?.set else { return false }
-            // A tier that gets no requests would not learn of new instances, addresses and health otherwise.
+            // Endpoints are normally refreshed by requests, so a standby tier without traffic must be refreshed here.
             set.refresh(at: now)
             return set.hasAlternative(to: [], at: now) && set.locator?.isFailingOpen != true
         }

@@ -10,7 +10,7 @@ import NIOCore
 #endif
 
 extension ClientHandler {
-    /// `SO_ORIGINAL_DST` of linux/netfilter_ipv4.h.
+    /// The Linux socket option `SO_ORIGINAL_DST`, which returns a connection's destination before it was redirected.
     private static let originalDestinationOption: CInt = 80
 
     /// Adds mutual TLS to the pipeline of an inbound connection.
@@ -42,7 +42,7 @@ extension ClientHandler {
         }
     }
 
-    /// Acts as if the connection had sent CONNECT, and suppresses the response head.
+    /// Starts forwarding the connection as raw TCP, by injecting a CONNECT request whose response head is not sent.
     func beginTunnel() {
         guard state.phase == .idle, !isBareTunnel else { return }
         isBareTunnel = true
@@ -50,7 +50,7 @@ extension ClientHandler {
         process()
     }
 
-    /// Terminates a CONNECT to an HTTP service, so that each request inside is routed, retried and counted.
+    /// Accepts a CONNECT to an HTTP service without opening a tunnel, so that each request inside is routed by itself.
     /// - Returns: whether `request` was such a CONNECT. The connection's state has then been reset.
     func takesOver(_ request: Request, at now: NIODeadline) -> Bool {
         guard peer.role == .proxy, peer.destination == nil, !state.closesAfter, let authority = request.authority,

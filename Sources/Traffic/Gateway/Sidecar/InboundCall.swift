@@ -11,7 +11,7 @@ package struct InboundCall: Sendable {
     package let destinationAddress: String
     /// Whether the call is an HTTP request. A TCP connection has no method, host, path or headers.
     package let isHTTP: Bool
-    /// Receives the mesh's verdict during `InboundVerdict.later`, so that external authorization can set the response.
+    /// Where the authorizer leaves its full verdict after a `.later` decision, with any response or header changes.
     package let verdict: Locked<MeshVerdict?>
     private let head: RequestHead
 
@@ -28,7 +28,6 @@ package struct InboundCall: Sendable {
     package var target: String { (head.path.count == 0 ? "/" : "") + head.text(head.target) }
 
     package func values(of header: String) -> [String] { head.values(of: header) }
-    /// The names of the headers, in lower case.
     package var headerNames: [String] { head.fields.map { head.text($0.name).lowercased() } }
 }
 
@@ -42,7 +41,7 @@ package enum InboundVerdict: Sendable {
 /// Applies the sidecar's inbound policy to each request.
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// The storage for `InboundCall.verdict`. Requests reuse it until a `.later` verdict takes it over.
+    /// The box for the next `InboundCall.verdict`. To save allocations, it is replaced only after a `.later` verdict.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

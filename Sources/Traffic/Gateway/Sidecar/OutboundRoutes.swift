@@ -7,7 +7,7 @@ import NIOCore
 /// The destination to which a sidecar sends its service's traffic for one host.
 package struct OutboundDestination: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
-        /// Services in the registry, or one of their instances.
+        /// A service in the registry, or one of its instances, that speaks HTTP or plain TCP respectively.
         case http, tcp
         /// A host outside the mesh. Its traffic is passed on unchanged.
         case foreign
@@ -23,7 +23,7 @@ package struct OutboundDestination: Hashable, Sendable {
     }
 }
 
-/// Caches the destinations of hosts that no route names, on one event loop.
+/// Resolves and caches the destinations of a sidecar's outgoing requests to hosts that have no configured route.
 final class OutboundRoutes {
     /// The maximum number of cached hosts. Beyond it, the cache is cleared.
     static let maxHosts = 1024

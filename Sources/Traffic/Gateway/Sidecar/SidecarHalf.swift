@@ -3,12 +3,13 @@ package import ApusObservability
 package import ApusTraffic
 package import Logging
 
-/// Makes a gateway the inbound or outbound half of a sidecar. Each half is a gateway, as they stop at different times.
+/// Configures a `Gateway` to handle either the inbound or the outbound traffic of a sidecar. A sidecar runs a separate
+/// gateway for each direction, because the two must stop at different times during a shutdown.
 package struct SidecarHalf: Sendable {
     package enum Direction: Sendable {
         case inbound(admit: @Sendable (InboundCall) -> InboundVerdict)
-        /// `resolve` is asked for hosts that no route names, and again every second while they are in use. It gets
-        /// the host in lower case, and returns nil for one that must not be called.
+        /// `resolve` returns the destination for a host (in lower case) that has no configured route, or nil if the
+        /// host must not be called. It is called again every second while the host is in use.
         case outbound(resolve: @Sendable (_ host: String, _ port: Int) -> OutboundDestination?)
     }
 
@@ -35,9 +36,9 @@ package struct SidecarHalf: Sendable {
 
 /// The purpose of a sidecar's listener.
 package enum SidecarRole: Hashable, Sendable {
-    /// Mutual TLS or plaintext, carrying HTTP.
+    /// Accepts incoming HTTP requests for the local service, over mutual TLS or plaintext.
     case inbound
-    /// Mutual TLS or plaintext, carrying any protocol.
+    /// Accepts incoming connections of any protocol for the local service, over mutual TLS or plaintext.
     case inboundTCP
     /// An HTTP proxy: each request or CONNECT names its destination.
     case proxy
@@ -46,7 +47,7 @@ package enum SidecarRole: Hashable, Sendable {
     /// The kernel has redirected the connections to the sidecar. Connections to `httpPorts` are treated as HTTP.
     case redirected(httpPorts: Set<Int>)
 
-    /// The target of the CONNECT that stands in for a plain TCP connection.
+    /// The placeholder target of the CONNECT request by which the gateway internally represents a TCP connection.
     static let tunnelAuthority = "sidecar:1"
 }
 

@@ -3,7 +3,7 @@ import ApusObservability
 import CoreMetrics
 import NIOCore
 
-/// Records the requests of one sidecar event loop under its service's name, in the same metrics as a `ServiceHost`.
+/// Records a sidecar's requests on one event loop, in the metrics that its service would emit as a `ServiceHost`.
 final class SidecarMetrics {
     private struct Series: Hashable {
         let other: String

@@ -9,11 +9,11 @@ final class Endpoint {
     private(set) var target: UpstreamTarget
     /// Nil when the host is a name that has not been resolved.
     let address: SocketAddress?
-    /// The SPIFFE ID that the instance is registered with, which all its connections have verified.
+    /// The instance's registered SPIFFE ID, which it must prove on every mutual TLS connection; nil outside the mesh.
     let identity: String?
-    /// Whether the instance is a sidecar to which other sidecars send all requests by HTTP/2, to share writes.
+    /// Whether the instance is a sidecar that accepts all requests from other sidecars on shared HTTP/2 connections.
     private(set) var isMultiplexed: Bool
-    /// Whether the instance has left the directory, so that its connections are no longer pooled.
+    /// Whether the instance is no longer registered. Its connections are then closed after use instead of pooled.
     private(set) var isRemoved = false
     /// The idle HTTP/1.1 connections, longest idle first.
     private var idle: [UpstreamHandler] = []

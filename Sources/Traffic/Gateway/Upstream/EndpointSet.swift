@@ -36,10 +36,10 @@ final class EndpointSet {
         budget = RetryBudget("retry-budget", configuration: retryBudget)
     }
 
-    /// Chooses the instance for the next attempt, excluding those in `tried`.
+    /// Chooses an instance for the next attempt to send a request, excluding the instances in `tried`.
     func select(for key: Bytes? = nil, besides tried: [EndpointTable.ID] = [], at now: NIODeadline) -> Selection? {
         refresh(at: now)
-        // `choose` throws only if a circuit breaker is open, and `table` has no circuit breakers.
+        // `try?` hides no error: `choose` throws only for an open circuit breaker, and `table` has none.
         guard let lease = try? table.choose(for: key, besides: tried, at: MonotonicTime(now)) else { return nil }
         return Selection(endpoint: endpoints[lease.position], lease: lease)
     }
@@ -58,8 +58,8 @@ final class EndpointSet {
     /// Whether a request would find an endpoint, even an ejected one.
     func hasReadyEndpoint(at now: NIODeadline) -> Bool { table.alternative(to: [], at: MonotonicTime(now)) != nil }
 
-    /// Records a response head or a connection failure. Error responses eject at most a share of the instances, since
-    /// one bad request that is repeated often enough could otherwise eject them all.
+    /// Records an attempt's outcome for outlier detection. Error responses can eject only a limited share of the
+    /// instances, since a client could otherwise get them all ejected by repeating a request that always fails.
     ///
     /// - Returns: the IDs of the newly ejected instances.
     func record(_ selection: Selection, _ outcome: EndpointTable.Outcome, at now: NIODeadline) -> [String] {
@@ -77,7 +77,6 @@ final class EndpointSet {
         budget.recordCall(at: MonotonicTime(now))
     }
 
-    /// Withdraws one retry from the budget, and returns whether that succeeded.
     func mayTryAgain(at now: NIODeadline) -> Bool {
         budget.withdraw(at: MonotonicTime(now))
     }

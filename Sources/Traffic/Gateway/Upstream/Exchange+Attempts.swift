@@ -28,7 +28,7 @@ extension Exchange {
         return forwarding.retries.reusesInstances ? set.select(for: request.routingKey, at: now) : nil
     }
 
-    /// Called when the pool has capacity for a waiting exchange.
+    /// Asks the pool for a connection again, after this exchange had to wait for one to become available.
     func linkAgain() {
         guard state.phase == .connecting, let endpoint else { return }
         pool.link(self, to: endpoint, at: .now())
@@ -56,7 +56,7 @@ extension Exchange {
     }
 
     func streamReset(_ code: HTTP2ErrorCode) {
-        // A gRPC client derives the status of its call from the reset code.
+        // Pass the reset on to a gRPC client if no retry is possible, since it derives the call's status from the code.
         guard request.isGRPC, state.phase == .responding || !state.mayRetryElsewhere || !state.retriesResets else {
             return upstreamLost(.closedBeforeResponse)
         }
@@ -64,7 +64,7 @@ extension Exchange {
         request.truncate(code)
     }
 
-    /// Called when `due` is reached.
+    /// Handles the earliest of the exchange's deadlines (`due`), which has just been reached.
     func timerFired(at now: NIODeadline) {
         if state.phase == .responding { return act(on: state.stalled()) }
         if excusesWaitingSide(at: now) { return }
@@ -81,10 +81,11 @@ extension Exchange {
 
     /// Records the response for outlier detection, and decides whether to retry or to forward it.
     func evaluate(_ head: ResponseHead, at now: NIODeadline) -> ExchangeState.Verdict {
-        // If the instance only reports the failure of its own dependency, other instances would most likely fail too.
+        // A 5xx that blames one of the service's own dependencies is neither retried nor held against the instance,
+        // because the other instances would most likely fail in the same way.
         let isPassedOn = head.status >= 500 && head.blamesAnother(than: set.service)
         let isError = pool.plan.ejectsForGatewayErrorsOnly ? (502...504).contains(head.status) : head.status >= 500
-        // A timeout under a client's short deadline does not count against the instance.
+        // A 504 does not count against the instance if the client had asked for a shorter timeout than the route's.
         record(head.status == 504 && !deadlineIsOurs ? .ignored : isError && !isPassedOn ? .failure : .success, at: now)
         return state.responded(wantsRetry: !isPassedOn && forwarding.retries.covers(head) && mayRetryElsewhere(at: now))
     }

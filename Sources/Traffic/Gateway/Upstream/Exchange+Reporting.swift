@@ -5,7 +5,8 @@ import ApusTraffic
 import Logging
 
 extension Exchange {
-    /// Returns the error response for a failure. `isUndefined` and `statusAfterReset` can override the usual status.
+    /// Returns the error response for a failure. The usual status is replaced with 500 if the service does not exist,
+    /// and with the route's `statusAfterReset` if the connection was lost.
     func problem(for failure: ExchangeState.Failure, budgetError: ResilienceError?) -> Problem {
         let problem = Problem(failure, budgetError: budgetError)
         if failure == .unavailable, forwarding.isUndefined, pool.set.endpoints.allSatisfy({ $0.address == nil }) {
@@ -16,7 +17,7 @@ extension Exchange {
             ? Problem(status: status, detail: problem.detail) : problem
     }
 
-    /// Logs where the exchange failed. The reply has none of those details, only the trace ID of the log line.
+    /// Logs a 5xx error with its route and upstream address, and returns a reply that reveals only the trace ID.
     func report(_ problem: Problem) -> LocalReply {
         guard problem.status >= 500 else { return LocalReply(problem) }
         let trace =

@@ -2,8 +2,8 @@ import ApusHTTP
 import ApusTraffic
 import NIOCore
 
-// While a request body is under way, only the side that the gateway waits for can time out: the client by
-// `bodyTimeout`, the instance by the timeouts of the route. Only a client's own deadline limits the total time.
+// During an upload, only the side that the gateway is waiting for can time out: the client after `bodyTimeout`, or the
+// instance after the route's timeouts. The total time is limited only if the client sent a deadline.
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 
@@ -14,7 +14,7 @@ extension Exchange {
         return count > worker.settings.maxReplayBytes
     }
 
-    /// Restarts the timeouts, because the client has sent more or the instance has taken more.
+    /// Restarts the upload's timeouts after progress: the client has sent body bytes, or the instance has read some.
     func uploadProgressed() {
         guard isUploading else { return }
         let now = NIODeadline.now()
@@ -22,8 +22,8 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Restarts the client's timeout if the instance delays the upload, and otherwise the instance's timeouts.
-    /// Returns true if no timeout remains expired.
+    /// Restarts the timeout of the side that is not holding up the upload: the client's if the instance is not reading,
+    /// and otherwise the instance's. Returns true if no deadline is overdue after that.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {
         guard isUploading else { return false }
         if holdsRequest { bodyDue = now + forwarding.limits.body } else { restartInstanceTimeouts(at: now) }

@@ -4,7 +4,7 @@ import ApusPlacement
 import ApusTraffic
 import NIOCore
 
-/// Forwards one request on its event loop, over all attempts. `ExchangeState` makes the decisions.
+/// Forwards one request to a service, including all retries. It does the I/O, and `ExchangeState` makes the decisions.
 final class Exchange {
     /// The request, which also references this exchange. It breaks that reference cycle when it ends.
     let request: Request
@@ -13,7 +13,8 @@ final class Exchange {
     private(set) var usesHTTP2: Bool
     /// The gateway's span, which all attempts share; nil if the request's own trace context is passed on.
     let newTrace: NewTrace?
-    /// Whether the route set the deadline. Missing a client's shorter deadline does not count against the instance.
+    /// Whether the route's timeout applies. If false, the client asked for a shorter one, and exceeding that does not
+    /// count as a failure of the instance.
     let deadlineIsOurs: Bool
     var state: ExchangeState
     var upstream: (any UpstreamLink)?
@@ -24,7 +25,7 @@ final class Exchange {
     /// Whether the exchange counts towards `UpstreamCluster.Limits.maxRetries`.
     var isRetrying = false
     var replay: ByteBuffer?
-    /// The deadline for the response to begin, and afterwards for its next progress.
+    /// The deadline for the response head. Once that has arrived, it is the deadline for the next body bytes.
     var deadline = NIODeadline.distantFuture
     /// The end of `perTryTimeout`, or of the backoff before a retry.
     var attemptDue = NIODeadline.distantFuture
@@ -55,7 +56,6 @@ final class Exchange {
     }
 
     var worker: Worker { request.worker }
-    /// The instance of the latest attempt.
     var endpoint: Endpoint? { selection?.endpoint }
     var due: NIODeadline { min(deadline, min(bodyDue, attemptDue)) }
     var needsNewConnection: Bool { state.mustConnectAnew || request.head.method == .connect }
@@ -105,7 +105,8 @@ final class Exchange {
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,
             instanceAuthority: request.head.host == nil ? endpoint?.authority ?? "" : "",
             timeLeft: hasDeadline ? max(1, (min(deadline, attemptDue) - now).nanoseconds / 1_000_000) : nil,
-            // Unless spans are recorded, the gateway's `traceparent` would say "not sampled", and services would obey.
+            // Send a new `traceparent` only while recording spans. Otherwise its "not sampled" flag would stop the
+            // services from recording the trace too.
             traceparent: TelemetryRecorder.isOn ? newTrace : nil, isTLS: request.isSecure, isHTTP2: request.isHTTP2,
             certificate: request.peer.certificate,
             identity: request.peer.mutual == nil
@@ -127,7 +128,7 @@ final class Exchange {
         state.requestCompleted()
         uploadProgressed()
         bodyDue = .distantFuture
-        // A client that has half-closed a tunnel may be gone, so `stallTimeout` replaces `streamIdleTimeout`.
+        // A client that half-closed its tunnel may be gone, so use `stallTimeout` instead of the long idle timeout.
         if request.isTunnel, !request.peer.isTCP { expectProgress(within: forwarding.limits.stall, at: .now()) }
         upstream?.sendEnd(request.trailers)
     }
@@ -166,7 +167,7 @@ final class Exchange {
         replay = nil
         (bodyDue, attemptDue) = (.distantFuture, .distantFuture)
         let isStream = head.status == 101 || request.isStream
-        // The `timeout` of a TCP route is its idle timeout.
+        // Choose how long the response may be silent. For a TCP route, `timeout` already is that idle timeout.
         let limit = request.peer.isTCP ? timeout : isStream ? forwarding.limits.streamIdle : forwarding.limits.stall
         expectProgress(within: limit, at: now)
         if !request.responseBegan(head, isOwn: false), head.body != .none { responseEnded(nil, keep: nil) }

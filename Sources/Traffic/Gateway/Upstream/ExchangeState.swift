@@ -45,7 +45,6 @@ struct ExchangeState: Hashable {
         case retryDenied
         /// The connection was lost before the response, and the retry budget is exhausted.
         case retryDeniedAfterLoss
-        /// The client did not send its body in time.
         case bodyTimedOut
         /// A limit on the requests to the service is reached.
         case overloaded
@@ -63,7 +62,7 @@ struct ExchangeState: Hashable {
     private(set) var mayHaveActed = false
     let isRepeatable: Bool
     let maxAttempts: Int
-    /// Whether the request itself is idempotent. If not, it is retried only for the reasons that the route lists.
+    /// Whether the request is idempotent. If not, it is resent only after the failures that the route's retries name.
     var isIdempotent = true
     var retriesConnects = true
     var retriesResets = true
@@ -83,7 +82,7 @@ struct ExchangeState: Hashable {
     /// Whether the request may be sent again after a part of it has been sent.
     var isSafeToRepeat: Bool { isRepeatable && canReplay }
 
-    /// Whether the request can be sent again if the instance closes a reused connection just as it is sent.
+    /// Whether the request could be resent if a pooled connection turns out to have been closed by the instance.
     var survivesIdleClose: Bool { isIdempotent && (resendsForFree || attempts < maxAttempts) }
 
     /// Whether the arriving request body must be buffered, so that it can be sent later or sent again.
@@ -102,7 +101,7 @@ struct ExchangeState: Hashable {
         phase = .sending
     }
 
-    /// Called when the replay buffer is dropped, because the body is too long or no retry is possible.
+    /// Called when the buffered request body is discarded, after which the request can no longer be retried.
     mutating func replayLost() { canReplay = false }
 
     mutating func requestCompleted() { requestComplete = true }
@@ -111,7 +110,7 @@ struct ExchangeState: Hashable {
         phase == .connecting ? fail(mayHaveActed ? .connectionLost : .unavailable) : .ignore
     }
 
-    /// Called when the retry budget denies the retry that a verdict asked for.
+    /// Called when a `.retry` verdict cannot be carried out, because the retry budget is exhausted.
     mutating func retryDenied() -> Verdict {
         phase == .connecting ? fail(mayHaveActed ? .retryDeniedAfterLoss : .retryDenied) : .ignore
     }
@@ -127,7 +126,7 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // A failed reconnect confirms the loss that was counted already, so it must not use up a second attempt.
+            // The instance closed a pooled connection, and reconnecting failed too. Count both as one failed attempt.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }
@@ -149,8 +148,8 @@ struct ExchangeState: Hashable {
         }
     }
 
-    /// Handles an HTTP/2 stream that the instance did not process. The first time, the request is resent to the same
-    /// instance, because this happens whenever an HTTP/2 connection shuts down gracefully.
+    /// Handles an HTTP/2 stream that the instance rejected without processing it. The first time, the request is resent
+    /// to the same instance, because a healthy instance also rejects streams while it closes a connection gracefully.
     mutating func refused() -> Verdict {
         guard phase == .sending else { return lost(.broken) }
         phase = .connecting

@@ -21,7 +21,7 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
         self.pool = pool
         let settings = pool.worker.settings
         var configuration = HTTP2Configuration(settings, headBytes: settings.maxResponseHeaderBytes)
-        // Allow a full window for every stream, so that a client that does not read cannot block other clients.
+        // Leave room for a full window on every stream, so that one stalled client cannot block the other streams.
         configuration.maxUnreadBytes = Self.maxStreams * configuration.streamWindow + configuration.connectionWindow
         super.init(role: .client, configuration: configuration, channel: channel, batch: pool.worker.batch)
         DirectSocket.install(in: channel, batch: pool.worker.batch)
@@ -86,7 +86,8 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
         let waiting = endpoint.awaitingHTTP2.take() ?? []
         guard isUsable else {
             closeWhenWritten()
-            // Blame the instance only if it should speak HTTP/2, or clients could eject HTTP/1.1-only instances.
+            // Count the failed handshake against the instance only if it is configured for HTTP/2. Otherwise a client
+            // could get a healthy HTTP/1.1-only instance ejected by sending it gRPC requests.
             let isExpected = pool.plan.version == .http2 || endpoint.isMultiplexed
             for exchange in waiting { exchange.notConnected(blamesInstance: isExpected) }
             return

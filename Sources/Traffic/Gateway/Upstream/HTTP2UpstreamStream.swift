@@ -2,13 +2,13 @@ import ApusHTTP
 import ApusTraffic
 import NIOCore
 
-/// One attempt on an HTTP/2 connection to an instance.
+/// The HTTP/2 stream that carries one attempt of a request to an instance.
 final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
     private let connection: HTTP2UpstreamHandler
     private var id: HTTP2Stream?
     private var exchange: Exchange?
     private var isHeadRequest = false
-    /// The bytes whose flow-control window is withheld from the instance until the client catches up.
+    /// The response bytes not yet credited to the instance's flow-control window, because the client reads slowly.
     private var unconsumed = 0
     private(set) var isWritable = true
 
@@ -30,7 +30,8 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
             lines.withUnsafeReadableBytes { headers.append(pseudo: ":path", $0, indexing: .literal) }
             lines.clear()
             HeadWriter.write(to: &lines) { head.writeFields(to: &$0, facts) }
-            // Clients share this connection, and HPACK indexing would let one guess another's secrets.
+            // Do not index headers in HPACK. Several clients share this connection, and one of them could guess
+            // another's secret header values from how well its own guesses compress.
             headers.append(lines: &lines) { $0.isExactly("host") ? nil : .literal }
             if request.isGRPC || head.withValue(of: "te", { $0?.isText("trailers") == true }) {
                 headers.append(.te, "trailers")
@@ -84,10 +85,10 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
             exchange?.upstreamLost(.broken)
             return
         }
-        // Trailers may follow an empty body.
+        // The stream is still open, so trailers may follow. Use a zero-length body, as `.none` would end the response.
         if !endStream, !isBodiless, head.body == .none { head.body = .bytes(0) }
         exchange?.responseBegan(head)
-        // The body usually arrives in the same read, so a deferred flush sends both in one write.
+        // Defer flushing the head, because the body usually arrives in the same read and can go out in the same write.
         if head.body == .none { responseEnded(nil) } else { worker.batch.add(self) }
     }
 

@@ -46,7 +46,7 @@ extension UpstreamCluster {
                     metadata: $0.labels)
             }
         }
-        // The owner of a partition must get its requests in any zone.
+        // Zone shares do not apply to a partitioned service, whose requests must go to the partition's owner.
         guard !zoneShares.isEmpty, instances.allSatisfy({ $0.partition == nil }) else { return instances }
         let weights = ZoneShare.weights(zoneShares, for: instances.map { ($0.zone, $0.weight) })
         for index in instances.indices { instances[index].weight = weights[index] }

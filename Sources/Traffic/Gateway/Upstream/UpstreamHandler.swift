@@ -9,7 +9,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     typealias OutboundOut = ByteBuffer
 
     private enum Phase {
-        /// No exchange; any input is unsolicited.
+        /// No request is in progress, so the instance is not expected to send anything.
         case idle
         case head
         case body
@@ -30,7 +30,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     private var phase = Phase.idle
     private var context: ChannelHandlerContext?
     private var output: Output?
-    /// Nil for TLS and for in-process connections.
+    /// Writes to the socket directly, bypassing the pipeline; nil for TLS and for in-process connections.
     private var plaintextWriter: DirectSocket?
     private var inbound = ByteBuffer()
     private var scanner = HeadScanner()
@@ -68,7 +68,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
             output?.appendHead { request.head.write(to: &$0, facts) }
             return
         }
-        // The instance need not speak HTTP, so the gateway generates the response to CONNECT.
+        // For CONNECT, this connection itself is the tunnel. Send the instance nothing, and fake its 200 response.
         isTunnel = true
         if request.peer.isTCP { try? context?.channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true) }
         inbound = ByteBuffer(staticString: "HTTP/1.1 200 OK\r\n\r\n")
@@ -175,14 +175,14 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        // Only a TCP route enables half-closure, and so receives this event.
+        // The instance has closed its sending side. Only TCP routes get this event, as only they allow half-closure.
         guard event as? ChannelEvent == .inputClosed else { return }
         inputIsShut = true
         (exchange?.request.downstream as? ClientHandler)?.shutOutput()
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Many servers end TLS by closing the socket, which is treated like a close in plaintext.
+        // Many servers close without TLS's `close_notify`, so treat that as a normal close and not as a failure.
         if error as? NIOSSLError != .uncleanShutdown { failed = true }
         context.channel.closeBelowTLS()
     }
@@ -229,7 +229,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         let isStrict = !repair.hasBareLineFeed && parseHead(bytes)
         guard isStrict || repair.rewrite(bytes).map(parseHead) == true else { return failExchange() }
         scanner = HeadScanner()
-        // Before the request is complete, the boundary between its body and the new protocol would be ambiguous.
+        // Accept a 101 only after the whole request was sent, or body bytes could be mistaken for the new protocol.
         if head.status == 101, let exchange, exchange.state.requestComplete,
             exchange.request.head.acceptsSwitch(by: head)
         {
@@ -265,8 +265,8 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     }
 
     private func endResponse() {
-        // Do not reuse a connection with unsolicited bytes after the response, one that may no longer speak HTTP after
-        // a declined upgrade, or one on which an unread request body would delay the next request.
+        // Reuse the connection only if it is in a known state: no bytes follow the response, no protocol upgrade was
+        // offered, no request bytes are backed up, and the response did not need repair.
         let isClean = inbound.readableBytes == 0 && head.keepAlive && !offersUpgrade && isWritable && !repair.wasNeeded
         inbound = ByteBuffer()
         head.reset()

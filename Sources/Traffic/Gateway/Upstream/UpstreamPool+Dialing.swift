@@ -8,8 +8,8 @@ import NIOSSL
 import NIOTLS
 
 extension UpstreamPool {
-    /// The size of the kernel's receive buffer. When the instance closes, NIO reads all of it despite back-pressure, so
-    /// it counts towards the memory of a connection.
+    /// The size of the kernel's receive buffer. When the instance closes the connection, NIO reads the whole buffer
+    /// despite back-pressure, so this size also bounds how much the gateway then holds in memory.
     private static let receiveBytes = 256 << 10
     private static let lookupPollInterval: TimeAmount = .milliseconds(5)
 
@@ -27,7 +27,7 @@ extension UpstreamPool {
         if settings.connectsInProcess, !offersHTTP2, plan.tls == nil, endpoint.identity == nil,
             let channel = endpoint.address.flatMap({ InProcessPorts.connect(to: $0, on: worker.loop) })
         {
-            // Callers expect `done` after this method has returned.
+            // Defer the call, because callers assume that `done` never runs before `dial` has returned.
             return worker.loop.assumeIsolated().execute { done(channel.isActive ? channel : nil) }
         }
         let bootstrap = ClientBootstrap(group: worker.loop)
@@ -65,8 +65,8 @@ extension UpstreamPool {
         }
     }
 
-    /// Waits for the first lookup of the endpoint's name, and connects to the first address. It polls, because a lookup
-    /// cannot be cancelled and may outlive the event loop that it would call back.
+    /// Waits for the first DNS lookup of the endpoint's host, and connects to the first address. It polls instead of
+    /// using a callback, because a lookup cannot be cancelled and might finish after the event loop has shut down.
     private func dial(
         _ endpoint: Endpoint, afterLookupUntil deadline: NIODeadline, offersHTTP2: Bool,
         done: @escaping ((any Channel)?) -> Void
@@ -105,7 +105,7 @@ extension UpstreamPool {
     }
 }
 
-/// Waits for the TLS handshake with an instance, so that a failed one counts as a request that was never sent.
+/// Waits for the TLS handshake with an instance before any request is sent, so that a failure is safe to retry.
 private final class UpstreamHandshake: ChannelInboundHandler, AlarmTarget {
     typealias InboundIn = NIOAny
 

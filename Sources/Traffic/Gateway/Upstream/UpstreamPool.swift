@@ -7,7 +7,7 @@ import NIOCore
 
 /// The connections of one event loop to the instances of an `UpstreamCluster`, within its limits.
 final class UpstreamPool {
-    /// The default for a cluster without `maxPendingRequests`.
+    /// The maximum number of requests that may wait for a connection, unless the cluster sets `maxPendingRequests`.
     static let maxPending = 1024
 
     let plan: UpstreamCluster
@@ -16,9 +16,9 @@ final class UpstreamPool {
     /// The pools of the service's partitions; nil for fixed addresses, and if this is itself the pool of a partition.
     let partitions: PartitionPools?
     var tls: UpstreamTLS.Contexts?
-    /// The number of `Forwarding`s that use this pool. The worker removes a pool without any.
+    /// The number of route destinations (`Forwarding`s) that use this pool. At 0, the worker removes the pool.
     var users = 0
-    /// Whether the latest prepared configuration uses this pool. Requests of an older one may keep `users` above 0.
+    /// Whether the newest configuration uses this pool. `users` can stay above 0 longer, until older requests finish.
     var isRouted: Bool = false
     /// The reason why the latest connection attempt failed, for the log.
     var connectError: String?
@@ -33,7 +33,7 @@ final class UpstreamPool {
     convenience init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
         self.init(plan, worker: worker, seed: seed, partitions: PartitionPools(plan, worker: worker)) {
             [registered = worker.core.instances] _ in
-            // Skip instances with a partition: one may register after this pool was chosen for a request.
+            // This pool is for an unpartitioned service, so skip any partition owner that has just registered.
             plan.instances { registered($0).filter { $0.partition == nil } }
         }
     }
@@ -70,7 +70,7 @@ final class UpstreamPool {
         if !exchange.needsNewConnection, let kept = endpoint.takeIdle(notIdleSince: now - age) {
             return exchange.attach(kept, kept: true, at: now)
         }
-        // At the connection limit, close an idle connection to make room. No other exchange waits while one is idle.
+        // At the limit, close an idle connection to make room. This is fair, since nothing queues while one is idle.
         if !hasRoom { set.endpoints.first { $0.hasIdle }?.closeOldest() }
         if hasRoom { return connect(exchange, to: endpoint) }
         guard pending.count < plan.limits.maxPendingRequests ?? Self.maxPending else { return exchange.overflowed() }
@@ -86,7 +86,7 @@ final class UpstreamPool {
     func closeIdle(at now: NIODeadline) {
         partitions?.refresh(at: now)
         for set in allSets {
-            // Without requests, nothing else would resolve the names again and close connections to old addresses.
+            // Reload DNS-based endpoints here, since without requests nothing else would notice a changed address.
             if set.locator?.hasNames == true { set.reload(at: now) }
             set.closeIdle(since: now - idleTimeout)
         }

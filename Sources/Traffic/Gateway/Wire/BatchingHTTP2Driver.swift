@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusResilience
 import NIOCore
 
-/// An HTTP/2 connection whose streams are fed by other connections. It writes once for each event loop iteration.
+/// An HTTP/2 connection that collects the output of all its streams, and writes it once per event loop iteration.
 class BatchingHTTP2Driver: HTTP2Driver, BatchWriter {
     private let batch: WriteBatch
     private var hasBatch = false
@@ -16,7 +16,7 @@ class BatchingHTTP2Driver: HTTP2Driver, BatchWriter {
     final func willSend() {
         guard !hasBatch else { return }
         hasBatch = true
-        // `http2` measures how long output has stalled from its latest `tick`, so update its time first.
+        // Update the clock of `http2` first. It would otherwise time a stall of this output from an outdated time.
         http2.tick(now: TimeSource.continuous.now())
         batch.add(self)
     }

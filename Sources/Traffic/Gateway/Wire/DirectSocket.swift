@@ -9,21 +9,21 @@ import NIOCore
     import Darwin
 #endif
 
-/// A handler whose input a `ReadBatch` may read.
+/// A channel handler that lets a `ReadBatch` read its socket, instead of waiting for NIO to read it.
 protocol BatchReader: AnyObject {
     /// Whether the handler accepts more input.
     var takesInput: Bool { get }
 }
 
-/// Sends a connection's short writes straight to its socket, after the event loop has read all ready sockets.
+/// Collects a connection's short writes, and sends them straight to the socket once all ready sockets have been read.
 ///
-/// A peer is then woken once for many messages, and the channel's queue, which costs as much as parsing a request, is
-/// used only for long writes and for what the socket does not take. On a busy loop, a `ReadBatch` reads the socket.
+/// This wakes the peer once for many messages, and avoids NIO's write queue, which costs as much as parsing a request.
+/// Long writes and bytes that do not fit the socket still use that queue. Under load, a `ReadBatch` does the reads.
 final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// The most bytes of one connection that wait in the batch, unseen by the channel's flow control.
+    /// The most bytes that one connection may keep in the `WriteBatch`, where NIO's back-pressure does not count them.
     static let maxBytes: Int = 16 << 10
     /// The sizes of the buffer for `receive`, which grows when a read fills it.
     static let inputBytes: ClosedRange<Int> = (2 << 10)...(16 << 10)
@@ -37,13 +37,13 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     private var input: ByteBuffer = ByteBuffer()
     private var readError: CInt?
     private var awaitsDelivery: Bool = false
-    /// The position of the waiting bytes in the batch's storage.
+    /// The range of this connection's unsent bytes within the storage of `batch`.
     private var waiting: Range<Int> = 0..<0
     /// Whether the channel may still have unwritten bytes, which a direct write to the socket must not overtake.
     private var mayBeQueued: Bool = true
 
-    /// Adds the handler to the front of the pipeline. No handler that changes outbound bytes, such as that of TLS, may be
-    /// added before it afterwards.
+    /// Adds a `DirectSocket` at the socket's end of the pipeline. Do not add a handler that transforms outbound bytes,
+    /// such as TLS, in front of it later, because direct writes would bypass that handler.
     ///
     /// - Parameter reader: the last handler of the pipeline; nil leaves all reads to the channel.
     /// - Returns: nil for a channel without a socket.
@@ -62,7 +62,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         self.batch = batch
     }
 
-    /// Copies the bytes into the batch.
+    /// Copies the bytes into the `WriteBatch`, to be sent later in this event loop iteration.
     ///
     /// - Returns: false if the bytes were not copied, and must be written through the channel instead.
     func append(_ bytes: UnsafeRawBufferPointer) -> Bool {
@@ -87,7 +87,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         if !isInReadBatch, reader != nil, batch.isBusy { joinReadBatch() }
         let sent = send(descriptor, bytes.baseAddress, bytes.count, CInt(MSG_NOSIGNAL))
         guard sent < bytes.count else { return }
-        // The channel waits until the socket is writable, or hits the same error and reports it.
+        // Hand the unsent rest to NIO, which waits until the socket is writable or reports the send error.
         mayBeQueued = true
         context?.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: bytes.dropFirst(max(0, sent)))), promise: nil)
     }
@@ -97,7 +97,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         batch.reads?.add(self)
     }
 
-    /// Unregisters the socket. Call this before the channel closes, if a copy of its descriptor stays open.
+    /// Removes the socket from the `ReadBatch`. Call it before closing if a duplicate of the descriptor stays open.
     func leaveReadBatch() {
         if isInReadBatch { batch.reads?.unregister(self) }
     }
@@ -109,7 +109,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     ///
     /// - Returns: whether there is something to `deliver`.
     func receive() -> Bool {
-        // A batch can report a descriptor twice, if a duplicate keeps an earlier socket with that number registered.
+        // `awaitsDelivery` prevents a second read from overwriting `input`. epoll can report one descriptor twice, if
+        // an earlier socket with the same number is still registered because a duplicate of it is open.
         guard !awaitsDelivery, channel.isActive, reader?.takesInput == true else { return false }
         let size = mayHaveMoreInput ? min(2 * input.capacity, Self.inputBytes.upperBound) : input.capacity
         input.moveWriterIndex(to: 0)

@@ -2,10 +2,10 @@ import ApusHTTP
 import NIOCore
 import NIOHTTP1
 
-// The gateway converts every head to HTTP/1.1. HTTP/2 requests thus pass the same strict parser, and cannot mean
-// something else to a service than to the gateway. The HTTP/2 decoder has already rejected CR, LF and NUL.
+// The gateway converts every HTTP/2 head to HTTP/1.1 text, so that both versions pass the same strict parser. No line
+// can be injected in the conversion, because the HTTP/2 decoder has already rejected CR, LF and NUL.
 extension HTTP2Headers {
-    /// - Parameter hasData: whether the stream goes on after the head.
+    /// Returns the request head as HTTP/1.1 text. `hasData` says whether the stream continues with a body.
     func requestLines(hasData: Bool) throws(RequestFault) -> ByteBuffer {
         let isConnect = has(.method, "CONNECT")
         guard isConnect || withValue(of: .path, { $0.first == ASCII.slash || $0.isExactly("*") }) == true,
@@ -30,7 +30,7 @@ extension HTTP2Headers {
         }
     }
 
-    /// - Parameter isEmpty: whether a response that could have had a body has none.
+    /// Returns the response head as HTTP/1.1 text. `isEmpty` adds `Content-Length: 0` if no length is given.
     func responseLines(isEmpty: Bool) -> ByteBuffer {
         lines { out in
             out.writeStaticString("HTTP/1.1 ")
@@ -69,7 +69,7 @@ extension HTTP2Headers {
                 out.writeStaticString("\r\n")
             }
         }
-        // HTTP/2 splits cookies into several fields, HTTP/1.1 has only one (RFC 9113, 8.2.3).
+        // HTTP/2 may split cookies into several fields. Join them, as HTTP/1.1 allows only one (RFC 9113, 8.2.3).
         guard let firstCookie else { return }
         for index in firstCookie..<count where withName(at: index, { $0.isExactly("cookie") }) {
             out.writeStaticString(index == firstCookie ? "cookie: " : "; ")
@@ -78,7 +78,8 @@ extension HTTP2Headers {
         out.writeStaticString("\r\n")
     }
 
-    /// Returns whether a field is a `host` equal to `:authority`. Any other `host` is kept, and the parser rejects it.
+    /// Returns whether the field is a `host` that repeats `:authority`, and so can be dropped. A differing `host` is
+    /// kept, so that the HTTP/1.1 parser sees two `Host` headers and rejects the request.
     private func repeatsAuthority(_ index: Int) -> Bool {
         known(at: index) == .host
             && withValue(at: index) { host in withValue(of: .authority) { $0.isSameText(as: host) } == true }

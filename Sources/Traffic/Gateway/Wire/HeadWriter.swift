@@ -3,7 +3,7 @@ import NIOCore
 /// Collects the many short parts of a message head on the stack, since each write to a `ByteBuffer` has checks that
 /// cost ten times as much as copying a few bytes.
 struct HeadWriter: ~Copyable {
-    /// The size of the stack buffer. A longer head is passed on in several steps.
+    /// The size of the stack buffer. Whenever it fills up, its contents are moved to `buffer`.
     static var capacity: Int { 1024 }
 
     private let buffer: UnsafeMutablePointer<ByteBuffer>

@@ -12,7 +12,8 @@ extension ResponseHead: MessageHead {}
 extension MessageHead {
     func text(_ span: Span) -> String { bytes.withUnsafeReadableBytes { $0[span].text } }
 
-    /// Omits fields that `Connection` names, because no decision may depend on a header that is not forwarded.
+    /// Returns the values of a header. A header that `Connection` lists as hop-by-hop counts as absent, so that the
+    /// gateway never bases a decision on a header that the service will not receive.
     func values(of name: String) -> [String] {
         bytes.withUnsafeReadableBytes { bytes in
             fields.compactMap { bytes[$0.name].isName(name) && !$0.isNominated(in: bytes) ? bytes[$0.value].text : nil }
@@ -24,7 +25,6 @@ extension MessageHead {
         return values.count > 1 ? values.joined(separator: ", ") : values.first
     }
 
-    /// Writes `Transfer-Encoding: chunked`, and the `Trailer` headers.
     func announceChunks(to out: inout HeadWriter) {
         out.writeStaticString("transfer-encoding: chunked\r\n")
         for names in values(of: "trailer") { out.writeLine("trailer: ", names) }

@@ -1,8 +1,8 @@
 import ApusObservability
 import ApusPrimitives
 
-/// The gateway's own span: for a request that came without a trace, and for every request while spans are recorded.
-/// It is sent to services only while spans are recorded; otherwise its ID just links an error response to the log.
+/// The IDs of the span that the gateway creates for a request. The span is sent to services only while telemetry is
+/// recorded. Otherwise only a request without a trace gets one, whose trace ID links an error response to the log.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.
@@ -21,7 +21,7 @@ struct NewTrace {
             isSampled: isSampled, isRandom: isRandom)
     }
 
-    /// Writes the value of `traceparent`.
+    /// Writes the value of the W3C `traceparent` header: version, trace ID, span ID and flags, in hexadecimal.
     func write(to out: inout HeadWriter) {
         withUnsafeTemporaryAllocation(byteCount: 55, alignment: 1) { text in
             func hex(_ value: UInt64, at start: Int) {

@@ -7,12 +7,12 @@
         import Musl
     #endif
 
-    /// Reads the sockets of a busy event loop before the loop's selector does.
+    /// Reads the sockets of a busy event loop through a separate epoll instance, before NIO's selector gets to them.
     ///
-    /// The selector and a channel's own read cost about as much as the gateway's work on a request. Reading all sockets
-    /// before handling any input also keeps the kernel from evicting the handlers' code from the CPU's caches. The
-    /// sockets stay registered with the selector, which still reports whatever is left here: the end of a stream, the
-    /// rest of a long message, and input that a handler does not take yet.
+    /// Reading through NIO costs about as much as all of the gateway's other work on a request. Making all system calls
+    /// first and handling the input afterwards also keeps the handlers' code in the CPU's caches. The sockets stay
+    /// registered with NIO's selector, which handles what this class leaves: the end of a stream, the rest of a long
+    /// message, and input that a handler does not accept yet.
     final class ReadBatch {
         /// The most sockets that one call of `read` serves.
         static let maxSockets: Int = 64

@@ -9,9 +9,9 @@ struct ForwardedFacts {
     var trustsForwarded: Bool
     /// The instance's host and port, which replace a missing or empty `Host`.
     var instanceAuthority: String
-    /// Milliseconds until the deadline.
+    /// The milliseconds until the request's deadline, sent as `apus-timeout-ms`; nil omits that header.
     var timeLeft: Int64?
-    /// Replaces the client's `traceparent`.
+    /// The gateway's span, which replaces the client's `traceparent` header; nil keeps the client's header.
     var traceparent: NewTrace?
     var isTLS = false
     var isHTTP2 = false
@@ -21,9 +21,9 @@ struct ForwardedFacts {
     var identity: String?
     /// Whether the client is the sidecar's own service, for which no `X-Forwarded-*` headers are added.
     var isLocal = false
-    /// The value of `GatewayRulesHeader`.
+    /// The value of `apus-gateway-rules`, which tells the service which paths this request may not reach.
     var rules: String?
-    /// The whole value of `X-Forwarded-For`. With nil, `clientAddress` is added to the fields that are kept.
+    /// The complete value of `X-Forwarded-For`. With nil, `clientAddress` follows any trusted values of that header.
     var forwardedFor: String?
 }
 
@@ -44,7 +44,7 @@ extension RequestHead {
         bytes.withUnsafeReadableBytes { out.writeBytes($0[target]) }
     }
 
-    /// Writes the lines that are the same for HTTP/1.1 and HTTP/2.
+    /// Writes the request headers to forward, except for those that apply only to HTTP/1.1, such as `Upgrade`.
     func writeFields(to out: inout HeadWriter, _ facts: ForwardedFacts) {
         let replacesChain = facts.forwardedFor != nil && !facts.isLocal
         bytes.withUnsafeReadableBytes { bytes in

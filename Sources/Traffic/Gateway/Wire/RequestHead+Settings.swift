@@ -2,7 +2,7 @@ import ApusHTTP
 import NIOCore
 
 extension GatewaySettings {
-    /// The limits that the parser needs. Passing all settings would copy them for each request.
+    /// The limits that the request parser needs. Passing only these avoids copying all settings for each request.
     var headLimits: RequestHead.Limits { (maxTargetBytes, maxHeaderFields) }
 }
 
@@ -14,7 +14,7 @@ extension RequestHead {
         try parse(head, maxTargetBytes: limits.targetBytes, maxFields: limits.fields)
         guard method != .trace else { throw .methodRefused }
         guard wantsWebSocket || method == .connect else { return noteUpgrade() }
-        // With a body, the gateway and the service could disagree about where it ends and the tunnel begins.
+        // Reject a tunnel request with a body: the gateway and the service could disagree on where the tunnel begins.
         guard body == .none, !wantsWebSocket || method == .get else { throw .upgradeRefused }
         if method == .connect { body = .untilClose }
     }

@@ -2,7 +2,7 @@ import ApusHTTP
 import NIOCore
 
 extension RequestHead {
-    /// Upgrades that are never passed on. They carry further HTTP requests, which would bypass routes and access rules.
+    /// The `Upgrade` protocols that are never forwarded, as HTTP requests inside them would bypass the access rules.
     private static let declinedProtocols: Set<Substring> = ["h2", "h2c", "http", "tls"]
 
     /// Whether the client offers to switch protocols. The parser sets it for WebSocket, and `noteUpgrade` for the rest.

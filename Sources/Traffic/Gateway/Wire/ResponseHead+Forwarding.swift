@@ -18,7 +18,6 @@ extension ResponseHead {
         }
     }
 
-    /// Whether `Vary` already covers `Origin`.
     private var variesByOrigin: Bool {
         bytes.withUnsafeReadableBytes { bytes in
             var varies = false
@@ -34,7 +33,7 @@ extension ResponseHead {
         bytes.withUnsafeReadableBytes { out.writeBytes($0[Span(Int(statusSpan.start), Int(statusSpan.end) + 2)]) }
     }
 
-    /// Writes the lines that are the same for HTTP/1.1 and HTTP/2.
+    /// Writes the response headers for the client, except for those that apply only to HTTP/1.1, such as `Upgrade`.
     func writeFields(to out: inout HeadWriter, answering request: Request, isOwn: Bool) {
         let cors = request.cors
         let leavesCORSAlone = cors == nil || isOwn && request.forwarding == nil

@@ -9,7 +9,7 @@ struct ResponseRepair {
     private typealias Line = ArraySlice<UInt8>
 
     private(set) var wasNeeded: Bool = false
-    /// The number of bytes of the current head in which `headLength` has found no end.
+    /// How many bytes of the current head `headLength` has already searched for the blank line that ends it.
     private var scanned: Int = 0
 
     /// Whether the current head has a line that ends with LF alone.
@@ -46,7 +46,7 @@ struct ResponseRepair {
         return out
     }
 
-    /// Lets `body` continue, and returns true, if the byte that it has just rejected is an LF in place of CR LF.
+    /// Recovers from an error of the chunked decoder `body` if a line ended with a bare LF. Returns true if it did.
     mutating func endChunkLine(of body: inout BodyDecoder, after input: ByteBuffer) -> Bool {
         var consumed = input
         consumed.moveReaderIndex(to: input.readerIndex - 1)
@@ -56,7 +56,7 @@ struct ResponseRepair {
         return (try? body.next(&lineEnd)) != nil
     }
 
-    /// Accepts any version, extra spaces, and the substatus of IIS (`403.1`).
+    /// Returns the status line in strict syntax, accepting any version, extra spaces and an IIS substatus (`403.1`).
     private static func statusLine(_ line: Line) -> [UInt8]? {
         let words = line.split(separator: ASCII.space, maxSplits: 2)
         guard words.count >= 2, line.starts(with: "HTTP/".utf8), words[0].contains(UInt8(ascii: ".")) else {
@@ -79,7 +79,7 @@ struct ResponseRepair {
                 continue
             }
             last = nil
-            // IIS can repeat the status line.
+            // Skip a second status line, which Microsoft's IIS server sometimes sends among the headers.
             guard !line.starts(with: "HTTP/".utf8) else { continue }
             let written = line.prefix { $0 != ASCII.colon }
             let name = written.dropLast(written.reversed().prefix(while: isBlank).count)

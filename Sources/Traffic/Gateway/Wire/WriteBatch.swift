@@ -10,7 +10,7 @@ final class WriteBatch {
     /// The most bytes that all `DirectSocket`s together keep here. Further bytes are written through the channels.
     static let capacity: Int = 256 << 10
 
-    /// With at least this many writers in one iteration, more input is probably waiting already.
+    /// The number of writers in one iteration from which the loop counts as busy, and so polls for more input itself.
     static let busyWriters: Int = 4
     /// The number of reads after which the batch's task yields, so that the event loop can serve timers and sockets.
     static let maxReads: Int = 256
@@ -60,7 +60,7 @@ final class WriteBatch {
         write()
         var total = 0
         while isBusy, total < Self.maxReads, let count = reads?.read() {
-            // A read that returns 0 may still have delivered input, and nothing else would flush the resulting writes.
+            // Write before checking `count`, since `read` can return 0 although it has delivered some input.
             write()
             guard count > 0 else { break }
             total += count

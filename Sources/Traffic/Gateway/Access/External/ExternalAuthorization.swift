@@ -10,9 +10,9 @@ public import ApusTraffic
 /// access.external = [ExternalAuthorization(service: "auth", check: check)]
 /// ```
 public struct ExternalAuthorization: Hashable, Sendable {
-    /// How the service is asked. The gateway throws `GatewayError` for invalid values when it starts or is updated.
+    /// The settings of the check. For invalid values, the gateway throws `GatewayError` when it starts or is updated.
     public var check: ExternalCheck
-    /// The authorization service; nil if the configuration's reference to it is invalid, which fails every check.
+    /// The authorization service. It is nil if the configuration names an invalid service, and every check then fails.
     let cluster: UpstreamCluster?
 
     /// - Parameters:

@@ -36,7 +36,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
         guard let message = check.message(about: subject), let (head, body) = encode(message, for: request) else {
             return .reply(LocalReply(.badRequest("This request cannot be passed to the authorization service.")))
         }
-        // Reject on overload even with `failsOpen`, because a client could cause overload to skip the check.
+        // If too many checks are pending, reject even with `failsOpen`, or a client could skip the check by flooding.
         guard let sent = request.worker.detachedRequest(from: request.peer, isHTTP2: check.style == .envoyGRPC) else {
             return .reply(
                 LocalReply(.unavailable("Too many requests wait for authorization.", retryAfter: .seconds(1))))
@@ -59,14 +59,14 @@ struct ExternalAuthorizationFilter: RequestFilter {
             }.map { ExternalCheck.Header(name: head.text($0.name).lowercased(), value: head.text($0.value)) }
         }
         var headers = fields(of: request.head, trustsForwarded: request.trustsForwarded)
-        // `ForgedIdentityFilter` removed the headers that the authorization service sets, but that service may read
-        // them too, so restore them for the check.
+        // `ForgedIdentityFilter` has removed the client's copies of the headers that the authorization service sets.
+        // That service may also need them as input, so include them in the request that is sent to it.
         if let received = request.received {
             headers += fields(of: received, trustsForwarded: false).filter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // Report the host that routing used, because many load balancers pass on a forged `X-Forwarded-Host`.
+        // Describe the request by the host it was routed by, not by `X-Forwarded-Host`, which a client may have forged.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)
@@ -91,13 +91,14 @@ struct ExternalAuthorizationFilter: RequestFilter {
 }
 
 extension Request {
-    /// The client's address if a proxy in `trustedProxies` reported it. Otherwise it could be forged, and the peer's
-    /// address is used.
+    /// The client's address as reported by a proxy that is listed in `trustedProxies`. An address from any other peer
+    /// could be forged, so the address of the connection is used instead.
     var provenClientAddress: String { forwarded?.isListed == true ? clientAddress : peer.address }
 }
 
 extension MeshRequest {
-    /// Describes a gateway's request. The port comes from the listener's name, as a Kubernetes `Gateway` sets it.
+    /// Describes a request for authorization checks. The listeners of a Kubernetes `Gateway` are named after their
+    /// port, so a numeric listener name is used as the port.
     init(_ request: Request) {
         let head = request.head
         let http = HTTP(host: request.authority ?? "", method: request.method, path: request.target) { name in

@@ -21,10 +21,11 @@ package struct ListenerPolicies: Sendable {
         return custom + [PolicyFilter(authorizers: authorizers, provider: nil)]
     }
 
-    /// Returns a line for `apus gateway explain`.
+    /// Returns the names of the policies that apply to a listener, as `apus gateway explain` prints them.
     func summary(of listener: String) -> String? {
         guard let authorizer = authorizers[listener] else { return nil }
-        // The parser has moved the policies into the root namespace, and made their own namespace part of the name.
+        // The parser moves each policy to the root namespace and renames it to `namespace/name`. Strip the root
+        // namespace here, so that the policy is shown as the user wrote it.
         return Set(authorizer.rules.map(\.policy) + authorizer.allowPolicies).sorted().joined(separator: ", ")
             .replacing(" \(MeshWorkload.rootNamespace)/", with: " ")
     }
@@ -62,7 +63,7 @@ private struct PolicyFilter: RequestFilter {
             if read.isChanged { request.edit(HeadEdits(target: read.normalized + (read.query.map { "?\($0)" } ?? ""))) }
             path = read
         }
-        // A policy's `remoteIpBlocks` is matched against the last entry of `X-Forwarded-For`.
+        // `remoteIpBlocks` in a policy tests the last entry of `X-Forwarded-For`, so put the client's address there.
         var client = MeshVerdict.Admission()
         client.removedHeaders = ["x-forwarded-for"]
         client.addedHeaders = [.init(name: "x-forwarded-for", value: request.provenClientAddress)]

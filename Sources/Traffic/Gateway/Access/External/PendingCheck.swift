@@ -16,7 +16,7 @@ final class PendingCheck: ExchangeObserver {
     private let request: Request
     private let sent: Request
     private var response: Response?
-    /// Nil if the body is too long or incomplete.
+    /// The body of the authorization service's response; nil if it is too long or incomplete.
     private var body: [UInt8]? = []
     private var timer: Scheduled<Void>?
 
@@ -91,7 +91,7 @@ final class PendingCheck: ExchangeObserver {
             "status": "\(sent.status)", "route": "\(request.forwarding?.label ?? "none")",
             "upstream": "\(sent.forwarding?.peer ?? "none")",
         ])
-        // A 4xx local reply means that the client's request is at fault, which is no reason to fail open.
+        // If the gateway itself rejected the check with a 4xx, the client is at fault, so `failsOpen` does not apply.
         let isRejected = response.map { $0.isOwn && (400..<500).contains($0.status) } == true
         return check.failsOpen && !isRejected ? .pass : .reply(reply)
     }
@@ -120,7 +120,7 @@ extension LocalReply {
 }
 
 extension Request {
-    /// Changes the headers of the response, after the cache has seen it.
+    /// Applies header changes to the response that this client gets. The copy in the cache does not include them.
     func editResponse(_ changes: [ExternalHeaderChange]) {
         if !changes.isEmpty { observe(ClientHeaderEditor(changes)) }
     }

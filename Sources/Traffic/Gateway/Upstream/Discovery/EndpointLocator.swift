@@ -12,7 +12,7 @@ final class EndpointLocator {
     let healthScope: HealthTable.Scope?
     /// Whether any of the latest instances had a DNS name as its host.
     private(set) var hasNames: Bool = false
-    /// Whether the latest endpoints were all unhealthy, and get requests nevertheless.
+    /// Whether all endpoints failed their health check, and get requests anyway because the check has `failsOpen`.
     private(set) var isFailingOpen: Bool = false
 
     init(_ plan: UpstreamCluster, worker: Worker) {
@@ -43,12 +43,12 @@ final class EndpointLocator {
             target.isPending = true
             return identified(target).map { [$0] } ?? []
         }
-        // Many services listen on only one address family, such as those on `localhost`. If the addresses of the other
-        // family were separate endpoints, their share of the requests would fail.
+        // Use only the IPv4 addresses if there are any, and keep IPv6 as a fallback. Many services listen on only one
+        // address family, so separate endpoints for the other family would fail their share of the requests.
         let ipv6: [IPAddress] = all.filter { !$0.isIPv4 }
         let addresses: [IPAddress] = ipv6.count == all.count ? all : all.filter(\.isIPv4)
         if !plan.zoneShares.isEmpty, !addresses.isEmpty {
-            // The share of a zone must not grow with the number of its addresses.
+            // Divide the weight among the addresses, so that a zone's share of traffic does not grow with their number.
             target.instance.weight = (instance.weight + addresses.count - 1) / addresses.count
         }
         return addresses.enumerated().compactMap { index, address in
@@ -60,7 +60,7 @@ final class EndpointLocator {
 
     private func isNamed(_ instance: ServiceInstance) -> Bool { !plan.isPassthrough && HostPort.isName(instance.host) }
 
-    /// Adds the identity that the endpoint must prove. Returns nil if the endpoint must not be called at present.
+    /// Adds the SPIFFE ID that the endpoint must present in mutual TLS. Returns nil if it must not be called now.
     private func identified(_ target: UpstreamTarget) -> UpstreamTarget? {
         guard let tls = worker.settings.mutualTLS else { return plan.meshPeers == nil ? target : nil }
         var identity: String? = target.instance.metadata[MutualTLS.metadataKey]
@@ -70,7 +70,7 @@ final class EndpointLocator {
             }
         }
         guard let named = identity ?? plan.meshPeers?.assumed else { return plan.meshPeers == nil ? target : nil }
-        // Until the gateway has its own certificate, every handshake would fail and get the endpoint ejected.
+        // Omit the endpoint until the gateway has its own certificate, or failed handshakes would get it ejected.
         guard let own = tls.identity else { return nil }
         let trustDomain = own.trimmingPrefix("spiffe://").prefix { $0 != "/" }
         func complete(_ id: String) -> String { id.hasPrefix("/") ? "spiffe://\(trustDomain)\(id)" : id }

@@ -3,9 +3,9 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// The mesh identities in the registry by address, for routes that give an address instead of a service's name.
+/// Finds the SPIFFE ID registered for an address, for routes that list addresses instead of naming a service.
 final class MeshAddresses: Sendable {
-    /// The lifetime of the index. It covers the whole registry, so rebuilding it at each pool reload costs too much.
+    /// How long the index is reused. Building it scans the whole registry, which is too slow to do for each lookup.
     private static let maxAge: TimeAmount = .milliseconds(250)
 
     private struct Index {

@@ -5,8 +5,8 @@ import NIOCore
 
 /// The latest addresses of the DNS names that a gateway's endpoints have, shared by its event loops.
 ///
-/// Reading never waits: it starts a lookup in the background when one is due. Pools with names read at least once a
-/// second, so an idle service is kept current too.
+/// Reading never blocks: it returns the cached addresses, and starts a background lookup if they are out of date.
+/// Connection pools read their names at least once a second, so the addresses stay current even without requests.
 final class NameCache: Sendable {
     /// The maximum number of addresses for one name. Further addresses are ignored.
     static let maxAddresses: Int = 1024
@@ -59,7 +59,7 @@ final class NameCache: Sendable {
         return addresses
     }
 
-    /// One line for each name, for `/traffic`.
+    /// A status line for each DNS name, for the admin listener's `/traffic` page.
     var report: [String] {
         let now: NIODeadline = .now()
         let entries = state.withLock { $0.entries }.filter { now - $0.value.readAt < Self.maxIdle }

@@ -16,13 +16,13 @@ package struct NameResolver: Sendable {
     }
 
     private static let maxConcurrentLookups: Int = 16
-    /// The threads for lookups. A lookup blocks while a name server is silent, so file I/O must not share them.
+    /// Dedicated threads for lookups, so that an unresponsive name server cannot block the threads that do file I/O.
     private static let queue: BlockingQueue = BlockingQueue("apus-dns", count: maxConcurrentLookups)
 
     /// Uses `getaddrinfo`, and with it `/etc/hosts` and the search domains.
     package static let system: NameResolver = NameResolver { name in try await queue.run { try lookUp(name) } }
 
-    /// Returns the addresses in any order.
+    /// Returns the IP addresses of `name`, in any order.
     package let addresses: @Sendable (_ name: String) async throws -> [IPAddress]
 
     package init(_ addresses: @escaping @Sendable (_ name: String) async throws -> [IPAddress]) {

@@ -5,7 +5,7 @@ import NIOCore
 
 /// One health probe of one endpoint. It opens a new connection, so it also tests that the endpoint accepts them.
 final class EndpointProbe: AlarmTarget {
-    /// The maximum number of bytes to read. A shorter response is read to its end, so that the service sees no reset.
+    /// The most response bytes that a probe reads. It reads a shorter response fully, so closing causes no TCP reset.
     static let maxResponseBytes: Int = 32 << 10
 
     let scope: HealthTable.Scope

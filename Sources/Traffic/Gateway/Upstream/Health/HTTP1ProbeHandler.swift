@@ -10,7 +10,7 @@ final class HTTP1ProbeHandler: ChannelInboundHandler {
     /// Repairs malformed responses as `UpstreamHandler` does, so that a probe accepts what the gateway can forward.
     private var repair: ResponseRepair = ResponseRepair()
     private var head: ResponseHead = ResponseHead()
-    /// Nil until the head of the final response is complete.
+    /// The decoder of the response body; nil until the head of the final (non-1xx) response has arrived.
     private var body: BodyDecoder?
 
     init(_ probe: EndpointProbe) {

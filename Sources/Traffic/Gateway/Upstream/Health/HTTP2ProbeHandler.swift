@@ -5,7 +5,7 @@ import NIOCore
 
 /// Sends a health probe by HTTP/2: a `GET`, or a call of gRPC's health service.
 final class HTTP2ProbeHandler: HTTP2Driver {
-    /// An uncompressed `HealthCheckResponse` begins with the flag 0, its length, and these bytes for `SERVING`.
+    /// The protobuf encoding of a `HealthCheckResponse` whose status is `SERVING`.
     private static let serving: [UInt8] = [0x08, 0x01]
     private static let messagePrefixBytes: Int = 5
 

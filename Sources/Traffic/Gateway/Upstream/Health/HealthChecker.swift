@@ -30,9 +30,9 @@ final class HealthChecker: AlarmTarget {
     /// Switches to the pools of a new configuration. Endpoints that remain keep their health and their schedule.
     func follow(_ pools: [UpstreamPool]) {
         self.pools = pools
-        // Other event loops may still use the old pools, so their endpoints are removed only at the next sync.
+        // Only add monitors now. Other event loops may still use the old pools, so the next `sync` stops the old ones.
         _ = startMonitors()
-        // Reload the endpoints, so that they reflect the health that new monitors have inherited from older checks.
+        // A new monitor inherits its endpoint's health from the previous check. Reload, so that the pools apply it.
         for set in pools.flatMap(\.allSets) { set.reload(at: .now()) }
         schedule()
     }

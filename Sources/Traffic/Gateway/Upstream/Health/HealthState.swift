@@ -9,7 +9,7 @@ struct HealthState: Hashable, Sendable {
     /// The number of consecutive results that contradict `isHealthy`; nil before the first result.
     private var streak: Int?
 
-    /// - Parameter previous: the state under another check of the same endpoint. It holds until the first result.
+    /// - Parameter previous: the endpoint's state under another health check, which is used until the first probe ends.
     init(inheriting previous: HealthState? = nil) {
         isHealthy = previous?.isHealthy
         failure = previous?.failure

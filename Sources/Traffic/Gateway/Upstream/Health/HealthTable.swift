@@ -27,7 +27,7 @@ final class HealthTable: Sendable {
 
     private let table: Locked<[Scope: [String: HealthState]]> = Locked([:])
 
-    /// Returns the states by `UpstreamTarget.location`.
+    /// Returns the health of each endpoint in `scope`, keyed by `UpstreamTarget.location`.
     func states(in scope: Scope) -> [String: HealthState] { table.withLock { $0[scope] } ?? [:] }
 
     /// Returns the state of an endpoint in any scope, preferably an unhealthy one.
@@ -44,7 +44,7 @@ final class HealthTable: Sendable {
         }
     }
 
-    /// One line for each endpoint, for `/traffic`.
+    /// A status line for each endpoint, for the admin listener's `/traffic` page.
     var report: [String] {
         table.withLock { $0 }.flatMap { scope, states in
             states.map { "endpoint \($0.key) of \(scope.service): \($0.value.summary)" }
