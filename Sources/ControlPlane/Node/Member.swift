@@ -15,13 +15,13 @@ public struct Member: Hashable, Sendable, CustomStringConvertible {
     public var description: String { address.isEmpty ? "\(id)" : "\(id) at \(address)" }
 }
 
-/// Member addresses and removed IDs, as stored in the context of a membership change and at the start of a snapshot.
+/// The members' addresses and the removed members' IDs. It is stored in membership log entries and in snapshots.
 struct MemberTable: Hashable, Sendable {
     /// The number of most recently removed members to remember.
     static let maximumRemoved = 10_000
 
     private(set) var members: [NodeID: String] = [:]
-    /// The removed members, oldest first. Empty in a table that is stored in a `ConfigurationChange.context`.
+    /// The removed members, oldest first. Only snapshots store this list; in a membership log entry it is empty.
     private(set) var removed: [NodeID] = []
 
     init(_ members: some Sequence<Member> = []) {
@@ -68,7 +68,7 @@ struct MemberTable: Hashable, Sendable {
         return Bytes(writer.bytes)
     }
 
-    /// Returns nil if `context` is not an encoded table, since an application may store its own data there.
+    /// Decodes a table from a membership entry's `context`. Returns nil if that holds other data of the application.
     init?(decoding context: Bytes) {
         var reader = ByteReader(context.array)
         var members: [NodeID: String] = [:]

@@ -25,7 +25,7 @@ struct ResolvedChange {
     /// The members whose addresses the change sets.
     let members: [Member]
 
-    /// The share of the leader's log that a learner needs to be promoted without stalling commits, as in etcd.
+    /// The fraction of the leader's log that a learner must have before it can be promoted to a voter, as in etcd.
     private static let caughtUp = 0.9
 
     /// - Throws: `NodeError`: `.removed` for a reused ID, `.learnerBehind`, `.invalidRequest`.

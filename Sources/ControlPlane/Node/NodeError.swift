@@ -23,7 +23,7 @@ public struct NodeError: Error, Sendable {
         public static let invalidRequest = Code(rawValue: "invalid request")
         /// Another membership change, or a leadership transfer, is in progress.
         public static let changeUnderWay = Code(rawValue: "change under way")
-        /// The command took effect, but its result is lost: the node received it in a snapshot.
+        /// The command took effect, but its result is unknown: this node caught up by snapshot and never applied it.
         public static let answerLost = Code(rawValue: "answer lost")
         /// The disk is full; reads still work.
         public static let noSpace = Code(rawValue: "no space")
@@ -39,7 +39,7 @@ public struct NodeError: Error, Sendable {
         public static let learnerBehind = Code(rawValue: "learner behind")
         /// The node is stopping or has stopped.
         public static let stopped = Code(rawValue: "stopped")
-        /// The caller's task was cancelled. Callers get a `CancellationError` instead.
+        /// The caller's task was cancelled. This code is internal: `async` callers receive a `CancellationError`.
         static let cancelled = Code(rawValue: "cancelled")
     }
 

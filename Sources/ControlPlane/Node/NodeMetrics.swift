@@ -2,7 +2,7 @@ import ApusRaft
 import Metrics
 import NIOCore
 
-/// A node's swift-metrics instruments, each looked up only once.
+/// A node's swift-metrics instruments. They are created once and kept, to avoid a registry lookup at each update.
 final class NodeMetrics {
     private let term: Gauge
     private let isLeader: Gauge
@@ -34,7 +34,7 @@ final class NodeMetrics {
         latency = Timer(label: "apus_raft_proposal_duration_seconds", dimensions: labels)
     }
 
-    /// Records the values that changed since the last call.
+    /// Updates the metrics of the commit index and the applied index, if they changed since the last call.
     func show(_ driver: Driver) {
         let commit = driver.raft.commitIndex
         if commit != shownCommit {

@@ -16,7 +16,7 @@ public struct NodeStatus: Sendable {
     public let appliedIndex: LogIndex
     /// The number of incomplete proposals, reads and requests to the leader.
     public let waiting: Int
-    /// The number of sessions that the cluster remembers. Each run of a node opens one, to deduplicate its proposals.
+    /// The number of sessions in the table that deduplicates proposals. A node opens a new session after each start.
     public let sessions: Int
     /// How often this node saw the leadership change since it started.
     public let leaderChanges: Int

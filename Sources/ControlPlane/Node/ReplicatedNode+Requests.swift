@@ -66,14 +66,14 @@ extension ReplicatedNode {
     /// Reads the state linearizably, with a callback. Concurrent reads share one round of heartbeats.
     ///
     /// - Parameter body: called once with the state, on the node's event loop, where it must not block. Immediate
-    ///   rejections are reported on the caller's thread. Do not keep a copy of the machine: its next command would have
-    ///   to copy the shared parts.
+    ///   rejections are reported on the caller's thread. Do not keep the machine after `body` returns, because the
+    ///   next command would then trigger a copy-on-write of its storage.
     public func read(_ mode: ReadMode = .quorum, then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: mode, then: body))
     }
 
-    /// Confirms with a majority that this node is still the leader. Needs neither the disk nor applied entries: it
-    /// works while the disk hangs, where `read` may have to wait.
+    /// Confirms with a majority that this node is still the leader. Unlike `read`, it does not wait for entries to be
+    /// written or applied, so it works even while the disk hangs.
     ///
     /// - Parameter body: called once with the state of this node, which may be stale, on the node's event loop; or with
     ///   `.notLeader`.
@@ -158,7 +158,7 @@ extension ReplicatedNode {
 
     /// Transfers leadership to `target`. Returns once this node knows that `target` leads.
     ///
-    /// - Parameter forwarding: whether a follower forwards this to the leader; otherwise it throws `.notLeader`.
+    /// - Parameter forwarding: if true, a follower forwards the request to the leader; if not, it throws `.notLeader`.
     /// - Throws: `NodeError`: `.timeout` when `target` did not take over within an election timeout, `.invalidRequest`
     ///   when it cannot lead; `CancellationError`.
     public func transferLeadership(to target: NodeID, forwarding: Bool = true) async throws {

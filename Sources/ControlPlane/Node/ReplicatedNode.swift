@@ -10,11 +10,12 @@ public import ServiceLifecycle
 /// One node of a replicated state machine: all nodes apply the same commands in the same order, as long as a majority
 /// of them can communicate.
 ///
-/// `run` starts the node; earlier proposals and reads wait for it. docs/guides/control-plane/replicated-state-machine.md is a tutorial.
+/// `run` starts the node, and proposals and reads made before that wait for it. For a tutorial, see
+/// docs/guides/control-plane/replicated-state-machine.md.
 ///
-/// A proposal returns once it is on disk at a majority and applied here. It takes effect at most once, however often it
-/// was sent; after an error with `mayHaveHappened`, the outcome is unknown. A read sees every command that was
-/// acknowledged anywhere before it started.
+/// A proposal returns once a majority has it on disk and this node has applied it. It takes effect at most once, even
+/// if the node resends it. After an error whose `mayHaveHappened` is set, the outcome is unknown. A read sees every
+/// command that was acknowledged on any node before the read started.
 public final class ReplicatedNode<Machine: StateMachine>: Service {
     public let id: NodeID
     public let settings: NodeSettings
@@ -134,7 +135,7 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
                 throw NodeError(.removed, "node \(id) was removed from its cluster")
             }
         }
-        // The entries after the snapshot may have newer addresses.
+        // Membership changes logged after the snapshot may contain newer addresses of the members.
         for entry in state.entries {
             if case .configuration(_, let context) = entry.payload, let book = MemberTable(decoding: context) {
                 known.learn(book)
@@ -197,7 +198,7 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
         guard case .every(let interval) = settings.ticks else { return }
         let amount = TimeAmount.nanoseconds(max(1, interval.nanoseconds))
         let inbox = inbox
-        // Ticks go through the inbox, so that earlier input is processed first.
+        // Queue each tick in the inbox, so that messages that arrived before it are processed before any timeout.
         eventLoop.scheduleRepeatedTask(initialDelay: amount, delay: amount) { task in
             if driver.value.isEnded { task.cancel() } else { inbox.add { $0.tick() } }
         }
@@ -218,8 +219,8 @@ extension ReplicatedNode {
 public enum Beginning: Sendable {
     /// A founding member; all of them pass the same list.
     case founding([Member])
-    /// A new member of an existing cluster, added by `ReplicatedNode.change`. Pass some of the members, so that it can
-    /// respond before it knows them all.
+    /// A new member of an existing cluster, added by `ReplicatedNode.change`. Pass some of the current members, so that
+    /// the node has addresses to respond to before it has received the full membership from the leader.
     case joining([Member])
 }
 

@@ -29,8 +29,8 @@ public struct Message: Hashable, Sendable {
         /// The sender has no matching entry at `rejectedIndex`, the append's `previousIndex`. Its log cannot match
         /// beyond `hintIndex`, where it has `hintTerm` (fast backtracking; Raft, end of section 5.3).
         case appendRejected(rejectedIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term)
-        /// Asserts leadership. `commitIndex` never exceeds what the receiver is known to have. `round` numbers the
-        /// heartbeats, so that a response confirms that the sender still led when it sent that round (ReadIndex).
+        /// Asserts leadership. `commitIndex` never exceeds what the receiver is known to have. The response echoes
+        /// `round`, which proves that the sender was still the leader when it sent that round (for ReadIndex).
         case heartbeat(commitIndex: LogIndex, round: UInt64)
         case heartbeatAnswer(round: UInt64)
         /// A chunk of the leader's snapshot. The case is boxed so that it does not enlarge every message.
@@ -43,7 +43,7 @@ public struct Message: Hashable, Sendable {
         case proposal([Bytes])
         /// A follower asks the leader for a read index. The follower chooses `id`, and `readAnswer` echoes it.
         case readRequest(id: ReadID)
-        /// The read may be served once `index` is applied. Nil means that the request was rejected.
+        /// The response to `readRequest`: the read may be served once `index` is applied. Nil means it was rejected.
         case readAnswer(id: ReadID, index: LogIndex?)
     }
 }

@@ -13,7 +13,7 @@ public struct Raft: Sendable {
     public let options: RaftOptions
     var random: SeededRandom
 
-    // Persistent state (figure 2) and its durability: Raft+Storage.
+    // The persistent state (Raft, figure 2), and how much of it is on disk. See Raft+Storage.swift.
     var term: Term
     var votedFor: NodeID?
     var log: RaftLog
@@ -26,34 +26,35 @@ public struct Raft: Sendable {
     var heldMessages: Deque<HeldMessage> = []
     var isWritable = true
 
-    // Role and election state: Raft+Election.
+    // The role and election state. See Raft+Election.swift.
     var role = Standing.Role.follower
     var leader: NodeID?
     var ticks: UInt64 = 0
     var electionElapsed = 0
     var electionTimeout = 0
-    /// While this is below `electionTicks`, this node denies pre-votes, and also votes if `checkQuorum` is set.
+    /// The ticks since the leader's last message. Below `electionTicks`, the leader counts as alive, so this node
+    /// denies pre-votes, and also votes if `checkQuorum` is set.
     var ticksSinceLeader: Int
     var votes: [(voter: NodeID, isGranted: Bool)] = []
 
-    // Commit and apply progress: Raft+Ready.
+    // How much of the log is committed and applied. See Raft+Ready.swift.
     public internal(set) var commitIndex: LogIndex
     public internal(set) var appliedIndex: LogIndex
     var handedIndex: LogIndex
     var pendingRestore: SnapshotMetadata?
 
-    // Follower state: Raft+Following, Raft+Installing.
+    // The state of a follower. See Raft+Following.swift and Raft+Installing.swift.
     /// The log matches the current leader's through this index.
     var matchedIndex = LogIndex.zero
     var acknowledgedIndex = LogIndex.zero
     var isResponseOwed = false
-    /// Whether a write completed since the last acknowledgement to the leader.
+    /// Whether a disk write has completed since this follower last acknowledged entries to the leader.
     var hasPersisted = false
     var incoming: IncomingSnapshot?
     var unwrittenChunk: SnapshotChunk?
 
-    // Leader state: Raft+Replication, Raft+Transfer.
-    /// All members in ascending order of id.
+    // The state of a leader. See Raft+Replication.swift and Raft+Transfer.swift.
+    /// The replication progress of every member, including this node, in ascending order of ID.
     var peers: [Progress] = []
     var firstIndexOfTerm = LogIndex.zero
     var heartbeatElapsed = 0
@@ -61,7 +62,7 @@ public struct Raft: Sendable {
     var transferTarget: NodeID?
     var transferElapsed = 0
 
-    // Linearizable reads: Raft+Reads.
+    // The pending linearizable reads. See Raft+Reads.swift.
     var reads: ReadQueue
 
     // Output for the next `Ready`.
@@ -98,7 +99,8 @@ public struct Raft: Sendable {
         handedIndex = appliedIndex
         if applied < log.compactedIndex { pendingRestore = state.snapshot }
         incoming = state.partialSnapshot.map(IncomingSnapshot.init)
-        // Before the restart, this node may have promised a leader not to vote, unless it is the only voter.
+        // The leader's read lease relies on followers not voting for `electionTicks` after a heartbeat. One may have
+        // arrived just before the restart, so assume that it did, unless this node is the only voter.
         let isAlone =
             log.configuration.voters == [id] && !log.configuration.isJoint && log.configurationIndex <= commitIndex
         ticksSinceLeader = term > .zero && !isAlone ? 0 : self.options.electionTicks

@@ -15,7 +15,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         public static let transferring = Code(rawValue: "transferring")
         /// A bound is reached: uncommitted bytes, log bytes or pending reads. Try again later.
         public static let busy = Code(rawValue: "busy")
-        /// The disk is full or stalled.
+        /// The leader's disk is full.
         public static let storage = Code(rawValue: "storage")
         /// Another membership change is in progress. Retry when it is committed.
         public static let changeUnderWay = Code(rawValue: "changeUnderWay")

@@ -35,7 +35,7 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumPendingReads = 65_536
     /// The size of a snapshot chunk, in bytes.
     public var snapshotChunkBytes = 256 << 10
-    /// A node whose write is unacknowledged for this many ticks steps down and does not campaign.
+    /// If a disk write takes this many ticks, the node gives up leadership, and does not campaign until it completes.
     public var stalledDiskTicks = 10
 
     public init() {}

@@ -1,9 +1,9 @@
-/// The work that a node's owner must do, from `Raft.takeReady()`. The fields may be processed in any order, but the
-/// elements of each field must be processed in order.
+/// The work that `Raft.takeReady()` returns for the caller to perform. The fields may be processed in any order, but
+/// the elements of each field must be processed in order.
 ///
-/// `Raft` withholds everything that depends on durability (votes, acknowledgements, its own share of a majority)
-/// until `Raft.persisted(through:)`. So messages are always safe to send immediately, and a leader replicates entries
-/// in parallel with its own disk write (dissertation, section 10.2.1).
+/// `Raft` holds back votes and acknowledgements, and does not count its own entries towards a majority, until
+/// `Raft.persisted(through:)` reports them on disk. So `messages` are always safe to send immediately, and a leader
+/// replicates entries in parallel with its own disk write (dissertation, section 10.2.1).
 public struct Ready: Hashable, Sendable {
     /// Messages to send. They may be lost, and those to one node are best sent in order.
     public var messages: [Message] = []
@@ -14,7 +14,7 @@ public struct Ready: Hashable, Sendable {
     public var restore: SnapshotMetadata?
     /// Committed entries to apply in order and then acknowledge with `Raft.applied(through:)`.
     public var committed: [Entry] = []
-    /// Reads that may be served once the state machine has applied `index`.
+    /// Confirmed reads. Each may be served once the state machine has applied the log through its `Read.index`.
     public var reads: [Read] = []
     /// Reads that failed because the leader changed or is unknown. Retry them.
     public var refusedReads: [ReadID] = []

@@ -17,16 +17,16 @@ public struct Status: Hashable, Sendable {
     public let uncommittedBytes: Int
     public let pendingReads: Int
     public let transferTarget: NodeID?
-    /// Whether a write has been unacknowledged for `stalledDiskTicks`.
+    /// Whether a disk write has been in progress for at least `RaftOptions.stalledDiskTicks` ticks.
     public let isDiskStalled: Bool
     /// On a leader, the replication progress of all members, including itself, ordered by ID. Empty on other nodes.
     public let peers: [Peer]
 
     public struct Peer: Hashable, Sendable {
         public enum State: Hashable, Sendable {
-            /// One append is sent at a time, until the logs match.
+            /// The leader sends one append at a time, until it finds where the peer's log matches its own.
             case probing
-            /// Appends are pipelined.
+            /// The logs match, so the leader sends appends without waiting for earlier ones to be acknowledged.
             case replicating
             /// The peer needs compacted entries, and is receiving a snapshot.
             case snapshot(index: LogIndex, offset: UInt64)

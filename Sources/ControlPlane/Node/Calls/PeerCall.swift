@@ -4,7 +4,7 @@ public import ApusRaft
 /// A request to the leader, or its response, outside the Raft protocol. It is not replicated, and may be lost.
 public struct PeerCall: Sendable {
     enum Kind: UInt8, Sendable {
-        /// Handled by the application's `NodeObserver`.
+        /// A request from `ReplicatedNode.askLeader`, which the leader passes to the application's `NodeObserver`.
         case application = 1
         case change = 2
         case transfer = 3

@@ -25,10 +25,10 @@ struct CommittedEntries {
 }
 
 extension Driver {
-    /// The number of entries to apply between checks of the clock.
+    /// How many entries `apply()` processes before it checks whether its time slice has run out.
     private static let entriesPerStep = 256
 
-    /// Applies committed entries for up to `applySlice`, then yields the event loop and continues later.
+    /// Applies committed entries for about `settings.applySlice`, then yields the event loop and continues later.
     func apply() {
         guard !committed.isEmpty, restoring == nil, !isApplying else { return }
         let end = NIODeadline.now() + TimeAmount.nanoseconds(settings.applySlice.nanoseconds)
@@ -79,7 +79,8 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // If a caller still waits for a duplicate, the original arrived inside a snapshot, without its result.
+                // If the caller is still waiting, this node skipped the first copy by restoring a snapshot, so the
+                // command's result is unknown.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

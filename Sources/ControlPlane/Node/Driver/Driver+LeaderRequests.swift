@@ -108,19 +108,20 @@ extension Driver {
         guard case .failure(let error) = result, error.code == .notLeader, !error.mayHaveHappened else {
             return finish(waiter, result)
         }
-        // The request had no effect, so retry it, but only at the next tick: the new leader may not be known yet.
+        // The peer was not the leader and did nothing. Retry at the next tick, when the new leader may be known.
         waiter.target = nil
         rejectedRequests.append(waiter)
     }
 
-    /// Resends rejected requests. Called at each tick, and when the leader changes.
+    /// Resends the requests that a peer rejected with `notLeader`. Called at each tick, and when the leader changes.
     func resendRequests() {
         unsentRequests = rejectedRequests + unsentRequests
         rejectedRequests = []
         sendRequests()
     }
 
-    /// Fails the application requests that went to the previous leader. That node can still finish membership changes.
+    /// Handles a leader change: fails the application's requests to the old leader, and sends waiting requests to the
+    /// new one. Membership changes and leadership transfers keep waiting, because the old leader can still respond.
     func redirectRequests() {
         endRequests("the leader changed before it responded") {
             $0.target != raft.standing.leader && $0.kind == .application
@@ -133,8 +134,8 @@ extension Driver {
         endRequests("the connection to the leader was lost before it responded") { $0.target == peer }
     }
 
-    /// Completes the requests sent to a removed peer, which can no longer respond. Those that only asked for removals
-    /// that are now applied succeed, and the rest fail.
+    /// Completes the requests sent to `peer`, which was removed from the cluster and can no longer respond. A request
+    /// succeeds if it only asked to remove members, and they are all removed now. Any other request fails.
     func targetWasRemoved(_ peer: NodeID) {
         for waiter in sentRequests.values.sorted(by: { $0.number < $1.number }) {
             guard waiter.target == peer, waiter.kind == .change, let changes = try? MemberChange.decode(waiter.request),

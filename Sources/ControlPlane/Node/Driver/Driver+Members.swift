@@ -19,7 +19,7 @@ extension Driver {
         } catch {
             return finish(.failure(error))
         }
-        // Include every member's address, so that a joining node learns them all.
+        // Store every member's address in the log entry, so that a joining node learns them all from it.
         var addresses = MemberTable(known.sorted)
         addresses.learn(MemberTable(resolved.members))
         do throws(RaftError) {
@@ -43,7 +43,8 @@ extension Driver {
         }
     }
 
-    /// Completes the waiting membership changes that `entry` overwrites, or finishes with a non-joint configuration.
+    /// Completes waiting membership changes after `entry` was applied. A change fails if another leader's entry took
+    /// its index, and succeeds once a non-joint configuration is applied at or after its index.
     func settleChanges(_ entry: Entry) {
         changes.removeAll { change in
             if entry.index == change.index, entry.term != change.term {
@@ -96,12 +97,12 @@ extension Driver {
         updatePeers()
     }
 
-    /// The limit of `callers`: the peers that connected most recently, which stay reachable even if not members.
+    /// How many recently connected peers `callers` remembers. This node connects back to them even if not members.
     private static let maximumCallers = 16
 
     func updatePeers() {
         let members = raft.configuration.members
-        // A lagging node must be able to respond to a leader that its own log does not list yet.
+        // Also connect to non-members that contacted this node: if its log lags, one of them may be the new leader.
         let nonMembers = callers.filter { !members.contains($0) && !memberTable.removed.contains($0) }
         let reachable = members.isEmpty ? known.sorted : (members + nonMembers).compactMap { known[$0] }
         let others = reachable.filter { $0.id != id }
@@ -137,7 +138,8 @@ extension Driver {
         if removal == nil { removal = (now, reason) }
     }
 
-    /// Stops a removed node after one election timeout, in which peers learn of the commit and callers get responses.
+    /// Stops this node one election timeout after it learned of its removal from the cluster. The delay lets its peers
+    /// learn that the removal is committed, and lets waiting callers get their responses.
     func endIfRemoved() {
         guard let removal, removal.since + UInt64(settings.raft.electionTicks) <= now else { return }
         fail(NodeError(.removed, "node \(id) stops: \(removal.reason)"))

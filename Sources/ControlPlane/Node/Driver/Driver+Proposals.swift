@@ -2,11 +2,11 @@ import ApusPrimitives
 import ApusRaft
 import NIOCore
 
-// Each proposal carries the node's session and a sequence number. It is resent when the leader changes, or when a
-// forwarded one is not applied in time. `Sessions` ensures that only its first copy in the log takes effect.
+// A proposal is resent when the leader changes, or when it was forwarded and not applied in time, so the log may hold
+// several copies. Each carries a session ID and a sequence number, by which `Sessions` skips all but the first copy.
 extension Driver {
     private static let commandsPerBatch = 4_096
-    /// The maximum span of outstanding sequence numbers, which bounds the size of a session's state.
+    /// The maximum span of sequence numbers in flight. It bounds how many the deduplication table must remember.
     private static let window = 65_536
 
     func arrived(_ proposals: [ProposalWaiter]) {
@@ -60,7 +60,8 @@ extension Driver {
         return commands
     }
 
-    /// Fails the batch and returns true if the rejection is final. Otherwise the batch stays queued.
+    /// Handles a batch that `raft` rejected. If a retry cannot help, fails its proposals and returns true. Otherwise
+    /// leaves them in the queue and returns false.
     private func handleRejection(_ batch: [ProposalWaiter], _ rejection: RaftError) -> Bool {
         switch rejection.code {
         case .storage, .invalid:
@@ -73,13 +74,14 @@ extension Driver {
         }
     }
 
-    /// Returns the open session, or starts opening one and returns nil.
+    /// Returns the ID of the session that deduplicates this node's proposals, or nil while it is still being opened.
     private func openSession() -> UInt64? {
         switch session {
         case .open(let id): return id
         case .opening: return nil
         case .none:
-            // Ignore `settings.seed`: if a restarted node reused its session ID, its proposals would look duplicated.
+            // The ID must not come from the seeded generator: after a restart it would repeat, and new proposals
+            // would be skipped as duplicates of the earlier ones.
             proposeSession(UInt64.random(in: .min ... .max))
             return nil
         }
@@ -96,7 +98,8 @@ extension Driver {
         session = sessions.contains(id) ? .open(id) : .none
     }
 
-    /// The session was evicted, so its unapplied proposals never will be applied. Requeues them for a new session.
+    /// Handles the eviction of this node's session from the deduplication table. Proposals of an unknown session are
+    /// skipped, so the outstanding ones are queued again, to be proposed in a new session.
     func sessionLost() {
         session = .none
         queue.putBack(outstanding.removeAll())
@@ -110,7 +113,8 @@ extension Driver {
         redirectRequests()
     }
 
-    /// Resends the outstanding proposals. `raft` rejects them until the new term is durable, so `isRepeatDue` retries.
+    /// Resends the outstanding proposals to a new leader. If `raft` rejects them, for example because the new term is
+    /// not on disk yet, sets `isRepeatDue` so that `sendProposals()` tries again.
     private func repeatToNewLeader() {
         isRepeatDue = !repeatProposals(sentBefore: 1)
     }
@@ -173,7 +177,7 @@ extension Driver {
         if isOutstanding || queue.remove(waiter) { finish(waiter) { $0.fail(.cancelled) } }
     }
 
-    /// Completes the waiter with `answer`, and counts it so that it stops counting against the inbox's limits.
+    /// Completes the proposal by calling `answer`, and counts it as finished so that the inbox can admit another.
     func finish(_ waiter: ProposalWaiter, _ answer: (ProposalWaiter) -> Void) {
         finished += 1
         finishedBytes += waiter.size

@@ -53,7 +53,7 @@ extension Driver {
             guard let position = sentReads.firstIndex(where: { $0.id == read.id }) else { continue }
             let group = sentReads.remove(at: position)
             confirmedReads.append((read.index, group.waiters.filter { !$0.isConfirmation }))
-            // A leadership confirmation does not wait for any write or apply.
+            // `confirmLeadership` callers are served now. Ordinary reads wait until `read.index` has been applied.
             serve(group.waiters.filter(\.isConfirmation))
         }
         serveReads()

@@ -2,21 +2,22 @@ import ApusPrimitives
 import ApusRaft
 import Logging
 
-// A snapshot holds the sessions, the members' addresses and the state machine. It is written from a copy of these
-// values, and read, on a background thread while the node keeps running.
+// A snapshot holds the table that deduplicates proposals, the members' addresses and the state machine. Snapshots are
+// written, from a copy of these values, and read on a background thread, while the node keeps running.
 extension Driver {
     func takeSnapshotIfDue() {
-        // Wait until the new entries total a quarter of the last snapshot's size, to limit write amplification to four.
+        // Large snapshots are taken less often: new entries must total a quarter of the last snapshot's size, which
+        // limits snapshot writes to about four bytes for each byte of log.
         let due = max(settings.snapshotAfterBytes, min(snapshotBytes / 4, Self.maximumBytesBetweenSnapshots))
         guard bytesSinceSnapshot >= due, !isTakingSnapshot, restoring == nil else { return }
         takeSnapshot { _ in }
     }
 
-    /// Bounds the entries that a restart must hold in memory and replay.
+    /// Caps the size-based snapshot interval, because a restart must load and replay all entries since the snapshot.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 
-    /// Takes a snapshot that a follower needs, with a backoff after a failure.
+    /// Takes a snapshot for a follower that needs compacted entries, unless an attempt failed recently.
     func takeNeededSnapshot() {
         guard now >= nextNeededSnapshot else { return }
         takeSnapshot { _ in }
@@ -34,7 +35,7 @@ extension Driver {
         inBackground {
             var writer = try storage.beginSnapshot(metadata)
             do {
-                // The closure of `SnapshotOutput` escapes, so `writer` is boxed in `sink` and copied back afterwards.
+                // An escaping closure writes to `writer`, so it is kept in a reference box, and copied back afterwards.
                 let sink = Sink(writer)
                 var size = 0
                 var output = SnapshotOutput { bytes in
@@ -97,7 +98,7 @@ extension Driver {
         committed.removeAll()
         let read = NodeImage.reader(storage, snapshot, machine.restorer())
         inBackground(read) { driver, result in
-            // A newer snapshot may have arrived meanwhile.
+            // Discard the result if the restore of a newer snapshot began while this one was being read.
             guard driver.restoring == snapshot else { return }
             switch result {
             case .success(let (image, machine)): driver.restored(snapshot, image, machine)
@@ -140,7 +141,7 @@ extension Driver {
     }
 }
 
-/// The part of a snapshot that precedes the state machine.
+/// The node's own state, which is stored in a snapshot before the application's state machine.
 struct NodeImage: Sendable {
     let memberTable: MemberTable
     let sessions: Sessions

@@ -25,7 +25,7 @@ final class Driver {
     /// The number of ticks so far.
     var now: UInt64 = 0
     var isEnded = false
-    /// The number of requests completed since the last `inbox.take`.
+    /// The number of client requests completed since the last `inbox.take`, which then frees their room in the inbox.
     var finished = 0
     var finishedBytes = 0
 
@@ -40,7 +40,7 @@ final class Driver {
     var queue = WaiterQueue()
     /// The proposals that `raft` has accepted, but that are not applied yet.
     var outstanding = OutstandingProposals()
-    /// Whether some outstanding proposals have yet to be sent to the current leader.
+    /// Whether resending the outstanding proposals after a leader change failed, and must be tried again.
     var isRepeatDue = false
     var changes: [ChangeWaiter] = []
 
@@ -49,9 +49,10 @@ final class Driver {
     /// The requests that were rejected with `notLeader`. They are resent at the next tick.
     var rejectedRequests: [LeaderRequestWaiter] = []
     var sentRequests: [UInt64: LeaderRequestWaiter] = [:]
-    /// Starts at random, so that responses to an earlier run of this node match no request.
+    /// The counter for IDs of requests to the leader. It starts at a random value, so that a late response to a request
+    /// from before a restart is not mistaken for the response to a new one.
     var nextRequestNumber: UInt64
-    /// The number of requests that this node is serving, including its own.
+    /// The number of requests to the leader that this node is handling, including those that it sent itself.
     var servedCalls = 0
 
     // Applied state.
@@ -68,7 +69,7 @@ final class Driver {
     var applyingAt = NIODeadline.now()
 
     // Reads.
-    /// A reused buffer for reads of this node's possibly stale state. It is empty between rounds of `drain()`.
+    /// Collects the local (possibly stale) reads of one batch of input. It is a property only to reuse its capacity.
     var localReads: [ReadWaiter] = []
     var freshReads: [ReadWaiter] = []
     var rejectedReads: [ReadWaiter] = []
@@ -81,7 +82,7 @@ final class Driver {
     /// The size of the last snapshot that this node took, or 0.
     var snapshotBytes = 0
     var isTakingSnapshot = false
-    /// The earliest tick at which to take a snapshot that a follower needs. A failed snapshot postpones it.
+    /// The earliest tick at which a lagging follower may trigger a snapshot. It is a backoff after a failed snapshot.
     var nextNeededSnapshot: UInt64 = 0
     var restoring: SnapshotMetadata?
 

@@ -32,7 +32,7 @@ final class DriverInbox: Sendable {
         /// The number of incomplete proposals, reads and requests, including those that the driver has taken.
         var waiting = 0
         var waitingBytes = 0
-        /// Whether a drain is scheduled or running, so that no wake-up is needed.
+        /// Whether the driver is already due to empty the inbox, in which case new input need not call `wake`.
         var isScheduled = true
         var wake: (@Sendable () -> Void)?
         var end: NodeError?
@@ -115,7 +115,8 @@ final class DriverInbox: Sendable {
 
     /// Takes all queued input. If there is none, returns nil, and the next input calls `wake`.
     ///
-    /// `finished` and `finishedBytes` count the requests completed since the last call, which frees room for new ones.
+    /// `finished` and `finishedBytes` count the requests completed since the last call. They are subtracted from the
+    /// totals that limit how many requests may wait.
     func take(finished: Int, finishedBytes: Int) -> Batch? {
         state.withLock { state in
             state.waiting -= finished

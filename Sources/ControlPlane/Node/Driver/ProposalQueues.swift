@@ -1,6 +1,6 @@
 import DequeModule
 
-/// Proposals in order of arrival.
+/// The proposals that have not been passed to `Raft` yet, in order of arrival.
 struct WaiterQueue {
     private var waiters: Deque<ProposalWaiter> = []
 
@@ -34,10 +34,10 @@ struct WaiterQueue {
     mutating func popFirst() -> ProposalWaiter? { waiters.popFirst() }
 }
 
-/// Proposals in flight, indexed by sequence number. A completed one leaves a nil slot.
+/// The proposals that `Raft` has accepted but that are not applied yet, indexed by their sequence numbers.
 struct OutstandingProposals {
     private var waiters: Deque<ProposalWaiter?> = []
-    /// The lowest sequence number that is still awaited.
+    /// The sequence number of the oldest incomplete proposal, which is the first element of `waiters`.
     private(set) var firstSequence: UInt64 = 1
 
     var count: Int { waiters.count }
@@ -63,7 +63,7 @@ struct OutstandingProposals {
         return remove(sequence) != nil
     }
 
-    /// Returns the waiters in order, and restarts the sequence at 1 for the next session.
+    /// Removes and returns all proposals in order. Sequence numbers restart at 1, as a new session requires.
     mutating func removeAll() -> [ProposalWaiter] {
         defer { self = OutstandingProposals() }
         return waiters.compactMap { $0 }

@@ -47,7 +47,7 @@ final class ResultWaiter<Answer: Sendable>: ProposalWaiter, @unchecked Sendable 
 /// A caller that waits to read the state machine.
 // Safe: `mode` never changes, and only the node's event loop accesses the mutable state.
 class ReadWaiter: @unchecked Sendable {
-    /// How the read confirms leadership. Nil for a read of this node's possibly stale state, which needs no waiting.
+    /// How the read confirms leadership, or nil for a local read, which is served immediately and may be stale.
     let mode: ReadMode?
     /// Whether the caller only wants leadership confirmed, and so does not wait for entries to be applied.
     let isConfirmation: Bool

@@ -5,8 +5,8 @@ import Foundation
 /// A node's Raft log on disk: entries, hard state and snapshots in one directory.
 ///
 /// Concurrent writes share one record and one `fdatasync`, on the log's own thread. Acknowledged writes survive a crash
-/// or power failure at any moment; an incomplete write is removed at the next start; a damaged log is rejected. A
-/// failed sync is final. `docs/internals/raft-log.md` has the format and the rules.
+/// or power failure at any moment. Opening the log removes an incomplete last write, and rejects a damaged log. After
+/// a failed sync, all further writes fail. `docs/internals/raft-log.md` describes the format and the rules.
 public final class DiskLog: Sendable {
     private let shared: LogShared
     private let snapshots: SnapshotStore
@@ -115,8 +115,8 @@ public final class DiskLog: Sendable {
     /// Why the log can no longer be written; nil while it can.
     public var failure: RaftLogError? { shared.failure }
 
-    /// Whether the disk has space beyond the current segment. If not, writes succeed until that segment is full, and
-    /// then wait for space. A node should stop adding entries, to leave the segment's remainder for votes and terms.
+    /// Whether the disk has space beyond the current segment file. If not, writes succeed until that file is full, and
+    /// then wait. The node should then stop adding entries, so that the rest of the file is left for votes and terms.
     public var hasRoom: Bool { shared.hasRoom }
 
     /// Sets the only observer of `hasRoom`. It is called on the log's thread at each change, and must return quickly.

@@ -9,7 +9,7 @@ final class LogShared: Sendable {
         case write(Write, LogCompletion)
         case compact
         case checkForRoom
-        /// The last job. The continuation resumes once the directory is unlocked.
+        /// Closes the log; no job follows it. The continuation resumes once the log's directory is unlocked.
         case close(CheckedContinuation<Void, Never>?)
     }
 
@@ -18,7 +18,7 @@ final class LogShared: Sendable {
         var isClosing = false
         var hasRoom = true
         var observer: (@Sendable (Bool) -> Void)?
-        /// The index of the pending compaction, if any.
+        /// The log index through which a compaction has been requested, or nil if none is pending.
         var compactThrough: LogIndex?
     }
 
@@ -33,8 +33,8 @@ final class LogShared: Sendable {
 
     var failure: RaftLogError? { state.withLock { $0.failure } }
 
-    /// Converts a disk error, and fails the log unless the disk is merely full. After a failed sync the kernel may mark
-    /// lost pages as clean, so a second sync could falsely succeed.
+    /// Converts a disk error, and marks the log as permanently failed unless the disk is merely full. A failed sync
+    /// must not be retried: the kernel may have dropped the unwritten pages, so the retry could falsely succeed.
     func error(for error: DiskError) -> RaftLogError {
         let found = RaftLogError(error, in: path)
         return found.code == .full ? found : fail(found)

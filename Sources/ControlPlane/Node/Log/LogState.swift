@@ -1,6 +1,6 @@
 import ApusRaft
 
-/// The hard state and last entry of a log at some point, which is the state that the next record builds on.
+/// The hard state, and the index and term of the last entry, at some point between two records of the log.
 struct LogPosition: Equatable {
     var hardState = HardState()
     var lastIndex = LogIndex.zero
@@ -28,7 +28,7 @@ struct LogState: Equatable {
     var lastTerm: Term { entries.last?.term ?? baseTerm }
     var position: LogPosition { LogPosition(hardState: hardState, lastIndex: lastIndex, lastTerm: lastTerm) }
 
-    /// Entries that are missing between the log and what is appended.
+    /// The error for missing entries: the entry `next` does not directly follow the entry `lastIndex`.
     struct Gap: Error, CustomStringConvertible {
         let lastIndex: LogIndex
         let next: LogIndex
@@ -44,7 +44,7 @@ struct LogState: Equatable {
             guard let first = new.first?.index else { return }
             guard first <= lastIndex.next else { throw Gap(lastIndex: lastIndex, next: first) }
             if first <= baseIndex {
-                // The new entries overwrite some that precede `baseIndex`, whose segment was deleted after a snapshot.
+                // The new entries start in a part of the log that was deleted after a snapshot, so move the base back.
                 baseIndex = first.previous
                 baseTerm = .zero
                 entries = []
@@ -61,10 +61,10 @@ struct LogState: Equatable {
         entries = []
     }
 
-    /// Rebases the log on `snapshot`.
+    /// Drops the entries that `snapshot` covers, so that the log begins right after the snapshot.
     ///
-    /// - Returns: Whether the log did not match the snapshot and was reset. The reset must be recorded before any
-    ///   append.
+    /// - Returns: Whether the log did not match the snapshot, so that all entries were discarded. If so, the caller
+    ///   must write a reset record before it appends anything.
     /// - Throws: `Gap` if entries are missing between the snapshot and the log.
     mutating func begin(after snapshot: SnapshotMetadata?) throws(Gap) -> Bool {
         let index = snapshot?.index ?? .zero
@@ -74,7 +74,8 @@ struct LogState: Equatable {
             baseTerm = term
             return false
         }
-        // A crash came between installing a leader's snapshot and recording the reset (Raft, figure 13, steps 6-7).
+        // If the log lacks the snapshot's last entry, the node crashed after installing a leader's snapshot but
+        // before discarding its old log, so discard the log now (Raft, figure 13, steps 6-7).
         guard index <= lastIndex, entries[index - baseIndex - 1].term == term else {
             reset(index: index, term: term)
             return true

@@ -4,7 +4,7 @@ import ApusStorage
 import Dispatch
 import Foundation
 
-/// The log's only writer. It batches waiting writes into one record with one sync, on its own thread because it blocks.
+/// The log's only writer, which runs on a dedicated thread. It combines the queued writes into one record and one sync.
 final class LogWorker {
     private let shared: LogShared
     private let snapshots: SnapshotStore
@@ -20,7 +20,7 @@ final class LogWorker {
     private var completions: [LogCompletion] = []
     private var buffer = RecordBuffer()
     private var nextRoomCheck = DispatchTime.now()
-    /// Keeps a batch within a segment of normal size, since a full disk cannot allocate a larger one.
+    /// The byte limit of one record's writes. An oversized record needs a larger segment, which a full disk cannot fit.
     private let maximumBatchBytes: Int
 
     init(
@@ -136,7 +136,7 @@ final class LogWorker {
                 if found.code != .full { return }
                 shared.setRoom(false)
                 if shared.isClosing {
-                    // Give up, so that closing does not wait for disk space.
+                    // The log is being closed, so fail the write rather than make `close` wait for disk space.
                     shared.fail(found)
                     return
                 }
@@ -164,7 +164,7 @@ final class LogWorker {
             try partial?.append(chunk.bytes.array.suffix(Int(end - min(end, bytes))))
         }
         guard chunk.isLast else { return }
-        // Store the term first, so that the snapshot's term is never ahead of the stored one.
+        // Store the term before installing the snapshot, so that a crash cannot leave a snapshot of a later term.
         batch.append(Write(sequence: write.sequence, hardState: write.hardState, mustSync: true))
         completions.append { _ in }
         flush()
@@ -201,7 +201,7 @@ final class LogWorker {
         }
     }
 
-    /// Stores the commit index on close, so that a restarted node knows it immediately.
+    /// Writes the latest commit index when the log closes, so that after a restart the node can apply entries sooner.
     private func storeCommitIndex() {
         guard hardState != position.hardState, shared.failure == nil else { return }
         batch.removeAll()
@@ -211,7 +211,7 @@ final class LogWorker {
 }
 
 extension Write {
-    /// The size that counts against the byte limits.
+    /// The approximate size of this write in bytes, as counted against the queue and batch limits of `RaftLogOptions`.
     var byteCount: Int {
         entries.reduce(64 + (chunk?.bytes.count ?? 0)) { $0 + $1.size }
     }

@@ -10,7 +10,7 @@ public struct RaftLogError: Error, CustomStringConvertible {
         public static let locked = Code(description: "locked")
         /// The data on disk is damaged; the message has the file and the offset. Restore the node from its peers.
         public static let corrupt = Code(description: "corrupt")
-        /// The disk failed. Its contents are unknown until a restart; there is no retry.
+        /// A disk operation failed. Do not retry: what is on disk is unknown until the log is reopened by a restart.
         public static let failed = Code(description: "failed")
         /// The disk is full; retry when `DiskLog.hasRoom` is true.
         public static let full = Code(description: "full")

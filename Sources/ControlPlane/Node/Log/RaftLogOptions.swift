@@ -8,9 +8,9 @@ public struct RaftLogOptions: Hashable, Sendable {
     public var maximumWaitingWrites = 65_536
     /// The maximum bytes of writes that share one sync, capped at a quarter of a segment. A write is never split.
     public var maximumBatchBytes = 4 << 20
-    /// How many obsolete segment files are kept for reuse. At least 1, which is the reserve for a full disk.
+    /// How many obsolete segment files are kept for reuse. At least 1, so that the log can continue on a full disk.
     public var maximumSpareSegments = 2
-    /// Bytes set aside for a snapshot on a full disk, since without a snapshot the log cannot become shorter.
+    /// The bytes of disk space reserved for writing a snapshot on a full disk. Only a snapshot lets the log shrink.
     public var snapshotReserveBytes = 64 << 20
     /// The interval between retries on a full disk, in milliseconds.
     public var fullDiskRetryMilliseconds = 100

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// A reusable buffer that holds one record at a time.
 struct RecordBuffer {
-    /// Capacity beyond this is released when the next record begins.
+    /// The maximum capacity kept between records, so that one very large record does not hold memory forever.
     private static let maximumKeptBytes = 8 << 20
 
     var writer = ByteWriter()

@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusRaft
 import ApusStorage
 
-/// The first sector of a segment: its identity, and the state that the earlier segments produce.
+/// The first sector of a segment file. It identifies the segment, and records the log's state at the segment's start.
 ///
 /// `salt` is chosen at random when a file becomes a segment. Each record's checksum covers it, so stale records in a
 /// recycled file are never accepted.
@@ -16,7 +16,7 @@ struct SegmentHeader: Equatable {
     var salt: UInt64
     /// The sequence number of the segment's first record.
     var firstSequence: UInt64
-    /// The position of the log at the start of the segment.
+    /// The log's hard state and last entry just before the segment's first record.
     var position: LogPosition
 
     func encoded() -> [UInt8] {

@@ -82,19 +82,21 @@ struct SegmentReader {
         return .torn(header.recordBytes)
     }
 
-    /// Returns the size of the torn write for an invalid record header, or 0 if nothing was written. Throws if corrupt.
+    /// Examines an invalid record header. Returns 0 if its space is blank, or the header's size if a crash left it
+    /// partly written. Throws if it is corrupt.
     private func tornHeaderBytes(_ rest: UnsafeRawBufferPointer) throws -> Int {
         let inSector = UnsafeRawBufferPointer(
             rebasing: rest[..<min(DiskSectors.end(after: offset) - offset, rest.count)])
         if DiskSectors.isZero(inSector) { return 0 }
-        // A complete header never ends in zero, and a write that stopped earlier left the rest of the sector zero.
+        // A complete header ends in a nonzero byte. If the write stopped earlier, all is zero from that byte on.
         guard DiskSectors.isZero(UnsafeRawBufferPointer(rebasing: inSector[(SegmentRecord.headerBytes - 1)...])) else {
             throw damage("invalid record")
         }
         return SegmentRecord.headerBytes
     }
 
-    /// A record is written only after the previous one is durable, so an invalid one before a valid one is corruption.
+    /// Throws if a valid record follows the invalid one at `offset`. Each record is synced before the next is written,
+    /// so a crash can damage only the last one, and damage anywhere else is corruption.
     private func checkNoRecordFollows(_ all: UnsafeRawBufferPointer) throws {
         guard !DiskSectors.isZero(UnsafeRawBufferPointer(rebasing: all[offset...])) else { return }
         let starts = stride(

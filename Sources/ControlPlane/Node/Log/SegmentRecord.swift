@@ -1,7 +1,8 @@
 import ApusPrimitives
 import ApusStorage
 
-/// The data of one sync: a 32-byte header, the payload, and padding (0xFF, at least one byte) to a multiple of 32.
+/// The format of a log record, which holds the data of one sync: a 32-byte header, the payload, and padding (0xFF, at
+/// least one byte) to a multiple of 32.
 ///
 /// With one record for each sync, only the last record can be torn. The alignment keeps a header within one sector. Its
 /// little-endian fields are: record length (4 bytes), payload length (4), number of all-zero sectors (4), checksum of
@@ -20,13 +21,14 @@ enum SegmentRecord {
         var sequence: UInt64
     }
 
-    /// Pads the record and fills in its header. It may be called again for another offset.
+    /// Pads the record and fills in its header for writing at `offset`. A retry may call it again with another offset.
     static func seal(_ buffer: inout RecordBuffer, sequence: UInt64, salt: UInt64, offset: Int) {
         let payloadBytes = buffer.finish(alignment: alignment)
         let recordBytes = buffer.count
         buffer.withUnsafeMutableBytes { bytes in
             let content = UnsafeRawBufferPointer(rebasing: bytes[headerBytes...])
-            // Make the header nonzero first, so that its sector is not counted as zero.
+            // The header is filled in below and is never all zero. Set a byte in it now, so that its sector is not
+            // included in `zeroSectors`.
             bytes[0] = UInt8.max
             let zeroSectors = DiskSectors.zeros(in: UnsafeRawBufferPointer(bytes), at: offset)
             bytes.store(UInt32(recordBytes), at: 0)
@@ -39,7 +41,7 @@ enum SegmentRecord {
         }
     }
 
-    /// Returns nil if no record of this segment begins at `offset`.
+    /// Decodes the record header at the start of `bytes`. Returns nil unless it is valid for this `salt` and `offset`.
     static func header(of bytes: UnsafeRawBufferPointer, salt: UInt64, offset: Int) -> Header? {
         guard bytes.count >= headerBytes, bytes.number(UInt32.self, at: 28) == mark,
             bytes.number(UInt32.self, at: 24) == headerChecksum(bytes, salt: salt, offset: offset)
@@ -58,8 +60,8 @@ enum SegmentRecord {
         CRC32C.checksum(UnsafeRawBufferPointer(rebasing: record[headerBytes...])) == header.checksum
     }
 
-    /// Whether a bad payload after a valid header is a torn write. The space is zeroed before a record is written, so a
-    /// torn one ends in zero or has more zero sectors than its header says.
+    /// Returns whether a record with a wrong checksum was cut short by a crash, rather than corrupted. Records are
+    /// written over zeros, so a partly written one ends in zero, or has more all-zero sectors than its header says.
     static func isTorn(_ record: UnsafeRawBufferPointer, _ header: Header, at offset: Int) -> Bool {
         record[record.count - 1] == 0 || DiskSectors.zeros(in: record, at: offset) > header.zeroSectors
     }

@@ -1,7 +1,7 @@
 import ApusRaft
 import ApusStorage
 
-/// Replays a log's directory without modifying it.
+/// Rebuilds the log's state at startup by reading its segment files. It does not modify them.
 struct SegmentRecovery {
     struct Segment {
         let number: UInt64
@@ -14,32 +14,32 @@ struct SegmentRecovery {
         var state = LogState()
         /// The segments in ascending order. Appends continue in the last one.
         var segments: [Segment] = []
-        /// Where the next record goes, in the last segment.
+        /// The byte offset in the last segment at which the next record will be written.
         var offset = SegmentHeader.bytes
         var nextSequence: UInt64 = 1
         /// The numbers of the preallocated files that can become segments.
         var spares: [UInt64] = []
         /// Obsolete files to delete.
         var leftovers: [String] = []
-        /// The size of an incomplete write, which was never acknowledged.
+        /// The size in bytes of a write that a crash interrupted at the end of the log. It was never acknowledged.
         var tornBytes = 0
-        /// Whether the log did not match the snapshot, so that a reset must be recorded.
+        /// Whether the entries did not match the snapshot and were discarded. The caller must write a reset record.
         var isReset = false
-        /// The position of the log on disk, before any reset.
+        /// The hard state and last entry as found on disk, before any entries were discarded (see `isReset`).
         var diskPosition = LogPosition()
     }
 
     let folder: SegmentDirectory
     let options: RaftLogOptions
 
-    /// - Parameter snapshot: the newest snapshot.
+    /// Replays the segments, and keeps the entries that follow `snapshot`, the newest snapshot on disk.
     /// - Throws: `RaftLogError` `.corrupt`, `DiskError`.
     func run(after snapshot: SnapshotMetadata?) throws -> Outcome {
         var outcome = Outcome()
         try sortSpares(into: &outcome)
         var numbers = try folder.segments()
-        // A crash while deleting old segments can leave a gap in their numbers, so discard the segments before it. If
-        // that loses entries that the snapshot lacks, `state.begin(after:)` below throws.
+        // A crash while deleting old segments can leave a gap in their numbers. Discard the segments before the gap.
+        // If they held entries that the snapshot does not cover, the log is reported as corrupt further down.
         let last = zip(numbers, numbers.dropFirst()).map { $1 - $0 }.lastIndex { $0 != 1 }
         if let last {
             outcome.leftovers += numbers[...last].map { SegmentDirectory.segment($0) }

@@ -2,10 +2,10 @@ import ApusPrimitives
 import ApusRaft
 import ApusStorage
 
-/// Appends records, rotates segments and drops old ones. It is confined to the log's thread.
+/// Appends records to the log's segment files, starts new segments and drops old ones. Only the log's thread uses it.
 struct SegmentWriter {
-    /// Zeros are written this far ahead of the records. Overwriting existing blocks lets a sync skip file metadata, and
-    /// makes the missing parts of a torn record read as zero.
+    /// The zeros that are written to the file ahead of the records. A record then overwrites allocated blocks, so its
+    /// sync need not update file metadata, and the parts of a record that a crash left unwritten read as zero.
     private static let zeros = [UInt8](repeating: 0, count: 1 << 20)
 
     private struct Old {
@@ -20,7 +20,7 @@ struct SegmentWriter {
         let salt: UInt64
         let bytes: Int
         var offset = SegmentHeader.bytes
-        /// The file is durably zeroed from `offset` to here.
+        /// The end of the range after `offset` that is already filled with zeros and synced.
         var zeroEnd: Int
         var highestIndex = LogIndex.zero
     }
@@ -61,7 +61,7 @@ struct SegmentWriter {
     /// Fills in the record's header, writes the record and syncs the file.
     ///
     /// - Parameters:
-    ///   - position: The position of the log before this record.
+    ///   - position: The log's hard state and last entry before this record, for the header of a new segment.
     ///   - highestIndex: The highest entry index in the record.
     /// - Throws: On a full disk, the log is unchanged and the call may be retried. After other errors its state is
     ///   unknown.
@@ -78,7 +78,7 @@ struct SegmentWriter {
         let (file, offset) = (current.file, current.offset)
         try file.write(record.writer.bytes, at: offset)
         let end = offset + record.count
-        // Write more zeros now, so that they share this record's sync.
+        // If the zero-filled space ahead is running low, extend it now, so that one sync covers it and the record.
         let isNear = current.zeroEnd - end < Self.zeros.count / 2
         let zeroEnd = isNear ? try writeZeros(upTo: current.zeroEnd + Self.zeros.count) : current.zeroEnd
         try file.sync()
@@ -119,7 +119,7 @@ struct SegmentWriter {
         try folder.installation.add([SegmentDirectory.part(ofSegment: next.number)])
     }
 
-    /// Turns a spare or new file into segment `number`. The file is renamed only once its header is durable.
+    /// Turns a spare or new file into segment `number`. It gets its segment name only once its header is on disk.
     private static func begin(
         _ number: UInt64, bytes: Int, sequence: UInt64, after position: LogPosition,
         in spare: UInt64?, of folder: SegmentDirectory
@@ -170,13 +170,14 @@ struct SegmentWriter {
                 try folder.folder.remove(name)
             }
         }
-        // Sync before reuse, so that a crash cannot bring back an overwritten file under its old name.
+        // Sync the renames before a file is reused. Otherwise a crash could leave new data under an old segment name.
         try folder.folder.sync()
         old.removeFirst(dropped.count)
         spares += recycled
     }
 
-    /// Marks everything before the last record as obsolete. `highestIndex` is the highest entry index in that record.
+    /// Lets `drop` remove all earlier segments, after the record just written has reset the log to a snapshot.
+    /// `highestIndex` is the highest entry index in that record.
     mutating func forgetOlder(keeping highestIndex: LogIndex) {
         for index in old.indices { old[index].highestIndex = .zero }
         current.highestIndex = highestIndex

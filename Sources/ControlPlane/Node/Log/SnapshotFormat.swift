@@ -29,7 +29,7 @@ enum SnapshotFormat {
     struct Head {
         let metadata: SnapshotMetadata
         let source: NodeID?
-        /// The offset of the first block.
+        /// The size of the header frame in bytes, which is also the file offset of the first data block.
         let bytes: Int
     }
 
@@ -48,11 +48,11 @@ enum SnapshotFormat {
         }
     }
 
-    /// The payload of the frame at `offset`; nil when there is no such frame.
+    /// Returns the payload of the frame at `offset`, or nil if it is missing, damaged or not numbered `index`.
     static func frame(of file: DiskFile, at offset: Int, index: UInt64) throws(DiskError) -> [UInt8]? {
         let head = try file.read(at: offset, count: DiskFrame.headerBytes)
         guard let header = DiskFrame.header(of: head[...]), header.index == UInt32(truncatingIfNeeded: index),
-            // No frame is longer than a block, not even a header with thousands of members.
+            // A longer frame must be damaged: even the metadata of thousands of members fits in one data block.
             header.length <= fullFrameBytes
         else { return nil }
         let payload = try file.read(at: offset + DiskFrame.headerBytes, count: header.length)
@@ -69,7 +69,7 @@ struct SnapshotFileWriter {
     private var blocks: UInt64 = 0
     private var rest: [UInt8] = []
     private var unsyncedBytes = 0
-    /// Syncing at this interval keeps the final sync short.
+    /// The number of bytes written between two syncs. Syncing along the way keeps the sync in `finish` short.
     private static let syncBytes = 1 << 20
 
     /// The bytes of snapshot data accepted so far.
@@ -99,7 +99,7 @@ struct SnapshotFileWriter {
         try file.truncate(to: restOffset)
     }
 
-    /// Appends snapshot data. If the disk is full, call it again with the snapshot's data from offset `bytes` onwards.
+    /// Appends snapshot data. After a full-disk error, retry with only the data that `bytes` does not count yet.
     mutating func append(_ content: ArraySlice<UInt8>) throws(DiskError) {
         var content = content
         while true {

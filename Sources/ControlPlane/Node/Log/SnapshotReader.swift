@@ -5,7 +5,7 @@ import ApusStorage
 /// Reads a snapshot from disk. The snapshot stays readable while the reader exists, even if a newer one replaces it.
 public final class SnapshotReader: Sendable {
     public let metadata: SnapshotMetadata
-    /// The size of the snapshot, as it was written.
+    /// The size of the snapshot's data in bytes, without the file's header and checksums.
     public let byteCount: UInt64
     private let file: DiskFile
     private let headBytes: Int

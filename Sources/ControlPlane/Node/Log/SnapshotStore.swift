@@ -2,12 +2,12 @@ import ApusPrimitives
 import ApusRaft
 import ApusStorage
 
-/// Manages the snapshots in a log's directory, and the disk space that is reserved for one.
+/// Manages the snapshot files in a log's directory, and reserves disk space so that a snapshot fits on a full disk.
 final class SnapshotStore: Sendable {
     private struct State {
         var newest: SnapshotMetadata?
         var hasReserve = false
-        /// The unfinished snapshot that is using the reserved space. No new reserve is allocated until it ends.
+        /// The file name of the unfinished snapshot that took the reserved space. None is reserved until it is done.
         var borrower: String?
     }
 
@@ -38,7 +38,7 @@ final class SnapshotStore: Sendable {
         return try folder.folder.names().filter { $0.hasPrefix(Self.prefix) && $0.utf8.count == length }
     }
 
-    /// Finds the newest snapshot, and changes nothing.
+    /// Finds the newest snapshot on disk and records it in `newest`, without modifying any file.
     ///
     /// - Throws: `RaftLogError` `.corrupt`, `DiskError`.
     func recover() throws -> SnapshotMetadata? {
@@ -93,7 +93,7 @@ final class SnapshotStore: Sendable {
             snapshot, source: source, to: try folder.open(SegmentDirectory.partialSnapshot, .replace))
     }
 
-    /// Renames a synced file to its final name, unless it is outdated. Returns whether it is now the newest snapshot.
+    /// Renames the finished file `name` to its final name. Returns false if an equal or newer snapshot already exists.
     func install(_ snapshot: SnapshotMetadata, from name: String) throws(DiskError) -> Bool {
         defer { giveBackReserve(of: name) }
         guard isNew(snapshot) else {
@@ -143,8 +143,8 @@ final class SnapshotStore: Sendable {
         state.withLock { $0.hasReserve = true }
     }
 
-    /// Runs `body`. If the disk is full, frees the reserved space for the unfinished snapshot `name` and retries,
-    /// because only a snapshot can shorten the log.
+    /// Runs `body`, which writes to the snapshot file `name`. If the disk is full, frees the reserved space and runs
+    /// `body` again: the snapshot has to succeed, because the log's space can be reclaimed only after a snapshot.
     func usingReserve(for name: String, _ body: () throws(DiskError) -> Void) throws(DiskError) {
         do throws(DiskError) {
             try body()

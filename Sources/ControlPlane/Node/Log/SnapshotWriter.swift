@@ -23,11 +23,11 @@ public final class SnapshotWriter {
     }
 
     deinit {
-        // If this fails, the next start removes the file.
+        // Delete the unfinished snapshot file. If that fails, the file is deleted when the log is next opened.
         if isOpen { try? store.discard(name) }
     }
 
-    /// - Throws: `RaftLogError` `.full` if even the reserved space is exhausted, or `.failed`.
+    /// Appends data to the snapshot. Throws `.full` if even the space reserved for snapshots is used up, or `.failed`.
     public func append(_ bytes: Bytes) throws(RaftLogError) {
         if let failure = shared.failure { throw failure }
         let end = file.bytes + UInt64(bytes.count)

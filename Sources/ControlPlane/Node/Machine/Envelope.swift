@@ -17,9 +17,9 @@ enum Envelope {
         let firstWaiting: UInt64
     }
 
-    /// Returns the command, preceded by space for the header.
+    /// Returns a copy of `command`, preceded by `headerBytes` zero bytes that `seal` later fills with the header.
     static func make(_ command: some Collection<UInt8>) -> [UInt8] {
-        // A contiguous command is copied only once, as a block.
+        // Copy straight from the command's storage if it is contiguous, and through a temporary array otherwise.
         command.withContiguousStorageIfAvailable(make) ?? Array(command).withUnsafeBufferPointer(make)
     }
 

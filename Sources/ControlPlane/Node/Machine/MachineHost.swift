@@ -37,7 +37,7 @@ final class TypedMachine<Machine: StateMachine>: MachineHost {
     }
 
     func serve(_ readers: [ReadWaiter]) {
-        // All readers share one copy, which is released before the next command, to avoid a copy-on-write.
+        // `seen` is released on return, so applying the next command does not trigger a copy-on-write of the state.
         let seen = Result<Machine, NodeError>.success(machine)
         for reader in readers { unsafeDowncast(reader, to: MachineReader<Machine>.self).finish(seen) }
     }

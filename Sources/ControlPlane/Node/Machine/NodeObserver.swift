@@ -7,8 +7,8 @@ public import ApusRaft
 public protocol NodeObserver<Machine>: AnyObject, Sendable {
     associatedtype Machine: StateMachine
 
-    /// Called after commands were applied: after their proposers got the results, and before waiting reads are served.
-    /// `index` and `term` are those of the last entry.
+    /// Called after a batch of entries was applied, once the proposers have their results but before waiting reads are
+    /// served. `index` and `term` are those of the batch's last entry.
     func applied(_ machine: Machine, through index: LogIndex, term: Term)
 
     /// Called when the machine was restored from a snapshot, either at startup or because the leader sent one.
@@ -18,6 +18,6 @@ public protocol NodeObserver<Machine>: AnyObject, Sendable {
 
     /// Handles a `ReplicatedNode.askLeader` request from any node. It is only called on the leader.
     ///
-    /// - Parameter reply: Call it once, on any thread, now or later. The caller gives up after its `timeoutTicks`.
+    /// - Parameter reply: Call it once, on any thread, now or later. The sender waits for `NodeSettings.timeoutTicks`.
     func answer(_ request: [UInt8], _ reply: @escaping @Sendable (Result<[UInt8], NodeError>) -> Void)
 }

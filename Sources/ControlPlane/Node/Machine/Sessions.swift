@@ -2,9 +2,10 @@ import ApusRaft
 
 /// The replicated table that deduplicates proposals.
 ///
-/// Each run of a node opens a session, and numbers its proposals in it. The table records each session's applied
-/// numbers, and evicts the least recently used session (Ongaro's dissertation, section 6.3). As in RIFL (Lee et al.,
-/// SOSP 2015), each proposal carries the lowest number that its proposer still awaits, so older ones can be forgotten.
+/// After each start, a node opens a session and gives its proposals consecutive sequence numbers. The table records the
+/// numbers applied in each session, and when full evicts the least recently used one (Ongaro's dissertation, 6.3). As
+/// in RIFL (Lee et al., SOSP 2015), each proposal also carries the lowest number that its proposer still waits for,
+/// so that the table can forget all lower numbers.
 struct Sessions: Hashable, Sendable {
     /// The maximum number of sessions. It must be the same on all nodes and versions, so that all evict the same ones.
     static let limit = 1_024
@@ -12,7 +13,7 @@ struct Sessions: Hashable, Sendable {
     struct Session: Hashable, Sendable {
         /// Every proposal with a sequence number up to this one has been applied, or never will be.
         var through: UInt64 = 0
-        /// Applied numbers after `through`, ascending.
+        /// The sequence numbers above `through` that were applied out of order, in ascending order.
         var beyond: [UInt64] = []
         var lastUsed: LogIndex
     }
@@ -25,8 +26,8 @@ struct Sessions: Hashable, Sendable {
     }
 
     private(set) var table: [UInt64: Session] = [:]
-    /// The highest `lastUsed` of any evicted session. `open` ignores a request that was made before this index, because
-    /// it could be a delayed duplicate that would revive an evicted session.
+    /// The last log index at which any evicted session was used. `open` ignores a request made before this index,
+    /// because it could be a delayed duplicate of the request that first opened an evicted session.
     private(set) var forgottenThrough = LogIndex.zero
 
     /// Opens the session `id`. `applied` is the last index that the proposer had applied when it made the request.

@@ -50,7 +50,7 @@ public struct SnapshotOutput {
         try sink(frame.bytes)
     }
 
-    /// Flushes, and writes an end marker so that truncation between two chunks is detected.
+    /// Flushes, and writes an end marker, so that a reader can detect a snapshot that was truncated at a chunk's end.
     mutating func finish() throws {
         try flush()
         var end = ByteWriter()

@@ -14,16 +14,16 @@ public protocol StateMachine: Sendable {
     /// Applies one command, possibly from an older version of the application. A command that cannot be decoded must
     /// give the same result on every node, and must not trap.
     ///
-    /// - Parameter index: The command's log index. Indexes increase, with gaps.
+    /// - Parameter index: The command's log index. It increases from call to call, but may skip values.
     mutating func apply(_ command: ArraySlice<UInt8>, at index: LogIndex) -> Answer
 
-    /// Applies one command; by default, calls `apply(_:at:)`. Implement it for commands that are valid only in the term
-    /// of the leader that proposed them, because a deposed leader's proposals are resent and commit in a later term.
+    /// Applies one command; by default, calls `apply(_:at:)`. Implement it if a command is valid only while the leader
+    /// that proposed it still leads: proposals are resent after a leader change, so `term` can be later than expected.
     ///
     /// - Parameter term: The term of the leader that appended the command.
     mutating func apply(_ command: ArraySlice<UInt8>, at index: LogIndex, term: Term) -> Answer
 
-    /// Writes all of the state. Runs on a thread of its own, on a copy.
+    /// Writes the whole state to a snapshot. It is called on a background thread, on a copy of the state machine.
     func write(to snapshot: inout SnapshotOutput) throws
 
     /// Replaces the whole state with the output of `write(to:)` on any node. Runs on a background thread, on a copy of

@@ -12,15 +12,15 @@ public final class DiskStorage: NodeStorage {
 
     private let log: DiskLog
     private let listener = Locked(Listener())
-    /// The last reader, cached because a snapshot is read chunk by chunk.
+    /// The most recently opened snapshot reader. It is cached so that the file is not reopened for each chunk.
     private let reader = Locked<SnapshotReader?>(nil)
     public let recovered: PersistentState
 
     init(log: DiskLog, recovered: PersistentState) {
         self.log = log
         var recovered = recovered
-        // `found(_:members:)` stores a snapshot of term 1 but no hard state, so raise the term to match. Peers
-        // ignore a candidate whose log has a later term than the candidate itself.
+        // A directory seeded by `found(_:members:)` has a snapshot of term 1, but no stored term. Raise the node's
+        // term to the snapshot's, because peers ignore a candidate whose last log term is later than its own term.
         if let snapshot = recovered.snapshot, snapshot.term > recovered.hardState.term {
             recovered.hardState = HardState(term: snapshot.term, commitIndex: recovered.hardState.commitIndex)
         }
@@ -57,7 +57,7 @@ public final class DiskStorage: NodeStorage {
                 }
             }
         } catch {
-            // `.overloaded` is not expected, because `Raft` limits its writes in flight.
+            // The log's queue should never be full, because `Raft` limits its writes in flight, so this is fatal.
             if error.code != .closed { events?(.failed(NodeError(error))) }
         }
     }
@@ -94,7 +94,7 @@ public final class DiskStorage: NodeStorage {
         reader.withLock { reader in
             if let known = reader?.metadata, !snapshots.contains(known) { reader = nil }
         }
-        // If this fails, the files are removed after the next snapshot.
+        // An error is ignored, because removing the old snapshot files is tried again after the next snapshot.
         BackgroundWork.run { try? log.removeSnapshots(keeping: snapshots) }
     }
 

@@ -9,7 +9,7 @@ public protocol NodeStorage: Sendable {
     /// Installs the event handler, which may be called on any thread. Called once, before any other method.
     func start(_ events: @escaping @Sendable (NodeStorageEvent) -> Void)
 
-    /// Writes in call order without blocking, and later reports `.persisted`.
+    /// Queues a write without blocking. Writes are stored in call order, and reported by a `.persisted` event.
     func append(_ write: Write)
 
     /// Begins a snapshot of the state machine. This and the methods below may block on the disk.
@@ -27,7 +27,7 @@ public protocol NodeStorage: Sendable {
     func close() async
 }
 
-/// Writes one snapshot, which does not exist until `finish` returns.
+/// Writes one snapshot. The snapshot cannot be read, and does not survive a restart, until `finish` returns.
 public protocol NodeSnapshotWriter {
     mutating func write(_ bytes: [UInt8]) throws
     /// Makes the snapshot durable, so that a restart finds it.
@@ -37,7 +37,7 @@ public protocol NodeSnapshotWriter {
 }
 
 public enum NodeStorageEvent: Sendable {
-    /// Every write up to this sequence is on disk.
+    /// Every write up to and including this `Write.sequence` is on disk.
     case persisted(through: UInt64)
     /// Whether the disk has space. Writes wait while it has none.
     case writable(Bool)

@@ -10,16 +10,16 @@ public protocol NodeTransport: Sendable {
         as id: NodeID, on eventLoop: any EventLoop, _ events: @escaping @Sendable (NodeTransportEvent) -> Void
     ) async throws
 
-    /// Sets the peers to connect to, and the removed members, which are notified if they connect. Called on the event
-    /// loop whenever either changes.
+    /// Sets the peers to connect to, and the IDs of removed members. A removed member that connects is notified of
+    /// its removal. The node calls this method on its event loop whenever either list changes.
     func update(peers: [Member], removed: Set<NodeID>)
 
     /// Sends messages on a best-effort basis. Called on the event loop; must not block.
     func send(_ messages: [Message])
 
-    /// Sends a request or response, unordered relative to messages. Called on the event loop; must not block.
+    /// Sends a `PeerCall`, which may overtake earlier Raft messages. Called on the event loop; must not block.
     ///
-    /// - Returns: False if it was not sent and never will be. After true, it may still be lost.
+    /// - Returns: False if the call was not sent and never will be. True does not guarantee that it arrives.
     func send(_ call: PeerCall) -> Bool
 
     /// Ends all connections.
@@ -31,7 +31,7 @@ public enum NodeTransportEvent: Sendable {
     /// A connection was lost or a queue is full, so recent messages may not have arrived.
     case unreachable(NodeID)
     case called([PeerCall])
-    /// The connection for peer calls was lost, so some may not have arrived.
+    /// The connection that carries `PeerCall`s to this peer was lost, so recent calls may not have arrived.
     case callsLost(NodeID)
     /// A peer says that this node was removed from the cluster.
     case removed(by: NodeID, reason: String)

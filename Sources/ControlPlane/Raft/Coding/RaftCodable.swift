@@ -5,7 +5,7 @@ public import ApusPrimitives
 /// The encoding has no checksum or length prefix, so the caller must frame it. Decoding rejects values that are
 /// structurally invalid or could overflow in `Raft`'s arithmetic; `Raft.step(_:)` checks the rest.
 public protocol RaftCodable: Sendable {
-    /// Writes the value without its version.
+    /// Writes the value without the leading format version byte, which `encode(to:)` adds.
     func write(to writer: inout ByteWriter)
 
     /// Reads the output of `write(to:)`, in format version 1.

@@ -15,7 +15,7 @@ struct RaftLog: Sendable {
         let configuration: Configuration
     }
 
-    /// The index before the first entry.
+    /// The index of the last entry that was dropped from memory, or 0. The entries in `slots` follow it.
     private(set) var compactedIndex: LogIndex
     private(set) var compactedTerm: Term
     private var slots: Deque<Slot> = []
@@ -50,7 +50,7 @@ struct RaftLog: Sendable {
         (configurations.last { $0.index <= index } ?? configurations[0]).configuration
     }
 
-    /// Returns nil if the entry is compacted or not yet appended.
+    /// Returns the term of the entry at `index`, or nil if that entry is compacted or not yet appended.
     func term(at index: LogIndex) -> Term? {
         if index == compactedIndex { return compactedTerm }
         guard index > compactedIndex, index <= lastIndex else { return nil }
@@ -78,7 +78,8 @@ struct RaftLog: Sendable {
         return end > start ? bytesThrough(end) - bytesThrough(start) : 0
     }
 
-    /// Returns the end of the longest range from `first` that fits in `bytes`. It includes `first`, which must exist.
+    /// Returns the last index, at most `limit`, such that the entries from `first` through it fit in `bytes`. The
+    /// entry `first` must exist, and is included even if it alone is larger.
     func last(from first: LogIndex, through limit: LogIndex, upTo bytes: Int) -> LogIndex {
         let limit = min(limit, lastIndex)
         let ceiling = bytesThrough(first.previous).addingReportingOverflow(bytes)
@@ -92,7 +93,7 @@ struct RaftLog: Sendable {
         return firstIndex + low
     }
 
-    /// Returns the first index that is followed by at most `bytes` of entries.
+    /// Returns the lowest index through which the log must be compacted to leave at most `bytes` bytes of entries.
     func trimIndex(before bytes: Int) -> LogIndex {
         let floor = (slots.last?.end ?? endBefore) - bytes
         if endBefore >= floor { return compactedIndex }
@@ -113,7 +114,7 @@ struct RaftLog: Sendable {
         return recent
     }
 
-    /// Like `slice`, but bypasses the `recent` cache, which is reserved for entries being sent or written to disk.
+    /// Returns the entries from `first` through `last`. Unlike `slice`, it leaves the `recent` cache unchanged.
     func copy(from first: LogIndex, through last: LogIndex) -> [Entry] {
         guard first <= last else { return [] }
         return slots[offset(of: first)...offset(of: last)].map(\.entry)

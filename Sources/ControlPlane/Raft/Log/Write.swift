@@ -6,10 +6,10 @@ public struct Write: Hashable, Sendable {
     public let hardState: HardState?
     /// Consecutive entries, which replace the stored log from the first one's index onwards.
     public let entries: [Entry]
-    /// A chunk to write to the partial snapshot file; a chunk of a different snapshot starts that file again. The last
-    /// chunk completes the snapshot, which replaces the previous one and the whole log, so `entries` is empty.
+    /// A chunk of a snapshot from the leader, to add to the partly received file. A chunk of another snapshot restarts
+    /// the file. After the last chunk, the snapshot replaces the old one and the whole log, so `entries` is then empty.
     public let chunk: SnapshotChunk?
-    /// False if the write only advances the commit index, which is safe to lose.
+    /// Whether the write needs an fsync. It is false if only the commit index advances, which is safe to lose.
     public let mustSync: Bool
 
     public init(

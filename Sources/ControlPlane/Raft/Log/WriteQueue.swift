@@ -1,6 +1,6 @@
 import DequeModule
 
-/// Tracks unacknowledged writes, and how much of the log is durable.
+/// Tracks the disk writes that are in progress, and how much of the log is already on disk.
 struct WriteQueue: Sendable {
     private struct Pending {
         let sequence: UInt64
@@ -31,7 +31,7 @@ struct WriteQueue: Sendable {
         return nextSequence - 1
     }
 
-    /// Acknowledges every write up to `sequence`; returns the chunks that are on disk now.
+    /// Marks every write up to `sequence` as complete, and returns the snapshot chunks that those writes stored.
     mutating func persisted(through sequence: UInt64) -> [SnapshotChunk] {
         var chunks: [SnapshotChunk] = []
         while let first = pending.first, first.sequence <= sequence {
@@ -43,7 +43,7 @@ struct WriteQueue: Sendable {
         return chunks
     }
 
-    /// Records a truncation at `index`. Pending writes of the replaced entries no longer count as durable.
+    /// Records that the entries from `index` on were removed, so that writes of them no longer raise `durableIndex`.
     mutating func truncated(from index: LogIndex) {
         durableIndex = min(durableIndex, index.previous)
         issuedIndex = min(issuedIndex, index.previous)
@@ -52,7 +52,7 @@ struct WriteQueue: Sendable {
         }
     }
 
-    /// Skips the entries through `index`, which are covered by the snapshot that the next write completes.
+    /// Records that a received snapshot covers the entries through `index`, so that they need not be written.
     mutating func replaced(through index: LogIndex) {
         issuedIndex = index
     }

@@ -8,7 +8,7 @@ struct Progress: Sendable {
         /// Pipelines appends. Moves to `probe` after a rejection or a lost connection, and to `snapshot` if the next
         /// entry is compacted.
         case replicate
-        /// Moves to `replicate` once the follower has the snapshot, and to `probe` if the transfer is abandoned.
+        /// Sends a snapshot. Moves to `replicate` once the follower has it, or to `probe` if sending is abandoned.
         indirect case snapshot(SnapshotTransfer)
     }
 
@@ -23,12 +23,12 @@ struct Progress: Sendable {
     /// The highest commit index sent to the member.
     var sentCommit = LogIndex.zero
     var isProbeSent = false
-    /// The last index that the outstanding probe carried.
+    /// The index of the last entry in the unacknowledged append that was sent in the `probe` state.
     var probedIndex = LogIndex.zero
     /// Whether the member has responded since the last quorum check.
     var isRecentlyActive = true
     var ackedRound: UInt64 = 0
-    /// The `matchIndex` at the last heartbeat response. If it is unchanged at the next response, an append may be lost.
+    /// The `matchIndex` at the previous heartbeat response, kept to detect a member that has stopped making progress.
     var matchAtHeartbeat: LogIndex?
 
     private var inflight: Deque<(last: LogIndex, bytes: Int)> = []
@@ -77,7 +77,7 @@ struct Progress: Sendable {
         forgetInflight()
     }
 
-    /// Starts pipelining after the entries that the probe carried, even if the follower has acknowledged only some.
+    /// Switches to pipelined appends. They start after the entries sent while probing, even unacknowledged ones.
     mutating func replicate() {
         state = .replicate
         nextIndex = max(matchIndex, probedIndex).next

@@ -1,6 +1,7 @@
 import DequeModule
 
-/// Batches pending linearizable reads. On a leader they wait for a heartbeat round, and on a follower for the leader.
+/// Batches pending linearizable reads. On a leader, they wait until a majority acknowledges a round of heartbeats.
+/// On a follower, they are forwarded to the leader, and wait for it to respond with a read index.
 struct ReadQueue: Sendable {
     enum Origin: Hashable, Sendable {
         case here(ReadID)
@@ -23,14 +24,14 @@ struct ReadQueue: Sendable {
     private(set) var count = 0
 
     // Leader state.
-    /// The reads that arrived since the last round began.
+    /// The reads that arrived since the last round of heartbeats was sent, and wait for the next round.
     private(set) var waiting: [Origin] = []
     private var rounds: Deque<Round> = []
-    /// The last round of heartbeats.
+    /// The number of the most recent round of heartbeats.
     private(set) var round: UInt64 = 0
-    /// The first heartbeat round of each tick. Leases are measured in ticks, so a tick's later rounds are not needed.
+    /// When each unconfirmed heartbeat round was sent, for timing the read lease. Only a tick's first round is kept.
     private var starts: Deque<(round: UInt64, tick: UInt64)> = []
-    /// The start tick of the last round that a majority confirmed.
+    /// The tick at which the last heartbeat round that a majority acknowledged was sent. The read lease starts there.
     private(set) var confirmedTick: UInt64?
     /// Set once this leader sends `timeoutNow` to transfer leadership. It holds no read lease for the rest of the term.
     var isLeaseForfeited = false
@@ -38,7 +39,8 @@ struct ReadQueue: Sendable {
     // Follower state.
     private(set) var unsent: [ReadID] = []
     private var forwarded: Deque<Forwarded> = []
-    /// The ID of the next forwarded batch. It starts at random, so that no response from before a restart matches.
+    /// The ID of the next batch of reads sent to the leader. It starts at a random value, so that a late response to
+    /// a request from before a restart is not mistaken for the response to a new one.
     private var nextTicket: UInt64
 
     init(firstTicket: UInt64) {
@@ -58,7 +60,7 @@ struct ReadQueue: Sendable {
         count += 1
     }
 
-    /// Starts a heartbeat round. `index` is the read index for the waiting reads, or nil if it is not yet known.
+    /// Starts a heartbeat round and returns its number. The waiting reads join it, unless their read `index` is nil.
     mutating func startRound(tick: UInt64, index: LogIndex?) -> UInt64 {
         round += 1
         if starts.last?.tick != tick { starts.append((round, tick)) }
@@ -69,7 +71,8 @@ struct ReadQueue: Sendable {
         return round
     }
 
-    /// Confirms `round` and all earlier ones. Rounds that began before the tick `oldest` are too old for a lease.
+    /// Records that a majority acknowledged the heartbeats up to `round`, and returns the batches of reads that this
+    /// confirms. Send times before the tick `oldest` are dropped, because a lease from then would have expired.
     mutating func confirmed(through round: UInt64, oldest: UInt64) -> [Round] {
         while let start = starts.first, start.round <= round || start.tick < oldest {
             if start.round <= round { confirmedTick = start.tick }

@@ -11,10 +11,10 @@ extension Raft {
         if options.preVote { startPreVote() } else { startElection(isTransfer: false) }
     }
 
-    /// Skips the pre-vote, and asks voters to disregard the current leader (dissertation, section 3.10).
+    /// Starts an election at the leader's request, without a pre-vote, to take over from it (dissertation, 3.10).
     mutating func campaignForTransfer() {
         guard role == .follower, isPromotable else { return }
-        // The leader gave up its read lease when it requested the transfer, so this node may vote again.
+        // Treat the old leader as gone, so that this node may vote. That leader no longer serves lease reads.
         ticksSinceLeader = options.electionTicks
         startElection(isTransfer: true)
     }
@@ -22,20 +22,20 @@ extension Raft {
     /// Only a voter with a working disk may campaign.
     var isPromotable: Bool { isNeededAsVoter && !isDiskStalled && isWritable }
 
-    /// Whether this node is a voter, or its removal is not committed yet. In the latter case it may have to campaign,
-    /// as the only node with the removal entry, but its own vote does not count (dissertation, section 4.2.2).
+    /// Whether this node is a voter, or was one until a removal that is not committed yet. Such a node may have the
+    /// longest log, and so be the only one that can win, although its own vote does not count (dissertation, 4.2.2).
     private var isNeededAsVoter: Bool {
         let configurationIndex = log.configurationIndex
         return configuration.isVoter(id)
             || configurationIndex > commitIndex && log.configuration(at: configurationIndex.previous).isVoter(id)
     }
 
-    /// Whether this node withholds its vote because it is, or has, a live leader (dissertation, section 4.2.3).
+    /// Whether this node denies all votes, because it leads or recently heard from a leader (dissertation, 4.2.3).
     var withholdsVote: Bool { options.checkQuorum && hasLiveLeader }
 
     var hasLiveLeader: Bool { role == .leader || ticksSinceLeader < options.electionTicks }
 
-    /// Timeouts are spread at random, so that votes are seldom split (Raft, section 5.2).
+    /// Restarts the election timer with a random timeout, so that nodes seldom campaign together (Raft, section 5.2).
     mutating func drawElectionTimeout() {
         electionElapsed = 0
         electionTimeout = options.electionTicks + Int.random(in: 0..<options.electionTicks, using: &random)
@@ -43,7 +43,7 @@ extension Raft {
 
     // MARK: Role changes
 
-    /// `newTerm` must not be less than the current term.
+    /// Makes this node a follower in `newTerm`, which must not be less than the current term.
     mutating func becomeFollower(in newTerm: Term, leader newLeader: NodeID?) {
         if newTerm > term { enter(newTerm) }
         abandonReads()
@@ -52,7 +52,7 @@ extension Raft {
             transferTarget = nil
             chunkRequests = []
             needsSnapshot = false
-            // Only followers promise to withhold their vote, so a former leader may vote immediately.
+            // A node denies votes for `electionTicks` after hearing from a leader. A former leader need not wait.
             ticksSinceLeader = options.electionTicks
         }
         role = .follower
@@ -114,8 +114,8 @@ extension Raft {
         peers = []
         firstIndexOfTerm = log.lastIndex.next
         rebuildPeers()
-        // A leader learns the commit index by committing an entry of its own (Raft, section 8). A cluster's first entry
-        // is its configuration, so that every log and snapshot has one, even on nodes that join later.
+        // A new leader learns the commit index by committing an entry of its own term (Raft, section 8). In an empty
+        // log, that entry holds the configuration, so that nodes that join later learn the members from the log.
         let isFirst = log.lastIndex == .zero
         appendAsLeader([isFirst ? .configuration(configuration, context: .empty) : .empty])
     }
@@ -130,13 +130,13 @@ extension Raft {
             if votedFor != candidate { isVoteUnwritten = true }
             votedFor = candidate
             electionElapsed = 0
-            // The leader gave up its read lease when it requested the transfer, so this node may vote again.
+            // Treat the old leader as gone. This is safe: it stopped serving lease reads when it began the transfer.
             if isTransfer { ticksSinceLeader = options.electionTicks }
         }
         send(.vote(granted: granted), to: candidate)
     }
 
-    /// A pre-vote response promises nothing and changes no state (dissertation, section 9.6).
+    /// Tells the sender whether this node would vote for it. Unlike a vote, this changes no state (dissertation, 9.6).
     mutating func handlePreVoteRequest(_ message: Message, lastIndex: LogIndex, lastTerm: Term) {
         let granted =
             message.term > term && lastTerm < message.term && !hasLiveLeader

@@ -19,7 +19,7 @@ extension Raft {
                 return reject(previousIndex, previousTerm, to: sender)
             }
         }
-        // Entries up to the commit index need no check, because every leader has all committed entries.
+        // An append that starts below `commitIndex` skips the check above, as committed entries match on every node.
         let conflict = firstUnknown(of: entries)
         if let conflict {
             guard hasRoom else { return }
@@ -31,7 +31,7 @@ extension Raft {
         commit(through: min(leaderCommit, last))
     }
 
-    /// Returns the offset of the first uncommitted entry that is missing from this log or conflicts with it.
+    /// Returns the position in `entries` of the first uncommitted entry that this log lacks or has with another term.
     private func firstUnknown(of entries: [Entry]) -> Int? {
         guard let first = entries.first, let last = entries.last, last.index > commitIndex else { return nil }
         if first.index > log.lastIndex { return 0 }

@@ -50,7 +50,7 @@ extension Raft {
         return incoming.isResponseOwed && incoming.durable == incoming.received
     }
 
-    /// Reports the next offset once all received chunks are durable.
+    /// Tells the leader which offset of the snapshot to send next, once all chunks received so far are on disk.
     mutating func acknowledgeChunk() {
         guard isProgressDue, let leader, let known = incoming else { return }
         incoming?.isResponseOwed = false

@@ -2,8 +2,8 @@ import ApusPrimitives
 
 // Membership (Raft, section 6; dissertation, chapter 4).
 extension Raft {
-    /// Proposes a membership change, which takes effect as soon as it is in the log. It completes when its entry is
-    /// applied. If it enters a joint configuration that ends automatically, it completes when that end is applied.
+    /// Proposes a membership change, which takes effect as soon as it is in the log, and is complete once it is
+    /// applied. A change through an automatic joint configuration is complete once the final configuration is applied.
     ///
     /// - Throws: `notLeader`; `transferring`; `storage`; `busy`; `changeUnderWay`; `invalid` if no voter would remain,
     ///   or there is no joint configuration to leave.
@@ -13,8 +13,9 @@ extension Raft {
         }
         try checkRoom(for: change.context.count)
         let isLeave = change.steps.isEmpty
-        // One change at a time (section 6), and none before a commit in this term: an earlier leader's change could
-        // still win, and the two majorities need not overlap (Ongaro's 2015 correction to dissertation, section 4.1).
+        // Only one membership change may be in progress (Raft, section 6). A new leader must also commit an entry of
+        // its own term first. Otherwise an earlier leader's uncommitted change could still take effect, and the two
+        // configurations could have disjoint majorities (Ongaro's 2015 correction to dissertation, section 4.1).
         guard hasCommittedInTerm, log.configurationIndex <= commitIndex, isLeave || !configuration.isJoint else {
             throw RaftError(
                 .changeUnderWay, "the change at index \(log.configurationIndex) is still in progress", leader: id)
@@ -32,7 +33,7 @@ extension Raft {
         rebuildPeers()
     }
 
-    /// Matches `peers` to the current configuration. New members start in `probe`.
+    /// Rebuilds `peers` from the current configuration. Existing members keep their replication progress.
     mutating func rebuildPeers() {
         let configuration = configuration
         peers = configuration.members.map { member in
@@ -50,7 +51,8 @@ extension Raft {
         releaseConfirmedReads()
     }
 
-    /// Once the latest configuration is committed, ends it if it is joint, or steps down if it excludes this leader.
+    /// Acts on the latest configuration once it is committed: the leader moves from a joint configuration to the
+    /// final one, or steps down if it is no longer a voter.
     mutating func configurationMayBeCommitted() {
         guard hasCommittedInTerm, log.configurationIndex <= commitIndex else { return }
         if configuration.isJoint {

@@ -19,22 +19,23 @@ extension Raft {
     /// Whether this leader has committed an entry in its term. Before that, its commit index may lag (Raft, section 8).
     var hasCommittedInTerm: Bool { role == .leader && commitIndex >= firstIndexOfTerm }
 
-    /// Whether no other node can have won an election: a majority heard from this leader less than `electionTicks` ago,
-    /// and promised not to vote for that long. A leadership transfer releases them from that promise.
+    /// Whether this leader may serve reads without contacting its followers. That is safe for `electionTicks`, less a
+    /// margin, after a heartbeat that a majority acknowledged, because they will not elect another node for that
+    /// long. They do vote during a leadership transfer, so a transfer ends the lease.
     var hasLease: Bool {
         guard hasCommittedInTerm, options.checkQuorum, !reads.isLeaseForfeited, let since = reads.confirmedTick
         else { return false }
         return ticks - since + UInt64(options.leaseMarginTicks) < UInt64(options.electionTicks)
     }
 
-    /// Starts a new round for waiting reads, since a round that began before a read cannot confirm it.
+    /// Sends heartbeats for the waiting reads. Only a heartbeat sent after a read arrived can confirm that read.
     mutating func startReadRound() {
         if areReadsWaitingForRound { heartbeat() }
     }
 
     var areReadsWaitingForRound: Bool { hasCommittedInTerm && !reads.waiting.isEmpty }
 
-    /// Releases the reads of the rounds that a majority confirmed, each at the commit index of its round's start.
+    /// Completes the reads whose heartbeat round a majority has acknowledged, at the commit index when it was sent.
     mutating func releaseConfirmedReads() {
         let own = reads.round
         let round = Quorum.agreed(peers) { $0.id == id ? own : $0.ackedRound }
@@ -75,7 +76,7 @@ extension Raft {
         send(.readRequest(id: reads.sendUnsent(tick: ticks)), to: leader)
     }
 
-    /// Fails forwarded reads whose request or response was lost.
+    /// Fails the reads that were forwarded to the leader and have had no response for `electionTicks` ticks.
     mutating func expireForwardedReads() {
         let window = UInt64(options.electionTicks)
         guard ticks > window else { return }

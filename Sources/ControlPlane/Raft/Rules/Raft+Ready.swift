@@ -7,8 +7,8 @@ extension Raft {
             || lastStanding != standing
     }
 
-    /// Returns `takeReady()` if `hasReady`, and nil otherwise. Prefer it to reading `hasReady` from outside, which can
-    /// make Swift copy the whole `Raft` value.
+    /// Returns the pending work, or nil if there is none. Prefer this method to checking `hasReady` and then calling
+    /// `takeReady()`, because reading `hasReady` from outside `Raft` can make Swift copy the whole `Raft` value.
     public mutating func nextReady() -> Ready? {
         hasReady ? takeReady() : nil
     }
@@ -51,7 +51,7 @@ extension Raft {
         return restore
     }
 
-    /// Entries are applied only once they are also durable locally, so they need not be fetched again after a crash.
+    /// The last index that may be applied: committed, and also on this node's disk, so that it survives a crash.
     private var committable: LogIndex { min(commitIndex, writes.durableIndex) }
 
     private var isCommittedDue: Bool {

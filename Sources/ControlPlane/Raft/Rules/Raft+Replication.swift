@@ -18,7 +18,7 @@ extension Raft {
 
     private mutating func forward(_ commands: [Bytes]) throws(RaftError) -> Proposed {
         guard let leader else { throw RaftError(.noLeader, "no known leader in term \(term)") }
-        // The proposal would wait in `heldMessages`, which is bounded by count but not by bytes.
+        // Until the term is on disk, `send` buffers messages with no limit on their size, so reject the commands.
         guard isVoteDurable else { throw RaftError(.busy, "term \(term) is not on disk yet", leader: leader) }
         send(.proposal(commands), to: leader)
         return .forwarded(to: leader)
@@ -26,7 +26,7 @@ extension Raft {
 
     mutating func handleProposal(_ commands: [Bytes]) {
         guard role == .leader else { return }
-        // Forwarding has no response, so a rejected proposal counts as a lost message.
+        // The follower that forwarded the commands expects no response, so an error is treated like a lost message.
         _ = try? propose(commands)
     }
 
@@ -80,12 +80,12 @@ extension Raft {
             while peers[position].nextIndex <= log.lastIndex, !peers[position].isWindowFull(options) {
                 guard sendAppend(to: position) else { return }
             }
-            // No entries can be sent, but the follower still needs the new commit index.
+            // If no append above carried the latest commit index to the follower, send it in an empty append.
             if peers[position].sentCommit < commitIndex { sendAppend(to: position, isEmpty: true) }
         }
     }
 
-    /// Sends an append from `nextIndex`. If the preceding entry is compacted, starts a snapshot and returns false.
+    /// Sends the follower its next entries. If the log is compacted past them, starts a snapshot and returns false.
     @discardableResult
     private mutating func sendAppend(to position: Int, isEmpty: Bool = false) -> Bool {
         let next = peers[position].nextIndex
@@ -112,7 +112,7 @@ extension Raft {
         return true
     }
 
-    /// Sends a heartbeat round. The commit index is capped at each follower's `matchIndex`.
+    /// Sends a heartbeat to every follower. Its commit index is capped at what that follower is known to have.
     mutating func heartbeat() {
         let round = reads.startRound(tick: ticks, index: hasCommittedInTerm ? commitIndex : nil)
         for peer in peers where peer.id != id {
@@ -139,13 +139,13 @@ extension Raft {
         finishTransferIfReady()
     }
 
-    /// Uses the follower's hint to skip all entries that cannot match (Raft, end of section 5.3).
+    /// Handles a rejected append. The follower's hint lets the retry skip entries that cannot match (Raft, 5.3).
     mutating func appendRejected(by follower: NodeID, rejectedIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term) {
         guard role == .leader, let position = peerPosition(of: follower) else { return }
         peers[position].isRecentlyActive = true
         switch peers[position].state {
         case .snapshot: return
-        // Ignore the rejection of an older probe.
+        // Only a rejection of the latest append counts. One for any other index is a late response to an earlier one.
         case .probe: guard peers[position].nextIndex.previous == rejectedIndex else { return }
         case .replicate: guard rejectedIndex > peers[position].matchIndex else { return }
         }
@@ -162,7 +162,7 @@ extension Raft {
         releaseConfirmedReads()
     }
 
-    /// Called on a heartbeat response. If a live follower makes no progress, an append or its response may be lost.
+    /// Resends to a follower that responds to heartbeats but acknowledges no new entries, as an append may be lost.
     private mutating func resendIfStalled(_ position: Int) {
         let match = peers[position].matchIndex
         let isStuck = peers[position].matchAtHeartbeat == match
@@ -170,7 +170,8 @@ extension Raft {
         if isStuck || !peers[position].isReplicating { resend(position) }
     }
 
-    /// Resends the probe, or sends an empty append if any entries are unacknowledged.
+    /// Recovers from a possibly lost append. A follower in the `probe` state is sent its last append again. One in
+    /// `replicate` with unacknowledged entries is sent an empty append, which it rejects if it lacks any of them.
     mutating func resend(_ position: Int) {
         switch peers[position].state {
         case .snapshot: break

@@ -1,6 +1,6 @@
 public import ApusPrimitives
 
-// Snapshots of this node, and sending them (Raft, section 7).
+// Compacting the log after a local snapshot, and sending snapshots to followers (Raft, section 7).
 extension Raft {
     /// Returns the metadata for a snapshot at `index`, or nil if that entry is unapplied or no longer in the log.
     public func snapshotMetadata(at index: LogIndex) -> SnapshotMetadata? {
@@ -8,8 +8,9 @@ extension Raft {
         return SnapshotMetadata(index: index, term: term, configuration: log.configuration(at: index))
     }
 
-    /// Reports that a local snapshot is durable, and compacts the log. It keeps `trailingEntries` and the entries after
-    /// any snapshot in transfer, unless the log exceeds half of `maximumLogBytes`.
+    /// Reports that a local snapshot is on disk, and drops the entries that it covers. For slow followers, the last
+    /// `trailingEntries` of them are kept, as are the entries that follow any snapshot still being sent. If the log
+    /// exceeds half of `maximumLogBytes`, all covered entries are dropped.
     public mutating func snapshotTaken(_ taken: SnapshotMetadata) {
         guard taken.index > snapshot?.index ?? .zero, taken.index <= appliedIndex,
             taken.index < log.compactedIndex || log.term(at: taken.index) == taken.term
@@ -80,11 +81,11 @@ extension Raft {
     public mutating func chunkUnavailable(_ request: Ready.ChunkRequest) {
         guard let position = peerPosition(asking: request) else { return }
         peers[position].probe(from: .zero)
-        // Wait for the follower's next response, so that an unreadable file is not requested in a tight loop.
+        // This delays the probe until the follower next responds, so the unreadable file is not retried in a loop.
         peers[position].isProbeSent = true
     }
 
-    /// Returns the position in `peers` of the member whose transfer waits for exactly this chunk.
+    /// Returns the position in `peers` of the follower that `request` is for, or nil if it no longer needs that chunk.
     private func peerPosition(asking request: Ready.ChunkRequest) -> Int? {
         guard role == .leader, let position = peerPosition(of: request.to), let transfer = peers[position].transfer,
             case .reading = transfer.stage, transfer.snapshot == request.snapshot, transfer.offset == request.offset
@@ -92,7 +93,7 @@ extension Raft {
         return position
     }
 
-    /// Continues a snapshot transfer at the follower's `nextOffset`, which may jump after either node restarts.
+    /// Sends the next snapshot chunk from the offset that the follower asks for, which may jump after a restart.
     mutating func snapshotProgressed(at follower: NodeID, index: LogIndex, nextOffset: UInt64) {
         guard role == .leader, let position = peerPosition(of: follower) else { return }
         peers[position].isRecentlyActive = true
@@ -103,7 +104,7 @@ extension Raft {
         requestChunk(for: position)
     }
 
-    /// Resends a chunk that is unacknowledged for `electionTicks`.
+    /// Advances the timer of each snapshot transfer, and resends the current chunk after `electionTicks` ticks.
     mutating func tickSnapshotTransfers() {
         for position in peers.indices {
             guard var transfer = peers[position].transfer else { continue }

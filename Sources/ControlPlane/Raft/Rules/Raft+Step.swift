@@ -6,7 +6,7 @@ extension Raft {
     public mutating func step(_ message: Message) {
         guard message.to == id, message.from != id, message.isPlausible else { return }
         switch message.body {
-        // These pre-vote messages carry a proposed term, which must not advance this node's term.
+        // A pre-vote request or grant carries the term of a possible future election, so this node must not adopt it.
         case .preVoteRequest(let lastIndex, let lastTerm):
             return handlePreVoteRequest(message, lastIndex: lastIndex, lastTerm: lastTerm)
         case .preVote(granted: true):
@@ -15,7 +15,7 @@ extension Raft {
         }
         if message.term < term { return rejectStale(message) }
         if message.term > term {
-            // A node with a live leader ignores candidates (dissertation, section 4.2.3).
+            // While its leader is alive, a node ignores a vote request and its higher term (dissertation, 4.2.3).
             if case .voteRequest(_, _, isTransfer: false) = message.body, withholdsVote { return }
             becomeFollower(in: message.term, leader: nil)
         }
@@ -59,7 +59,7 @@ extension Raft {
         }
     }
 
-    /// "Reply false if term < currentTerm" (figure 2). The stale sender learns the term from the response.
+    /// Responds to a message from an older term, so that its sender learns the current term (Raft, figure 2).
     private mutating func rejectStale(_ message: Message) {
         switch message.body {
         case .append(let previousIndex, _, _, _):
@@ -73,10 +73,10 @@ extension Raft {
 }
 
 extension Message {
-    /// An upper bound that no real value reaches, and that leaves room for arithmetic without overflow.
+    /// The upper bound on terms, indexes and offsets in a message. Adding two values below it cannot overflow.
     private static let horizon: UInt64 = 1 << 62
 
-    /// Whether a correct node could have sent this message, with numbers that cannot overflow.
+    /// Whether this message is internally consistent, and its numbers are small enough not to overflow in arithmetic.
     var isPlausible: Bool {
         guard term.rawValue < Self.horizon, from.rawValue != 0 else { return false }
         switch body {

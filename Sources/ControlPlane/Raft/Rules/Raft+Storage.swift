@@ -2,7 +2,7 @@ import DequeModule
 
 // Durability (Raft, figure 2: "updated on stable storage before responding to RPCs").
 extension Raft {
-    /// A message that waits until the write `sequence` has made the term and vote durable.
+    /// An outgoing message that is held back until the disk write numbered `sequence` has stored the term and vote.
     struct HeldMessage: Sendable {
         let sequence: UInt64
         let message: Message
@@ -18,7 +18,8 @@ extension Raft {
         return ticks - oldest >= UInt64(options.stalledDiskTicks)
     }
 
-    /// Sends a message, but holds it until the term and vote are durable, so that a restart cannot contradict it.
+    /// Sends a message. If the current term and vote are not on disk yet, the message is held back until they are,
+    /// so that a crash cannot make this node forget a term or vote that it has already announced.
     mutating func send(_ body: Message.Body, to receiver: NodeID, in messageTerm: Term? = nil) {
         let message = Message(from: id, to: receiver, term: messageTerm ?? term, body: body)
         if isVoteDurable {
@@ -29,7 +30,7 @@ extension Raft {
         }
     }
 
-    /// Reports that all writes through `sequence` are on disk. The next `Ready` has the work that waited for them.
+    /// Reports that all writes up to `sequence` are on disk. The next `Ready` then has the work that depended on them.
     public mutating func persisted(through sequence: UInt64) {
         guard sequence > writes.persistedSequence, sequence < writes.nextSequence else { return }
         let wasVoteDurable = isVoteDurable
@@ -53,8 +54,8 @@ extension Raft {
 
     // MARK: Writing
 
-    /// The commit index that is safe to store. If it ran ahead of the durable log, a crash could leave stale entries
-    /// marked as committed.
+    /// The highest commit index that is safe to write to disk. It must not exceed the entries already on disk, or a
+    /// crash could leave old entries there, not yet overwritten by the leader's, marked as committed.
     private var durableCommit: LogIndex { min(commitIndex, writes.durableIndex) }
 
     var isWriteDue: Bool {
@@ -66,7 +67,7 @@ extension Raft {
         guard isWriteDue else { return nil }
         let chunk = unwrittenChunk
         unwrittenChunk = nil
-        // Entries do not share a write with the end of a snapshot, which replaces the log.
+        // The last chunk of a snapshot replaces the whole log on disk, so new entries wait for the following write.
         let first = writes.issuedIndex.next
         let last = chunk?.isLast == true ? writes.issuedIndex : log.lastIndex
         let entries = first <= last ? log.slice(from: first, through: last) : []
@@ -76,7 +77,8 @@ extension Raft {
             mustSync: voteSequence == sequence || !entries.isEmpty || chunk != nil)
     }
 
-    /// The commit index alone triggers at most one write for each tick, because it only speeds up a restart.
+    /// Returns the term, vote and commit index to store in the write numbered `sequence`, or nil if none has changed.
+    /// The stored commit index only speeds up a restart, so by itself it causes at most one write in each tick.
     private mutating func nextHardState(_ sequence: UInt64) -> HardState? {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }

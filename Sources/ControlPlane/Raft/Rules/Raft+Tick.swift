@@ -1,5 +1,5 @@
 extension Raft {
-    /// Advances time by one tick, the unit of all `…Ticks` options.
+    /// Advances this node's clock by one tick. All timeouts in `RaftOptions` are measured in these ticks.
     public mutating func tick() {
         ticks += 1
         electionElapsed += 1
@@ -8,7 +8,7 @@ extension Raft {
     }
 
     private mutating func tickAsFollower() {
-        // Saturate, because larger values make no difference and could overflow.
+        // The counter is only ever compared with `electionTicks`, so it is capped there and cannot overflow.
         ticksSinceLeader = min(ticksSinceLeader + 1, options.electionTicks)
         expireForwardedReads()
         if electionElapsed >= electionTimeout {

@@ -17,7 +17,7 @@ extension Raft {
         finishTransferIfReady()
     }
 
-    /// Sends `timeoutNow` once the target has the whole log, and so can win the election.
+    /// Asks the target of a leadership transfer to campaign, once it has the whole log and so can win the election.
     mutating func finishTransferIfReady() {
         guard let transferTarget, let position = peerPosition(of: transferTarget),
             peers[position].matchIndex == log.lastIndex
@@ -32,16 +32,16 @@ extension Raft {
         if transferElapsed >= options.electionTicks { transferTarget = nil }
     }
 
-    /// The best successor: the recently active voter, other than this node, with the highest `matchIndex`.
+    /// The best node to take over leadership: the recently active voter, other than this node, with the most entries.
     var successor: NodeID? {
         peers.filter { $0.id != id && configuration.voters.contains($0.id) && $0.isRecentlyActive }
             .max { ($0.matchIndex, $1.id) < ($1.matchIndex, $0.id) }?.id
     }
 
-    /// Starts a leadership transfer if there is a successor.
+    /// Starts transferring leadership to the most up-to-date active voter, if there is one.
     mutating func handOver() {
         guard role == .leader, transferTarget == nil, let successor else { return }
-        // This cannot throw, because `successor` is another voter.
+        // The transfer throws only on a non-leader or for a target that is not another voter; the guard excludes both.
         try? transferLeadership(to: successor)
     }
 }

@@ -2,7 +2,7 @@
 struct IncomingSnapshot: Sendable {
     let metadata: SnapshotMetadata
     let source: NodeID
-    /// The number of bytes that were passed on in a `Write`. `durable` counts those that have reached the disk.
+    /// The number of snapshot bytes received and queued for writing. `durable` counts those already on disk.
     var received: UInt64
     var durable: UInt64
     var isResponseOwed = false

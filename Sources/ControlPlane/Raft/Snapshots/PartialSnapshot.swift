@@ -1,4 +1,4 @@
-/// The stored part of a snapshot that was being received.
+/// Describes the part of a snapshot that a follower had received and stored when the transfer was interrupted.
 public struct PartialSnapshot: Hashable, Sendable {
     public let metadata: SnapshotMetadata
     /// The node that sent the chunks.

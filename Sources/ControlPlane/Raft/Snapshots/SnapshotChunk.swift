@@ -3,8 +3,8 @@ public import ApusPrimitives
 /// A chunk of a snapshot that is sent to a follower.
 public struct SnapshotChunk: Hashable, Sendable {
     public let snapshot: SnapshotMetadata
-    /// The node that owns the file. Two nodes' snapshots at one index may differ in their bytes, so their chunks must
-    /// not be mixed.
+    /// The node whose snapshot file this chunk was read from. Two nodes' snapshots of the same log index may differ in
+    /// their bytes, so a follower must not mix chunks from different sources.
     public let source: NodeID
     /// The byte offset in the snapshot file.
     public let offset: UInt64

@@ -4,11 +4,11 @@ import ApusRaft
 /// The kind of traffic on a connection.
 enum Lane: UInt8 {
     case messages = 1
-    /// Snapshot chunks, which would otherwise delay heartbeats.
+    /// Snapshot chunks. They are large, and would delay heartbeats if they shared a connection with them.
     case snapshots = 2
-    /// Requests to the leader and their responses, which Raft messages would otherwise delay.
+    /// Requests to the leader and their responses. A separate connection keeps them from queuing behind log entries.
     case calls = 3
-    /// A joining node asks for the cluster's description. It is sent after the `Welcome`, and the connection closes.
+    /// A joining node asks for the cluster's description, which follows the handshake. The connection then closes.
     case inquiry = 4
 }
 

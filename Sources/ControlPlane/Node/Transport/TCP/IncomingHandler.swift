@@ -2,14 +2,14 @@ import ApusNet
 import ApusRaft
 import NIOCore
 
-/// An inbound connection: a `Hello`, then one message in each frame. Invalid input closes only this connection.
+/// Reads an inbound connection: a `Hello` handshake, then one message in each frame. Invalid input closes it.
 final class IncomingHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
     private let hub: TCPHub
     private var frames = PeerFrameReader(maximumBytes: Hello.maximumBytes)
-    /// Set once the handshake is accepted.
+    /// The peer's handshake message, or nil until this node has accepted it.
     private(set) var hello: Hello?
     /// A number that grows with each accepted connection, so that `TCPHub` can find the oldest.
     var arrival: UInt64 = 0

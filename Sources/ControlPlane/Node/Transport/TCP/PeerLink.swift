@@ -7,8 +7,8 @@ import NIOPosix
 
 /// An outbound connection to one peer, which reconnects when it is lost.
 final class PeerLink {
-    /// A link is `idle` until it is needed. A failure in `connecting` or `open` leads to `waiting`, and the end of the
-    /// backoff to `connecting` again. `closed` is final.
+    /// The connection's state. It is `idle` until it is needed. After a failure in `connecting` or `open`, it is
+    /// `waiting` until the backoff ends, and then connects again. `closed` is final.
     private enum State {
         case idle
         /// The TCP connection or the handshake is in progress.
@@ -48,14 +48,14 @@ final class PeerLink {
 
     // MARK: Sending
 
-    /// Buffers a message. Returns true if it is the first in the buffer, so that the caller must flush.
+    /// Buffers a message. Returns true if the buffer of an open connection was empty, so the caller must call `flush`.
     func add(_ message: Message) -> Bool {
         if case .open = state {
             let isFirst = unsent.readableBytes == 0
             return addToOpen(message.encoded()) && isFirst
         }
         if lane == .snapshots { connect() }
-        // Only the first chunk of a snapshot is buffered while its connection is being opened.
+        // Without an open connection, messages are dropped, except for one snapshot chunk while connecting.
         guard case .connecting = state, lane == .snapshots, unsent.readableBytes == 0 else {
             lose()
             return false
@@ -71,7 +71,7 @@ final class PeerLink {
         return true
     }
 
-    /// Returns false if the queue is full and the frame was dropped.
+    /// Buffers `content` as a frame on the open connection. Returns false, and drops it, if the queue is full.
     private func addToOpen(_ content: [UInt8]) -> Bool {
         let waiting = queuedBytes + unsent.readableBytes
         guard waiting == 0 || waiting + content.count <= hub.settings.maximumQueueBytes else {
@@ -151,7 +151,7 @@ final class PeerLink {
         Hello(cluster: hub.cluster, from: hub.id, to: peer.id, lane: lane, address: hub.address)
     }
 
-    /// Starts the handshake timeout.
+    /// Handles the established TCP connection, and starts the timeout for the handshake.
     func connected(_ channel: any Channel) {
         guard case .connecting = state else { return channel.close(promise: nil) }
         self.channel = channel
@@ -176,7 +176,7 @@ final class PeerLink {
 
     func checkCertificate(_ context: ChannelHandlerContext) throws { try hub.tls?.check(context) }
 
-    /// The handshake failed: the peer is the wrong one, or rejects this node.
+    /// Handles a failed handshake: the wrong node responded, or the peer rejected this node.
     func rejected(_ reason: String, isRemoved: Bool = false) {
         if isRemoved { hub.events(.removed(by: peer.id, reason: reason)) }
         needsCorrection("a peer rejects this node", reason)
@@ -188,8 +188,8 @@ final class PeerLink {
     /// Handles a configuration error, which needs an operator: logs it once, and retries with the maximum backoff.
     private func needsCorrection(_ what: Logger.Message, _ reason: String) {
         failures = 30
-        // Log only for the `.messages` connection, and not again for a new `reason`: the same misconfiguration
-        // may appear as a TLS alert or as a lost connection.
+        // Each peer has three connections, so only the one for Raft messages logs. A repeat is detected by `what`
+        // alone, because the same misconfiguration can produce a different `reason` at each attempt.
         if lastWarning != "\(what)", lane == .messages {
             lastWarning = "\(what)"
             hub.logger.error(what, metadata: ["node": "\(hub.id)", "peer": "\(peer)", "reason": "\(reason)"])

@@ -119,7 +119,7 @@ final class TCPHub {
         incoming[ObjectIdentifier(handler)] = nil
     }
 
-    /// Returns the reason to reject `hello`, or nil to accept it.
+    /// Returns the reason to reject the peer that sent the handshake `hello`, or nil to accept the connection.
     func rejection(of hello: Hello) -> NodeError? {
         if hello.lane == .inquiry {
             return about == nil ? NodeError(.wrongPeer, "this node does not respond to inquiries") : nil
@@ -141,7 +141,8 @@ final class TCPHub {
         return NodeError(.wrongPeer, reason)
     }
 
-    /// Closes the peer's earlier connection for the same `Lane`, which is dead even if this node has not noticed.
+    /// Handles an accepted handshake. A peer opens only one connection for each kind of traffic (`Lane`), so an
+    /// earlier one of the same kind must be dead, and is closed.
     func greeted(_ handler: IncomingHandler, _ hello: Hello) {
         if hello.lane == .inquiry { return }
         for other in incoming.values

@@ -4,7 +4,7 @@ import NIOCore
 import NIOPosix
 
 extension TCPTransport {
-    /// Asks a node for its `Introduction`, such as the cluster's identity and members, in order to join it.
+    /// Asks a running node to describe its cluster, such as its name and members, so that the caller can join it.
     ///
     /// - Parameter address: The node's peer address.
     /// - Throws: `NodeError` `.wrongPeer` if the node rejects the request or speaks another protocol; `.timeout` after
@@ -40,7 +40,7 @@ extension TCPTransport {
     }
 }
 
-/// The client side of an inquiry: sends a `Hello`, then reads the `Welcome` and one frame.
+/// The client side of `TCPTransport.inquire`: it performs the handshake, and reads one frame describing the cluster.
 private final class InquiryHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer

@@ -22,15 +22,16 @@ public final class TCPTransport: NodeTransport {
     private let bound = Signal<Member>()
     private let hub = Locked<NIOLoopBound<TCPHub>?>(nil)
 
-    /// Produces the application's response to an inquiry, at most `maximumFrameBytes`. Called on the event loop.
+    /// Describes this cluster to a node that calls `TCPTransport.inquire` in order to join it. The closure runs on the
+    /// event loop, and passes at most `maximumFrameBytes` bytes to `reply`.
     public typealias Introduction = @Sendable (_ reply: @escaping @Sendable ([UInt8]) -> Void) -> Void
 
     /// - Parameters:
     ///   - address: Where to listen, as `host:port` or `[host]:port`. Port 0 picks a free port.
     ///   - others: Further addresses to listen on.
-    ///   - advertised: The address for peers to use, if it differs.
+    ///   - advertised: The address that peers should connect to, if it differs from `address`.
     ///   - cluster: A name that is unique to this cluster.
-    ///   - about: Responds to `TCPTransport.inquire`. Without it, inquiries are rejected.
+    ///   - about: Describes the cluster to nodes that call `TCPTransport.inquire`. If nil, they are rejected.
     /// - Throws: `NodeError` `.invalidRequest` for a malformed address.
     public init(
         listeningOn address: String, and others: [String] = [], advertised: String? = nil, cluster: String,
@@ -79,7 +80,7 @@ public final class TCPTransport: NodeTransport {
         }
     }
 
-    /// Binds all addresses, or none if one fails.
+    /// Listens on every address. If one cannot be bound, closes the listeners already opened and throws.
     private func listen(
         on eventLoop: any EventLoop, _ hub: NIOLoopBound<TCPHub>, _ tls: TCPTransportTLS.Contexts?
     ) async throws -> [any NIOCore.Channel] {

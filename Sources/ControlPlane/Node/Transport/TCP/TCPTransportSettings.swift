@@ -3,10 +3,10 @@ public struct TCPTransportSettings: Sendable {
     /// The maximum bytes queued for a peer; further messages are dropped. Must exceed
     /// `RaftOptions.maximumInflightBytes`.
     public var maximumQueueBytes = 64 << 20
-    /// The maximum frame size; a connection that announces more is closed. Must be at least a quarter above
-    /// `RaftOptions.maximumMessageBytes`, `snapshotChunkBytes` and `NodeSettings.maximumCommandBytes`.
+    /// The maximum frame size in bytes; a peer that sends a larger frame is disconnected. It must be at least 25 %
+    /// above `RaftOptions.maximumMessageBytes`, `snapshotChunkBytes` and `NodeSettings.maximumCommandBytes`.
     public var maximumFrameBytes = 8 << 20
-    /// The maximum number of inbound connections. A further one evicts an unfinished handshake, or else is rejected.
+    /// The maximum number of inbound connections. A new one then replaces one still in its handshake, or is rejected.
     public var maximumConnections = 64
     /// The time allowed from connecting until the handshake is complete.
     public var handshakeTimeout = Duration.seconds(5)

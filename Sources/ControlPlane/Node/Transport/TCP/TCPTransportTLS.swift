@@ -6,9 +6,9 @@ public import NIOSSL
 public struct TCPTransportTLS: Sendable {
     /// Unless `certificateVerification` is `.none`, connecting peers need a certificate that `trustRoots` trusts.
     public var server: TLSConfiguration
-    /// Verifies the peer's certificate, and that it is for the host of the peer's address.
+    /// The configuration for outbound connections, which verify that the peer's certificate is for the dialed host.
     public var client: TLSConfiguration
-    /// An additional check of a peer's trusted certificate, called on the event loop. Nil accepts all.
+    /// An extra check of a peer's certificate after TLS has verified it, called on the event loop. Nil skips it.
     public var accepts: (@Sendable (NIOSSLCertificate) -> Bool)?
 
     public init(server: TLSConfiguration, client: TLSConfiguration) {
@@ -16,8 +16,8 @@ public struct TCPTransportTLS: Sendable {
         self.client = client
     }
 
-    /// The same certificate, key and trust roots in both directions; peers that connect are asked for a certificate when
-    /// `configuration.certificateVerification` is not `.none`.
+    /// Uses the same certificate, key and trust roots for inbound and outbound connections. Connecting peers are asked
+    /// for a certificate unless `configuration.certificateVerification` is `.none`.
     public init(_ configuration: TLSConfiguration) {
         server = configuration
         client = ClientTLS.standard()
@@ -40,7 +40,7 @@ public struct TCPTransportTLS: Sendable {
         init(_ tls: TCPTransportTLS) throws {
             var (own, other) = (tls.server, tls.client)
             accepts = tls.accepts
-            // A client is identified by its certificate, not by its source address.
+            // Verify an inbound peer's certificate chain, but do not match its name against the source address.
             if own.certificateVerification == .fullVerification {
                 own.certificateVerification = .noHostnameVerification
             }
@@ -50,7 +50,7 @@ public struct TCPTransportTLS: Sendable {
             client = try NIOSSLContext(configuration: other)
         }
 
-        /// - Throws: `NodeError` `.wrongPeer` if `accepts` rejects the peer's certificate.
+        /// Throws `NodeError` `.wrongPeer` if the application's `accepts` closure rejects the peer's certificate.
         func check(_ context: ChannelHandlerContext) throws {
             guard let accepts else { return }
             let tls = try? context.pipeline.syncOperations.handler(type: NIOSSLHandler.self)
@@ -61,7 +61,7 @@ public struct TCPTransportTLS: Sendable {
 
         func serverHandler() -> NIOSSLServerHandler { NIOSSLServerHandler(context: server) }
 
-        /// The peer's certificate must be valid for `host`.
+        /// Returns the TLS handler for an outbound connection, which requires a certificate that is valid for `host`.
         func clientHandler(for host: String) throws -> NIOSSLClientHandler {
             // SNI cannot carry an IP address, so in that case the certificate is checked against the remote address.
             let isAddress = (try? SocketAddress(ipAddress: host, port: 0)) != nil
