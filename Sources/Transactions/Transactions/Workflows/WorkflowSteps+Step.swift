@@ -108,7 +108,7 @@ extension WorkflowSteps {
 
     /// Returns the backoff before the next attempt, or nil if the attempts are used up.
     ///
-    /// - Parameter earlier: the run's pending step before the failed attempt, which holds the previous backoff.
+    /// - Parameter earlier: this step's record as it was before the failed attempt; it holds the previous backoff.
     private func recordFailure(
         _ error: any Error, earlier: WorkflowStatus.Pending?, retry: RetryPolicy, at now: Int64
     ) -> Duration? {
