@@ -19,8 +19,8 @@ public enum JSONCoding {
         return try decode(type, fromChecked: try checked(bytes), strictly: strictly)
     }
 
-    /// Like a strict `decode`, but several times as fast for common input.
-    package static func decodeQuickly<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) throws -> Value {
+    /// Like a strict `decode`, but several times as fast for common input. It throws the same errors.
+    public static func decodeQuickly<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) throws -> Value {
         try JSONReader.decode(type, from: bytes) ?? decode(type, from: bytes, strictly: true)
     }
 
@@ -91,7 +91,9 @@ public enum JSONCoding {
     }
 
     /// Like `encode`, but several times as fast, for types that do not read their `codingPath`.
-    package static func encodeQuickly(_ value: some Encodable) throws -> [UInt8] {
+    ///
+    /// - Throws: `EncodingError`.
+    public static func encodeQuickly(_ value: some Encodable) throws -> [UInt8] {
         try JSONWriter.encode(value) ?? encode(value)
     }
 
