@@ -1,11 +1,18 @@
 import ApusApp
 
-/// Reads each service's records of some orders, for the `LiveAuditor`.
+/// Reads each service's records of some orders, for `LiveAuditor` and `OrderRetention`.
 extension AuditExcerpt {
     static let maxExcerpt = 2_048
 
     /// Returns those of `ids` that have ended, with their sagas and refunds. Each shared Idempotency-Key is in `damages`.
-    static func endedOrders(of ids: [String], in database: any SQLDatabase) async throws -> AuditExcerpt {
+    ///
+    /// - Parameter cutoff: also leaves out the orders and refunds that had not ended by this time, in milliseconds since 1970.
+    static func endedOrders(of ids: [String], before cutoff: Int64? = nil, in database: any SQLDatabase) async throws
+        -> AuditExcerpt
+    {
+        let old: SQLQuery =
+            cutoff.map { "AND orders.ended_at < \($0) AND (refunds.order_id IS NULL OR refunds.ended_at < \($0))" }
+            ?? ""
         let rows = try await rows(of: ids, in: database) {
             """
             SELECT id, orders.user_id, status, orders.total, currency, product_id, quantity,
@@ -16,9 +23,9 @@ extension AuditExcerpt {
                 refunds.order_id, refunds.ended_at,
                 CASE WHEN refunds.order_id IS NOT NULL
                     THEN (SELECT phase FROM apus_sagas WHERE apus_sagas.id = refunds.order_id || '.refund') END,
-                refunds.restock
+                refunds.restock, orders.reason
             FROM orders LEFT JOIN order_lines ON order_lines.order_id = id LEFT JOIN refunds ON refunds.order_id = id
-            WHERE id = \($0) AND status <> 'pending'
+            WHERE id = \($0) AND status <> 'pending' \(old)
             """
         }
         var excerpt = AuditExcerpt()
@@ -28,7 +35,8 @@ extension AuditExcerpt {
                 excerpt.orders.append(
                     try Order(
                         id: id, userID: row.decode(at: 1), status: row.decode(at: 2), total: row.decode(at: 3),
-                        currency: row.decode(at: 4), idempotencyKey: nil, lineTotal: 0, quantities: [:]))
+                        currency: row.decode(at: 4), idempotencyKey: nil, lineTotal: 0, quantities: [:],
+                        isDuplicate: row.decode(at: 13, as: String?.self)?.hasPrefix(Refund.duplicateReason) == true))
                 if let twin: String = try row.decode(at: 7) {
                     excerpt.damages.add("order \(id)", "has the same Idempotency-Key as order \(twin)")
                 }
@@ -55,7 +63,7 @@ extension AuditExcerpt {
     static func ledger(of ids: [String], in database: any SQLDatabase) async throws -> [LedgerEntry] {
         try await rows(of: ids, in: database) {
             "SELECT order_id, amount, currency FROM ledger WHERE order_id = \($0)"
-        }.map(LedgerEntry.init)
+        }.map { try LedgerEntry(orderID: $0.decode(at: 0), amount: $0.decode(at: 1), currency: $0.decode(at: 2)) }
     }
 
     /// Returns the rows of all IDs, in the order of the IDs. Throws `Problem` 422 for too many or invalid IDs.

@@ -18,8 +18,8 @@ extension AuditExcerpt {
         case .payment:
             charges = try connection.query("SELECT order_id, state FROM charges WHERE \(condition)", as: Charge.self)
             ledger = try connection.query(
-                "SELECT order_id, amount, currency FROM ledger WHERE \(condition) ORDER BY order_id, kind"
-            ).map(LedgerEntry.init)
+                "SELECT order_id, amount, currency FROM ledger WHERE \(condition) ORDER BY order_id, kind",
+                as: LedgerEntry.self)
         case .cart:
             checkouts = try Self.records(
                 "checkouts", lines: "checkout_lines", userColumn: "user_id", where: condition, connection)
@@ -102,23 +102,12 @@ extension AuditExcerpt {
         _ table: SQLQuery, lines linesTable: SQLQuery, userColumn: SQLQuery = "NULL", where condition: SQLQuery,
         _ connection: any SQLConnection
     ) throws -> [WorkingRecords.Record] {
-        var lines: [String: Quantities] = [:]
-        for row in try connection.query("SELECT order_id, product_id, quantity FROM \(linesTable) WHERE \(condition)") {
-            lines[try row.decode(at: 0), default: [:]][try row.decode(at: 1), default: 0].add(try row.decode(at: 2))
-        }
-        return try connection.query("SELECT order_id, state, \(userColumn) FROM \(table) WHERE \(condition)").map {
-            let id: String = try $0.decode(at: 0)
-            return try WorkingRecords.Record(
-                orderID: id, state: $0.decode(at: 1), userID: $0.decode(at: 2, as: String?.self),
-                quantities: lines[id] ?? [:])
-        }
-    }
-}
-
-extension AuditExcerpt.LedgerEntry {
-    /// - Parameter row: the columns `order_id`, `amount` and `currency`, in this order.
-    init(_ row: SQLRow) throws {
-        self.init(orderID: try row.decode(at: 0), amount: try row.decode(at: 1), currency: try row.decode(at: 2))
+        try WorkingRecords.records(
+            in: connection.query(
+                """
+                SELECT order_id, state, \(userColumn), product_id, quantity
+                FROM (SELECT * FROM \(table) WHERE \(condition)) AS head LEFT JOIN \(linesTable) USING (order_id) ORDER BY order_id
+                """))
     }
 }
 

@@ -98,6 +98,8 @@ struct Discrepancy: Codable, Sendable, Hashable, CustomStringConvertible {
     let text: String
 
     var description: String { "\(subject): \(text)" }
+    /// The ID with which the subject ends.
+    var recordID: String { String(subject.split(separator: " ").last ?? "") }
 }
 
 extension [Discrepancy] {

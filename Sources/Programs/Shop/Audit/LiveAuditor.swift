@@ -104,7 +104,7 @@ struct LiveAuditor: Sendable {
         let before = Set(next.findings.map(\.subject))
         let breaches = findings.filter { before.contains($0.subject) }
         report(breaches, after: next.status.breaches)
-        next.suspects = Set(batches.joined().filter { id in findings.contains { $0.subject.hasSuffix(id) } }).sorted()
+        next.suspects = Set(findings.map(\.recordID)).intersection(batches.joined()).sorted()
         next.findings = findings
         next.isBehind = freshCount >= Self.maxFresh
         next.status = Status(
@@ -138,7 +138,7 @@ struct LiveAuditor: Sendable {
         let later = try await AuditExcerpt.endedOrders(of: ended, in: store.database)
         let changed = Set(excerpt.sagas.map(\.id)).subtracting(later.sagas.map(\.id))
             .union(ended.filter { later.refunds[$0] != excerpt.refunds[$0] })
-        return excerpt.damages + findings.filter { !changed.contains(where: $0.subject.hasSuffix) }
+        return excerpt.damages + findings.filter { !changed.contains($0.recordID) }
     }
 
     private func report(_ breaches: [Discrepancy], after earlier: [Discrepancy]) {

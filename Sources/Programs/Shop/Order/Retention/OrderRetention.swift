@@ -34,39 +34,42 @@ struct OrderRetention: Sendable {
         let pages: [WorkingRecords.Page] = try await [inventory.call(InventoryRPC.records, bounds), cartPage]
         // Both pages are complete only up to this ID.
         let next: String? = pages.compactMap(\.next).min()
-        let reservations: [String: WorkingRecords.Record] = Self.records(of: pages[0], upTo: next)
-        let checkouts: [String: WorkingRecords.Record] = Self.records(of: pages[1], upTo: next)
-        let ids: [String] = Set(reservations.keys).union(checkouts.keys).sorted()
+        // A damaged ID would make the payment service reject the whole page.
+        let records: [[WorkingRecords.Record]] = pages.map {
+            $0.records.filter { $0.orderID <= (next ?? $0.orderID) && Identifiers.isRecordID($0.orderID) }
+        }
+        let ids: [String] = Set(records.joined().map(\.orderID)).sorted()
         guard !ids.isEmpty else { return next }
-
-        var balances: [String: Int64] = [:]
         let ledger: [AuditExcerpt.LedgerEntry] = try await payments.call(PaymentRPC.ledger, ids)
-        for entry in ledger { balances[entry.orderID, default: 0].add(entry.amount) }
-        let removed: [String] = try await withThrowingTaskGroup(of: [String].self) { [balances] tasks in
+        let removed: Set<String> = try await withThrowingTaskGroup(of: [String].self) { tasks in
             for store in stores {
                 tasks.addTask {
-                    let orders: [ExpiredOrder] = try await store.expiredOrders(among: ids, endedBefore: cutoff).filter {
-                        $0.agrees(
-                            reservation: reservations[$0.id], checkout: checkouts[$0.id], balance: balances[$0.id] ?? 0)
-                    }
-                    guard !orders.isEmpty, try await store.removeRecords(of: orders) else { return [] }
-                    return orders.map(\.id)
+                    var excerpt = try await AuditExcerpt.endedOrders(of: ids, before: cutoff, in: store.database)
+                    (excerpt.reservations, excerpt.checkouts, excerpt.ledger) = (records[0], records[1], ledger)
+                    let sound: [String] = Self.ordersWithoutFindings(in: excerpt)
+                    guard !sound.isEmpty else { return [] }
+                    return try await store.removeRecords(of: sound, refunded: Set(excerpt.refunds.keys)) ? sound : []
                 }
             }
-            return try await tasks.reduce(into: [String]()) { $0 += $1 }
+            return try await tasks.reduce(into: Set<String>()) { $0.formUnion($1) }
         }
         guard !removed.isEmpty else { return next }
-        async let cartCount: Int = carts.call(CartRPC.removeRecords, removed.compactMap { checkouts[$0] })
-        _ = try await inventory.call(InventoryRPC.removeRecords, removed.compactMap { reservations[$0] })
+        async let cartCount: Int = carts.call(CartRPC.removeRecords, records[1].filter { removed.contains($0.orderID) })
+        _ = try await inventory.call(InventoryRPC.removeRecords, records[0].filter { removed.contains($0.orderID) })
         _ = try await cartCount
         return next
     }
 
-    private static func records(of page: WorkingRecords.Page, upTo last: String?) -> [String: WorkingRecords.Record] {
-        // A damaged ID would make the payment service reject the whole page.
-        let records: [WorkingRecords.Record] = page.records.filter {
-            $0.orderID <= (last ?? $0.orderID) && Identifiers.isRecordID($0.orderID)
-        }
-        return Dictionary(zip(records.map(\.orderID), records)) { first, _ in first }
+    /// Returns the orders that pass the audit. The records of the others stay, as evidence.
+    private static func ordersWithoutFindings(in records: AuditExcerpt) -> [String] {
+        var excerpt: AuditExcerpt = records
+        let orders: [String: AuditExcerpt.Order] = excerpt.ordersByID
+        // An interrupted pass may have removed a record of any order whose saga is gone.
+        for part in [ShopPart.cart, .inventory] { excerpt.watermarks[part] = orders.keys.max() }
+        let checks: [[Discrepancy]] = [
+            excerpt.checkSagas(orders), excerpt.checkRefunds(orders, isPartitioned: false),
+            excerpt.checkReservations(orders), excerpt.checkMoney(orders), excerpt.checkCheckouts(orders),
+        ]
+        return Set(orders.keys).subtracting(checks.joined().map(\.recordID)).sorted()
     }
 }

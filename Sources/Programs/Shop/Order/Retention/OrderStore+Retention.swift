@@ -16,40 +16,13 @@ extension OrderStore {
         }
     }
 
-    func expiredOrders(among ids: [String], endedBefore cutoff: Int64) async throws -> [ExpiredOrder] {
-        let found: [[SQLRow]] = try await database.read { connection in
-            try connection.query(each: ids) {
-                """
-                SELECT product_id, quantity, orders.user_id, orders.status, orders.total, orders.reason, saga.phase,
-                    refunds.ended_at, refunds.restock
-                FROM orders JOIN order_lines ON order_lines.order_id = orders.id
-                    LEFT JOIN apus_sagas AS saga ON saga.id = orders.id LEFT JOIN refunds ON refunds.order_id = orders.id
-                WHERE orders.id = \($0) AND orders.status <> 'pending' AND orders.ended_at < \(cutoff)
-                    AND (saga.id IS NULL OR saga.ended_at_ms IS NOT NULL)
-                    AND (refunds.order_id IS NULL OR (refunds.ended_at < \(cutoff) AND orders.status = 'cancelled'))
-                """
-            }
-        }
-        return try zip(ids, found).compactMap { id, rows -> ExpiredOrder? in
-            guard let row = rows.first else { return nil }
-            let isDuplicate: Bool = try row.decode(at: 5, as: String?.self)?.hasPrefix(Refund.reasonPrefix) == true
-            var order: ExpiredOrder = try ExpiredOrder(
-                id: id, userID: row.decode(at: 2), isConfirmed: row.values[3] == .text("confirmed"),
-                isRefunded: isDuplicate || row.values[7] != .null, restocks: Refund.restocks(row),
-                total: row.decode(at: 4),
-                sagaPhase: row.decode(at: 6, as: String?.self))
-            for line in rows { order.quantities[try line.decode(at: 0), default: 0].add(try line.decode(at: 1)) }
-            return order
-        }
-    }
-
     /// Removes the sagas and the queue positions of orders. During a resharding it does nothing, and returns false.
-    func removeRecords(of orders: [ExpiredOrder]) async throws -> Bool {
-        let sagas: [String] = orders.map(\.id) + orders.filter(\.isRefunded).map { RefundSaga.id(of: $0.id) }
+    func removeRecords(of ids: [String], refunded: Set<String>) async throws -> Bool {
+        let sagas: [String] = ids + ids.filter(refunded.contains).map(RefundSaga.id(of:))
         return try await database.transaction { connection in
             guard !isMoving else { return false }
             try connection.execute(each: sagas) { "DELETE FROM apus_sagas WHERE id = \($0)" }
-            try connection.execute(each: orders) { "DELETE FROM order_places WHERE order_id = \($0.id)" }
+            try connection.execute(each: ids) { "DELETE FROM order_places WHERE order_id = \($0)" }
             return true
         }
     }
