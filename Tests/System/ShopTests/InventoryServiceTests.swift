@@ -80,7 +80,7 @@ import Testing
         #expect(problem.extensions["product_id"] == "first-light-print")
         #expect(problem.extensions["available"] == 10)
         #expect(try await Self.stock("enamel-mug", service).reserved == 0)
-        #expect(try await service.store.reservation(orderID: "o1") == nil)
+        #expect(try await service.store.database.query("SELECT 1 FROM reservations").isEmpty)
     }
 
     @Test(arguments: [false, true])

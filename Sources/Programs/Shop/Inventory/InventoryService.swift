@@ -106,25 +106,21 @@ final class InventoryService: Sendable {
         try Self.check(request)
         try await shares?.waitUntilSettled(for: request.orderID)
         let now = clock.milliseconds
-        let lease = tunables[InventoryTunable.reservationSeconds] * 1000
+        let expiresAt: Int64? = isTry ? nil : now + tunables[InventoryTunable.reservationSeconds] * 1000
         // Only the home partition queues orders for stock.
         let terms = waits && borrower == nil ? Self.lineTerms(tunables) : nil
-        let expiresAt = isTry ? nil : now + lease
+        let lines: [Reservation.Line] = Reservation.sorted(request.lines)
+        let step = ReservationStep(
+            action: .reserve(lines, expiresAt: expiresAt, waiting: terms), orderID: request.orderID, token: token.value,
+            now: now)
         while true {
-            var outcome = try await store.reserve(
-                request.lines, for: request.orderID, token: token.value, expiresAt: expiresAt, now: now,
-                waiting: terms, mayTake: borrower?.hasShare(of: request.lines) ?? true)
+            var outcome = try await store.run(step.taking(borrower?.hasShare(of: request.lines) ?? true))
             if let borrower, outcome.lacksUnits {
-                outcome = try await borrow(
-                    from: borrower,
-                    for: .init(id: request.orderID, lines: Reservation.sorted(request.lines), waits: waits)
-                ) {
-                    try await store.reserve(
-                        request.lines, for: request.orderID, token: token.value, expiresAt: expiresAt, now: now)
-                }
+                outcome = try await borrow(from: borrower, for: .init(id: request.orderID, lines: lines, waits: waits))
+                { try await store.run(step) }
             }
             // The call's deadline bounds the iterations.
-            guard case .outOfStock(let shortage) = outcome, !shortage.isUnconfirmed,
+            guard case .stock(.outOfStock(let shortage)) = outcome, !shortage.isUnconfirmed,
                 try await shares?.borrow(shortage.requested - shortage.available, of: shortage.productID) == true
             else { return try reservation(of: request.orderID, token: token, waits: waits, outcome) }
         }
@@ -133,11 +129,13 @@ final class InventoryService: Sendable {
     /// - Throws: `Problem`: 404 `no-reservation`, 409 as for `reserve`.
     func commit(orderID: String, token: ClaimToken) async throws -> Reservation {
         try Self.check(orderID)
-        let now = clock.milliseconds
-        var outcome = try await store.commit(orderID: orderID, token: token.value, now: now, mayTake: borrower == nil)
-        if let borrower, outcome.lacksUnits, let expired = try await store.reservation(orderID: orderID) {
+        let step = ReservationStep(action: .commit, orderID: orderID, token: token.value, now: clock.milliseconds)
+        var outcome = try await store.step(step.taking(borrower == nil))
+        if let borrower, outcome.lacksUnits,
+            let expired = try await store.database.read({ try ReservationRepository.find([orderID], $0)[0] })
+        {
             outcome = try await borrow(from: borrower, for: .init(id: nil, lines: expired.lines, waits: false)) {
-                try await store.commit(orderID: orderID, token: token.value, now: now)
+                try await store.step(step)
             }
         }
         return try reservation(of: orderID, token: token, outcome)
@@ -146,9 +144,8 @@ final class InventoryService: Sendable {
     /// - Throws: `Problem` 409 `stale-fencing-token`.
     func release(orderID: String, token: ClaimToken) async throws -> Reservation {
         try Self.check(orderID)
-        return try reservation(
-            of: orderID, token: token,
-            try await store.release(orderID: orderID, token: token.value, now: clock.milliseconds))
+        let step = ReservationStep(action: .release, orderID: orderID, token: token.value, now: clock.milliseconds)
+        return try reservation(of: orderID, token: token, await store.run(step))
     }
 
     /// Makes the units of a confirmed order available again, exactly once, even if retention has removed its reservation.
@@ -183,11 +180,11 @@ final class InventoryService: Sendable {
         do {
             return try await borrower.borrow(for: claim) {
                 let outcome = try await step()
-                if case .outOfStock(let shortage) = outcome { throw StockError.outOfStock(shortage) }
+                if case .stock(.outOfStock(let shortage)) = outcome { throw StockError.outOfStock(shortage) }
                 return outcome
             }
         } catch let error as StockError {
-            return ReservationOutcome(error)
+            return .stock(error)
         }
     }
 
@@ -222,12 +219,12 @@ final class InventoryService: Sendable {
             // An order that is released without lines has never had units, so it may be queued.
             if reservation.lines.isEmpty { borrower?.cancel(orderID) }
             return reservation
-        case .outOfStock(let found):
+        case .stock(.outOfStock(let found)):
             let shortage = lender?.review(found, of: orderID, now: clock.milliseconds) ?? found
             throw shortage.isUnconfirmed && shortage.position == nil
                 ? Self.unconfirmed(waits: waits) : Self.outOfStock(shortage)
-        case .unconfirmed: throw Self.unconfirmed(waits: waits)
-        case .unknownProduct(let id):
+        case .stock(.unconfirmed): throw Self.unconfirmed(waits: waits)
+        case .stock(.unknownProduct(let id)):
             throw Problem(
                 "unknown-product", status: 409, title: "Unknown Product", detail: "There is no product “\(id)”.",
                 extensions: ["product_id": .string(id)])

@@ -4,8 +4,8 @@ import ApusSecurity
 /// The outcome of a step on a reservation. Only `done` has moved stock.
 enum ReservationOutcome: GatedOutcome, Hashable, Sendable {
     case done(Reservation)
-    case outOfStock(StockError.Shortage)
-    case unknownProduct(String)
+    /// The units could not be taken.
+    case stock(StockError)
     case noReservation
     /// The order was compensated, so nothing may be reserved for it any more.
     case released
@@ -13,8 +13,6 @@ enum ReservationOutcome: GatedOutcome, Hashable, Sendable {
     case differs
     /// A coordinator with this higher fencing token has taken the order over.
     case superseded(by: Int64)
-    /// The home partition must decide, and has not done so yet.
-    case unconfirmed
     /// Retention may have removed the order's reservation.
     case retired(generation: Int64)
 
@@ -22,49 +20,20 @@ enum ReservationOutcome: GatedOutcome, Hashable, Sendable {
 
     var lacksUnits: Bool {
         switch self {
-        case .outOfStock, .unconfirmed: true
+        case .stock(.outOfStock), .stock(.unconfirmed): true
         default: false
         }
     }
 
-    init(_ error: StockError) {
-        switch error {
-        case .outOfStock(let shortage): self = .outOfStock(shortage)
-        case .unknownProduct(let id): self = .unknownProduct(id)
-        case .unconfirmed: self = .unconfirmed
-        }
-    }
 }
 
 extension InventoryStore {
-    /// Reserves all of `lines`, or none. Repeating the call renews the lease.
-    ///
-    /// - Parameters:
-    ///   - lines: each product once, each quantity at least one.
-    ///   - token: the fencing token of the caller.
-    ///   - expiresAt: when the lease ends, in milliseconds since 1970; nil for no lease.
-    ///   - waiting: the settings of the queue that the order joins if a shortage may be temporary; nil to not wait.
-    func reserve(
-        _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64?, now: Int64,
-        waiting: StockQueue.Settings? = nil, mayTake: Bool = true
-    ) async throws -> ReservationOutcome {
-        let action = ReservationStep.Action.reserve(Reservation.sorted(lines), expiresAt: expiresAt, waiting: waiting)
-        return try await gate.run(for: orderID) {
-            try await step(
-                ReservationStep(
-                    action: action, orderID: orderID, token: token, now: now, mayTake: mayTake, generation: $0))
-        }
-    }
-
-    /// Sells the reserved units. After the lease has expired, it takes them again if they are free and nobody waits.
-    func commit(orderID: String, token: Int64, now: Int64, mayTake: Bool = true) async throws -> ReservationOutcome {
-        try await step(ReservationStep(action: .commit, orderID: orderID, token: token, now: now, mayTake: mayTake))
-    }
-
-    /// Returns all units of an order in any state, and rejects later steps for that order.
-    func release(orderID: String, token: Int64, now: Int64) async throws -> ReservationOutcome {
-        try await gate.run(for: orderID) {
-            try await step(ReservationStep(action: .release, orderID: orderID, token: token, now: now, generation: $0))
+    /// Runs a step. If retention may have removed the order's reservation, it does so only while the order is pending.
+    func run(_ asked: ReservationStep) async throws -> ReservationOutcome {
+        try await gate.run(for: asked.orderID) { generation in
+            var admitted: ReservationStep = asked
+            admitted.generation = generation
+            return try await step(admitted)
         }
     }
 
@@ -107,11 +76,4 @@ extension InventoryStore {
         }
     }
 
-    func reservation(orderID: String) async throws -> Reservation? {
-        try await database.read { connection in
-            try ReservationRepository.find([orderID], connection)[0].map {
-                Reservation(orderID: orderID, state: $0.state, lines: $0.lines, expiresAt: $0.expiresAt)
-            }
-        }
-    }
 }

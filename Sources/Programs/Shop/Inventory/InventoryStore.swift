@@ -75,7 +75,7 @@ final class InventoryStore: Sendable {
                     INSERT INTO products
                         (id, name, description, price, currency, position, initial, available, reserved, sold)
                     VALUES (\(entry.id), \(entry.name), \(entry.description), \(entry.price), \(Money.currency),
-                        \(position), \(entry.stock), \(entry.stock), 0, 0)
+                        \(position), \(entry.available), \(entry.available), 0, 0)
                     """)
             }
         },

@@ -71,16 +71,9 @@ struct ReservationRepository {
             VALUES (\($0.reservation.orderID), \($0.reservation.state), \($0.token), \($0.reservation.expiresAt), \($0.now))
             """
         }
-        var lines: [SQLQuery] = []
-        for (reservation, _, _) in inserted {
-            for line in reservation.lines {
-                lines.append(
-                    """
-                    INSERT INTO reservation_lines (order_id, product_id, quantity)
-                    VALUES (\(reservation.orderID), \(line.productID), \(line.quantity))
-                    """)
-            }
+        let lines = inserted.flatMap { new in new.reservation.lines.map { (new.reservation.orderID, $0) } }
+        try connection.execute(each: lines) {
+            "INSERT INTO reservation_lines (order_id, product_id, quantity) VALUES (\($0), \($1.productID), \($1.quantity))"
         }
-        try connection.execute(each: lines)
     }
 }

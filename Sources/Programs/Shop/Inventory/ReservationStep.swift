@@ -3,9 +3,12 @@ import ApusApp
 /// One request to change the reservation of an order.
 struct ReservationStep: Sendable {
     enum Action: Sendable {
-        /// The lines are sorted by product.
+        /// Reserves all lines, which are sorted by product, or none. Repeating it renews the lease, which ends at `expiresAt`.
+        /// With `waiting`, the order joins a queue if a shortage may be temporary.
         case reserve([Reservation.Line], expiresAt: Int64?, waiting: StockQueue.Settings?)
+        /// Sells the units. After the lease has expired, it takes them again if they are free and nobody waits.
         case commit
+        /// Returns all units of an order in any state, and rejects later steps for that order.
         case release
     }
 
@@ -19,6 +22,10 @@ struct ReservationStep: Sendable {
     var mayTake: Bool = true
     /// The retention generation in which `RetentionGate` admitted this step.
     var generation: Int64?
+
+    func taking(_ mayTake: Bool) -> Self {
+        Self(action: action, orderID: orderID, token: token, now: now, mayTake: mayTake)
+    }
 
     /// Runs the steps of different orders in the order of their arrival, and updates each product once.
     static func run(
@@ -58,11 +65,11 @@ struct ReservationStep: Sendable {
             guard found.lines == lines else { return .differs }
         }
         let state = found?.state
-        if !mayTake, state == nil || state == .expired { return .unconfirmed }
+        if !mayTake, state == nil || state == .expired { return .stock(.unconfirmed) }
         if state == nil || state == .expired,
             let obstacle = try repository.stock.take(lines, for: orderID, to: .reserved, waiting: waiting, now: now)
         {
-            return ReservationOutcome(obstacle)
+            return .stock(obstacle)
         }
         let held = state != .committed
         let reservation = Reservation(
@@ -77,10 +84,10 @@ struct ReservationStep: Sendable {
         guard let found else { return .noReservation }
         switch found.state {
         case .held: try repository.stock.move(found.lines, from: .reserved, to: .sold)
-        case .expired where !mayTake: return .unconfirmed
+        case .expired where !mayTake: return .stock(.unconfirmed)
         case .expired:
             if let obstacle = try repository.stock.take(found.lines, for: nil, to: .sold, now: now) {
-                return ReservationOutcome(obstacle)
+                return .stock(obstacle)
             }
         case .committed: break
         case .released: return .released

@@ -68,7 +68,8 @@ struct AuditPagingTests {
         for round in 0..<40 {
             // These refunds change rows that the scan has passed, while it runs and after it has caught up.
             if let id = [3: "A0", 30: "A1"][round] {
-                _ = try await InventoryStore(database: database).release(orderID: id, token: .max, now: 0)
+                _ = try await InventoryStore(database: database).run(
+                    .init(action: .release, orderID: id, token: .max, now: 0))
             }
             #expect(try await auditor.findings(settledBefore: "z") == [])
             let sizes: [Int] = counted.resultSizes.withLock { $0 }

@@ -102,7 +102,8 @@ struct LiveAuditorTests {
         }
         #expect(try await breaches() == [])
         if skipped != 1 {
-            _ = try await InventoryStore(database: database).release(orderID: "00A", token: .max, now: 0)
+            _ = try await InventoryStore(database: database).run(
+                .init(action: .release, orderID: "00A", token: .max, now: 0))
         }
         #expect(try await breaches() == [])
         try await database.execute("UPDATE orders SET status = 'cancelled'")
@@ -117,7 +118,8 @@ struct LiveAuditorTests {
         try await database.execute("UPDATE orders SET status = 'cancelled'")
         try await database.execute("UPDATE refunds SET ended_at = 1, restock = 0")
         #expect(try await breaches() == [])
-        _ = try await InventoryStore(database: database).release(orderID: "00A", token: .max, now: 0)
+        _ = try await InventoryStore(database: database).run(
+            .init(action: .release, orderID: "00A", token: .max, now: 0))
         #expect(try await breaches() == ["order 00A: was refunded without a restock, but no stock was sold for it"])
     }
 

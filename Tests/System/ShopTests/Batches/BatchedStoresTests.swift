@@ -40,7 +40,7 @@ import Testing
                 let difference = rows.0.symmetricDifference(rows.1)
                 try #require(difference.isEmpty, "\(table) after \(inputs)")
             }
-            return actual.0.map { String("\($0)".prefix { $0 != "(" }) }
+            return actual.0.map { String("\($0)".trimmingPrefix(/stock\((\w+\.)*/).prefix { $0 != "(" }) }
         }
 
         private func contents(_ connection: any SQLConnection) throws -> [Set<[SQLValue]>] {
@@ -182,7 +182,10 @@ import Testing
             // Each order asks twice.
             for call in 0..<100 {
                 group.addTask {
-                    let outcome = try await store.reserve(lines, for: "o\(call / 2)", token: 1, expiresAt: nil, now: 0)
+                    let outcome = try await store.run(
+                        ReservationStep(
+                            action: .reserve(lines, expiresAt: nil, waiting: nil), orderID: "o\(call / 2)", token: 1,
+                            now: 0))
                     if case .done = outcome { return call / 2 } else { return nil }
                 }
             }

@@ -23,9 +23,11 @@ struct InventoryOracle {
         }
         let state = found?.state
         if state == nil || state == .expired, let obstacle = try repository.take(lines, for: orderID, to: .reserved) {
-            guard let waiting, case .outOfStock(var shortage) = obstacle, shortage.mayPass else { return obstacle }
+            guard let waiting, case .stock(.outOfStock(var shortage)) = obstacle, shortage.mayPass else {
+                return obstacle
+            }
             shortage.position = try repository.line.join(orderID, for: shortage, on: waiting)
-            return .outOfStock(shortage)
+            return .stock(.outOfStock(shortage))
         }
         let held = state != .committed
         let reservation = Reservation(
@@ -128,7 +130,7 @@ private struct OracleRepository {
                 SELECT available, reserved, (SELECT MIN(order_id) FROM stock_line WHERE product_id = products.id) AS head
                 FROM products WHERE id = \(wanted.productID)
                 """)
-            guard let row else { return .unknownProduct(wanted.productID) }
+            guard let row else { return .stock(.unknownProduct(wanted.productID)) }
             let (available, reserved): (Int64, Int64) = try (row.decode("available"), row.decode("reserved"))
             let mayPass = available + reserved >= wanted.quantity
             var ahead: (orders: Int64, units: Int64) = (0, 0)
@@ -136,10 +138,11 @@ private struct OracleRepository {
                 (hasLine, ahead) = (true, try line.ahead(of: orderID, for: wanted.productID))
             }
             guard available - ahead.units < wanted.quantity else { continue }
-            let shortage = ReservationOutcome.outOfStock(
-                .init(
-                    productID: wanted.productID, requested: wanted.quantity,
-                    available: max(0, available - ahead.units), mayPass: mayPass, claimsAhead: ahead.orders))
+            let shortage = ReservationOutcome.stock(
+                .outOfStock(
+                    .init(
+                        productID: wanted.productID, requested: wanted.quantity,
+                        available: max(0, available - ahead.units), mayPass: mayPass, claimsAhead: ahead.orders)))
             guard mayPass else { return shortage }
             passing = passing ?? shortage
         }

@@ -43,7 +43,9 @@ struct StockLedgerTests {
         let database = try await Fixtures.database(InventoryStore.migrations + [StockLedger.migration])
         let store = InventoryStore(database: database, table: StockLedger.table(at: "a"))
         let product = Catalogue.entries[0].id
-        _ = try await store.reserve([.init(productID: product, quantity: 5)], for: "o", token: 1, expiresAt: 1, now: 0)
+        let reserve = ReservationStep.Action.reserve(
+            [.init(productID: product, quantity: 5)], expiresAt: 1, waiting: nil)
+        _ = try await store.run(ReservationStep(action: reserve, orderID: "o", token: 1, now: 0))
         try await database.transaction { connection in
             try connection.execute("INSERT INTO lost_stock VALUES (\(product), \(units.lost))")
             try StockLedger(entries: ["a": 20]).apply(to: product, at: "a", connection)
@@ -51,7 +53,7 @@ struct StockLedgerTests {
         if expires {
             #expect(try await store.expireReservations(now: 2, limit: 1) == 1)
         } else {
-            _ = try await store.release(orderID: "o", token: 1, now: 0)
+            _ = try await store.run(ReservationStep(action: .release, orderID: "o", token: 1, now: 0))
         }
         #expect(try await store.products(ids: [product]).first?.available == units.left)
     }
