@@ -25,7 +25,7 @@ extension DashboardSnapshot {
 
     private var summary: HTML {
         let instances = services.flatMap(\.instances)
-        let up = instances.count { if case .up = $0.health { true } else { false } }
+        let up = instances.count { $0.tone == .good }
         let health =
             up == instances.count ? "All \(up) instances are ready" : "\(up) of \(instances.count) instances are ready"
         let list = orders.list ?? []
@@ -44,16 +44,10 @@ extension DashboardSnapshot {
 extension DashboardSnapshot.Service {
     fileprivate var tile: HTML {
         let lines: [HTML] = instances.map { instance in
-            let (state, tone, why): (String, HTML.Tone, String?) =
-                switch instance.health {
-                case .up(let milliseconds): ("ready, \(milliseconds) ms", .good, nil)
-                case .unready(let why): ("not ready", .warning, why)
-                case .unreachable(let why): ("no response", .bad, why)
-                }
-            return """
-                <p>\(instance.id) \(HTML.badge(state, tone))<br><small>\(instance.address)</small></p>
-                \(why.map { HTML.remark($0, tone) })
-                """
+            """
+            <p>\(instance.id) \(HTML.badge(instance.state, instance.tone))<br><small>\(instance.address)</small></p>
+            \(instance.detail.map { HTML.remark($0, instance.tone) })
+            """
         }
         return .tile(name, caption: instances.count == 1 ? "1 instance" : "\(instances.count) instances", "\(lines)")
     }

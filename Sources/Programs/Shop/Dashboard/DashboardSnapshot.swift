@@ -1,17 +1,14 @@
 import ApusConsole
 
 struct DashboardSnapshot: Sendable {
-    enum Health: Sendable, Equatable {
-        case up(milliseconds: Int)
-        /// The instance responds, but reports that it is not ready.
-        case unready(detail: String)
-        case unreachable(detail: String)
-    }
-
     struct Instance: Sendable {
         let id: String
         let address: String
-        let health: Health
+        var state: String = "no response"
+        /// `good` only if the instance is ready.
+        var tone: HTML.Tone = .bad
+        /// Why it is not ready.
+        var detail: String?
     }
 
     struct Service: Sendable {

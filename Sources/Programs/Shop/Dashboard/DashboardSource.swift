@@ -1,5 +1,6 @@
 import ApusApp
 import ApusChannels
+import ApusConsole
 import ApusCoordination
 import ApusPrimitives
 import ApusSecurity
@@ -74,7 +75,7 @@ struct DashboardSource: Sendable {
         let services = directory.services.filter { $0 != EventLog.service }.map { name in
             (name: name, instances: Array(directory.instances(of: name).prefix(Self.maxInstances)))
         }
-        let health = Locked<[ServiceInstance: DashboardSnapshot.Health]>([:])
+        let health = Locked<[ServiceInstance: DashboardSnapshot.Instance]>([:])
         // This throws only if the request for the page was cancelled.
         try? await withWaitGroup(atMost: Self.maxConcurrent) { group in
             for instance in services.flatMap(\.instances) {
@@ -84,34 +85,28 @@ struct DashboardSource: Sendable {
                 }
             }
         }
-        return services.map { name, instances in
-            DashboardSnapshot.Service(
-                name: name,
-                instances: instances.map { instance in
-                    DashboardSnapshot.Instance(
-                        id: instance.id, address: "\(instance.host):\(instance.port)",
-                        health: health.withLock { $0[instance] } ?? .unreachable(detail: "not checked"))
-                })
-        }
+        let found = health.withLock { $0 }
+        return services.map { DashboardSnapshot.Service(name: $0, instances: $1.compactMap { found[$0] }) }
     }
 
-    private static func health(of instance: ServiceInstance) async -> DashboardSnapshot.Health {
+    private static func health(of instance: ServiceInstance) async -> DashboardSnapshot.Instance {
         let address = HostPort(host: instance.host, port: instance.port)
+        var shown = DashboardSnapshot.Instance(id: instance.id, address: "\(instance.host):\(instance.port)")
         let start = ContinuousClock.now
         do {
             let response = try await HTTPClient.shared.execute(
                 HTTPClientRequest(url: "http://\(address)/readyz"),
                 timeout: .nanoseconds(healthTimeout.nanoseconds))
             let body = try await response.body.collect(upTo: 16 << 10)
-            guard response.status == .ok else {
-                return .unready(detail: reasons(body) ?? "status \(response.status.code)")
-            }
-            return .up(milliseconds: Int(start.duration(to: .now) / .milliseconds(1)))
+            let isReady: Bool = response.status == .ok
+            let milliseconds = Int(start.duration(to: .now) / .milliseconds(1))
+            (shown.state, shown.tone) = isReady ? ("ready, \(milliseconds) ms", .good) : ("not ready", .warning)
+            if !isReady { shown.detail = reasons(body) ?? "status \(response.status.code)" }
         } catch {
             let isLate: Bool = start.duration(to: .now) >= healthTimeout
-            return .unreachable(
-                detail: isLate ? "no response in \(Int(healthTimeout / .milliseconds(1))) ms" : "no connection")
+            shown.detail = isLate ? "no response in \(Int(healthTimeout / .milliseconds(1))) ms" : "no connection"
         }
+        return shown
     }
 
     /// Returns the details of the checks in a health report.

@@ -20,9 +20,11 @@ struct DashboardPageTests {
         let service = DashboardSnapshot.Service(
             name: "order",
             instances: [
-                .init(id: "order-1", address: "127.0.0.1:4711", health: .up(milliseconds: 3)),
-                .init(id: "order-2", address: "127.0.0.1:4712", health: .unready(detail: "shutting down")),
-                .init(id: "order-3", address: "127.0.0.1:4713", health: .unreachable(detail: "no response in 500 ms")),
+                .init(id: "order-1", address: "127.0.0.1:4711", state: "ready, 3 ms", tone: .good),
+                .init(
+                    id: "order-2", address: "127.0.0.1:4712", state: "not ready", tone: .warning,
+                    detail: "shutting down"),
+                .init(id: "order-3", address: "127.0.0.1:4713", detail: "no response in 500 ms"),
             ])
         let html = page([service])
         #expect(html.contains("1 of 3 instances are ready"))
