@@ -101,11 +101,8 @@ struct OrderCopies: Sendable {
 
     /// Returns the user IDs of this site's orders whose outcome is not published yet, keyed by order ID.
     func pending() async throws -> [String: String] {
-        let rows = try await database.query("SELECT id, user_id FROM order_copies WHERE home = \(site) AND stage = 0")
-        return Dictionary(
-            uniqueKeysWithValues: try rows.map {
-                (try $0.decode(at: 0, as: String.self), try $0.decode(at: 1, as: String.self))
-            })
+        try await database.query("SELECT id, user_id FROM order_copies WHERE home = \(site) AND stage = 0")
+            .reduce(into: [:]) { $0[try $1.decode(at: 0, as: String.self)] = try $1.decode(at: 1, as: String.self) }
     }
 
     /// Returns the next copies with this chore, by ID, at most `RowSweep.pageRows`.

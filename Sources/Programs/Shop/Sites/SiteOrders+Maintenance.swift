@@ -93,12 +93,9 @@ extension SiteOrders {
         for service in manager.services where !ended.isEmpty {
             for id in try await service.store.openIDs(upTo: .max) { ended[id] = nil }
         }
-        let ids = ended.keys.sorted()
-        for start in stride(from: 0, to: ids.count, by: RowSweep.pageRows) {
-            try await withThrowingDiscardingTaskGroup { [ended] group in
-                for id in ids[start...].prefix(RowSweep.pageRows) {
-                    group.addTask { try await publish([id], in: manager.service(of: ended[id] ?? "").store) }
-                }
+        try await withWaitGroup(atMost: RowSweep.pageRows) { group in
+            for (id, user) in ended.sorted(by: <) {
+                try await group.go { try await publish([id], in: manager.service(of: user).store) }
             }
         }
     }

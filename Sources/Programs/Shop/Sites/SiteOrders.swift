@@ -1,4 +1,5 @@
 import ApusApp
+import ApusCache
 import ApusChannels
 import ApusPrimitives
 import ApusSites
@@ -38,8 +39,6 @@ struct SiteOrders: SharedOrders {
     static let placeToMethod: RPCMethod<Request, Reply> = RPCMethod("shop.SiteOrders.PlaceTo")
     static let placeMethods: [RPCMethod<Request, Reply>] = [placeMethod, placeIfMethod, placeToMethod]
     static let lostMethod = RPCMethod<NoContent, Losses>("shop.SiteOrders.Lost", .idempotent)
-    /// When the cache of home sites reaches this size, it is cleared.
-    private static let maxHomes = 100_000
 
     let manager: OrderManager
     let copies: OrderCopies
@@ -50,7 +49,8 @@ struct SiteOrders: SharedOrders {
     let client: ServiceClient
     private let carts: Peer
     private let users: Peer
-    private let homes = Locked<[String: String]>([:])
+    /// The home site of each user.
+    private let homes: LocalCache<String, String> = LocalCache(maxWeight: 100_000)
 
     var site: LocalSite { replica.site }
 
@@ -179,14 +179,11 @@ struct SiteOrders: SharedOrders {
     }
 
     private func home(of user: String) async throws -> String {
-        if let home = homes.withLock({ $0[user] }) { return home }
+        if let home = homes[user] { return home }
         // All accounts of a shop that is becoming the first site are its own.
         guard let home = try await call(SiteUsers.homeMethod, user, of: users) else { return site.name }
         guard !home.isEmpty else { throw site.unavailable("has no copy of this account yet") }
-        homes.withLock { homes in
-            if homes.count >= Self.maxHomes { homes = [:] }
-            homes[user] = home
-        }
+        homes.set(home, for: user)
         return home
     }
 }

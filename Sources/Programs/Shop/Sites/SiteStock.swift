@@ -1,5 +1,6 @@
 import ApusApp
 import ApusCRDT
+import ApusChannels
 import ApusConsistency
 import ApusPlacement
 import ApusSites
@@ -99,12 +100,8 @@ struct SiteStock: Sendable {
 
     /// Adds to one entry of each product's ledger, in one transaction with the product's row.
     func change(_ ids: [String], _ decide: @escaping Decision) async throws {
-        for start in stride(from: 0, to: ids.count, by: Self.maxConcurrentChanges) {
-            try await withThrowingDiscardingTaskGroup { tasks in
-                for id in ids[start...].prefix(Self.maxConcurrentChanges) {
-                    tasks.addTask { try await changeLedger(of: id, decide) }
-                }
-            }
+        try await withWaitGroup(atMost: Self.maxConcurrentChanges) { group in
+            for id in ids { try await group.go { try await changeLedger(of: id, decide) } }
         }
     }
 
