@@ -23,12 +23,13 @@ import Testing
 
     func service(database: SQLiteDatabase? = nil, tunables: SettingValues = .defaults) async throws -> AuthService {
         let database = try await database.asyncOr { try await Fixtures.database(AuthStore.migrations) }
-        return AuthService(
-            database: database, revocations: store, tunables: tunables, clock: clock.clock, time: time.source
-        ) { request in
+        let users = PeerStub().on(UserRPC.logIn) { request in
             guard request.password == "correct horse" else { throw Problem.invalidCredentials }
             return CredentialVersion(userID: "user-1")
         }
+        return AuthService(
+            database: database, revocations: store, users: users.peer, tunables: tunables, clock: clock.clock,
+            time: time.source)
     }
 
     func verifier(_ service: AuthService) -> TokenVerifier {
@@ -164,10 +165,8 @@ import Testing
         let caller = try await verifier(service).caller(token: token)
         let dead = EmbeddedStore()
         await dead.close()
-        let partitioned = AuthService(database: database, revocations: dead, clock: clock.clock, time: time.source) {
-            _ in
-            CredentialVersion(userID: "")
-        }
+        let partitioned = AuthService(
+            database: database, revocations: dead, users: PeerStub().peer, clock: clock.clock, time: time.source)
         let problem = try await Self.problem { try await partitioned.sessions.logout(caller, refreshToken: nil) }
         #expect(problem.status == 503)
         _ = try await verifier(service).caller(token: token)

@@ -9,23 +9,11 @@ struct Auth: Component {
     static let callPolicy: ResiliencePolicy.Configuration = .calls
 
     static func build(_ app: ComponentContext) async throws {
-        let users: Peer = app.optionalPeer(Users.self)
         let shared: (any SharedSessions)? = app.topology?.sessions(in: app)
         let service = AuthService(
-            database: app.database, revocations: app.store,
+            database: app.database, revocations: app.store, users: app.optionalPeer(Users.self),
             cache: try app.dependency(ShopCaches.dependency).revokedSessions,
-            tunables: SettingValues(try app.operatorSettings(AuthTunable.all)), clock: app.clock, shared: shared
-        ) { request in
-            do {
-                return try await users.call(UserRPC.logIn, request)
-            } catch let problem as Problem where problem.isMissingMethod {
-                return CredentialVersion(userID: try await users.call(UserRPC.verify, request))
-            }
-        } passwordVersion: { email in
-            do { return try await users.call(UserRPC.passwordVersion, email) } catch let problem as Problem
-                where problem.isMissingMethod
-            { return 0 }
-        }
+            tunables: SettingValues(try app.operatorSettings(AuthTunable.all)), clock: app.clock, shared: shared)
         let sessions: SessionIssuer = service.sessions
         app.run(sessions.maintenance(logger: app.logger))
 

@@ -7,23 +7,18 @@ import ApusSecurity
 struct AuthService: Sendable {
     let sessions: SessionIssuer
     private let tunables: SettingValues
-    private let verifyPassword: @Sendable (UserAPI.VerifyRequest) async throws -> CredentialVersion
-    private let passwordVersion: @Sendable (String) async throws -> Int64
+    private let users: Peer
     private let logins: LoginGuard
 
     /// - Parameters:
     ///   - revocations: the store in which ended sessions are published.
     ///   - cache: the cache through which the services read `revocations`.
-    ///   - verifyPassword: calls `UserRPC.logIn`.
-    ///   - passwordVersion: calls `UserRPC.passwordVersion`.
     init(
-        database: any SQLDatabase, revocations: any CoordinationStore, cache: Cache<Bool>? = nil,
-        tunables: SettingValues = .defaults,
-        clock: WallClock = .system, time: TimeSource = .continuous, shared: (any SharedSessions)? = nil,
-        verifyPassword: @escaping @Sendable (UserAPI.VerifyRequest) async throws -> CredentialVersion,
-        passwordVersion: @escaping @Sendable (_ email: String) async throws -> Int64 = { _ in 0 }
+        database: any SQLDatabase, revocations: any CoordinationStore, users: Peer, cache: Cache<Bool>? = nil,
+        tunables: SettingValues = .defaults, clock: WallClock = .system, time: TimeSource = .continuous,
+        shared: (any SharedSessions)? = nil
     ) {
-        var settings: SessionSettings = SessionSettings(
+        var settings = SessionSettings(
             issuer: ShopTokens.issuer, audience: ShopTokens.audience, revocationPrefix: ShopTokens.revocationPrefix)
         settings.clientID = ShopTokens.clientID
         settings.lifetimes = {
@@ -41,19 +36,20 @@ struct AuthService: Sendable {
         sessions = SessionIssuer(database: database, revocations: revocations, settings: settings, clock: clock)
         self.tunables = tunables
         logins = LoginGuard(time: time)
-        self.verifyPassword = verifyPassword
-        self.passwordVersion = passwordVersion
+        self.users = users
     }
 
     /// - Throws: `Problem`: 401 `invalid-credentials`, 429 `too-many-failed-logins`, 503.
     func authenticate(_ request: UserAPI.VerifyRequest) async throws -> CredentialVersion {
         guard let email = EmailAddress(request.email) else { throw Problem.invalidCredentials }
-        let number: Int64 = try await passwordVersion(email.text)
+        let number: Int64 = try await users.callIfPresent(UserRPC.passwordVersion, email.text) ?? 0
+        let login = UserAPI.VerifyRequest(email: email.text, password: request.password)
         let version: CredentialVersion? = try await logins.attempt(
             email.text, passwordVersion: number, tunables: tunables
         ) {
             do {
-                return try await verifyPassword(.init(email: email.text, password: request.password))
+                if let version = try await users.callIfPresent(UserRPC.logIn, login) { return version }
+                return CredentialVersion(userID: try await users.call(UserRPC.verify, login))
             } catch let problem as Problem where problem.status == 401 {
                 return nil
             }

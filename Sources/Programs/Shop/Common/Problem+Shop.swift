@@ -1,9 +1,6 @@
 import ApusRPC
 
 extension Problem {
-    /// Whether an instance of an earlier release has responded, as during a rolling upgrade.
-    var isMissingMethod: Bool { [404, 501].contains(status) }
-
     /// 401, the same for an unknown address and a wrong password.
     static let invalidCredentials = Problem(
         "invalid-credentials", status: 401, title: "Invalid Credentials",

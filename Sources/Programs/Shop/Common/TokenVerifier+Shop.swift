@@ -69,8 +69,7 @@ extension ComponentContext {
 
 extension Peer {
     fileprivate func signingKeys(or client: ServiceClient) async throws -> JSONWebKeySet {
-        do { return try await call(AuthRPC.keys) } catch let problem as Problem where problem.isMissingMethod {
-            return try await client.get(name, "/.well-known/jwks.json")
-        }
+        if let keys = try await callIfPresent(AuthRPC.keys, NoContent()) { return keys }
+        return try await client.get(name, "/.well-known/jwks.json")
     }
 }

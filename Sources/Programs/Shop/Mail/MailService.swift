@@ -22,7 +22,7 @@ struct MailService: Sendable {
     var direct: DirectMail?
     let sender: MailAddress
     var shopName: String = ShopMail.defaultShopName
-    var publicURL: PublicURL = PublicURL("http://localhost")
+    var publicURL = PublicURL("http://localhost")
     var clock: WallClock = .system
     /// Returns the contents of orders. The mail of an order that is left out has only what its event says.
     var findOrders: @Sendable ([OrderRPC.OrderKey]) async -> OrderLookup.Results = { _ in [:] }
@@ -46,7 +46,7 @@ struct MailService: Sendable {
         let origin: String = try await publicURL.text
         for (index, event) in events {
             do {
-                let mail: ShopMail = ShopMail(event, contents: try orders[event.orderKey]?.get(), origin: origin)
+                let mail = ShopMail(event, contents: try orders[event.orderKey]?.get(), origin: origin)
                 if let recipient = cache[mail.userID] {
                     mails.append((mail, recipient))
                 } else {
@@ -75,7 +75,7 @@ struct MailService: Sendable {
         guard let mailbox = MailAddress(request.email) else {
             throw FieldErrors.fail("email", "must be an e-mail address")
         }
-        let mail: ShopMail = ShopMail(
+        let mail = ShopMail(
             id: request.id, userID: request.userID, subject: request.subject, text: request.text,
             unixSeconds: clock.seconds)
         _ = try await write([(mail, Recipient(name: request.name, mailbox: mailbox))])
@@ -143,11 +143,7 @@ struct MailService: Sendable {
 
     /// Returns those of at most `UserRPC.maxIDs` users that exist.
     private func find(_ ids: [String]) async throws -> [UserAPI.UserResponse] {
-        do {
-            if ids.count > 1 { return try await users.call(UserRPC.findAll, ids) }
-        } catch let problem as Problem where problem.status == 501 {
-            // During a rolling upgrade, an instance of an earlier release lacks that method.
-        }
+        if ids.count > 1, let all = try await users.callIfPresent(UserRPC.findAll, ids) { return all }
         var found: [UserAPI.UserResponse] = []
         for id in ids {
             if let user = try await users.call(UserRPC.find, id).user { found.append(user) }
@@ -159,7 +155,7 @@ struct MailService: Sendable {
         guard let mailbox = MailAddress(user.email) else {
             throw PoisonMessage("the user \(user.id) has no valid e-mail address")
         }
-        let recipient: Recipient = Recipient(name: user.name, mailbox: mailbox)
+        let recipient = Recipient(name: user.name, mailbox: mailbox)
         // Without spools, instances are not notified of deleted accounts, so they must not cache addresses.
         if spools != nil, forgotten[user.id] == nil { cache.set(recipient, for: user.id, ttl: Self.recipientLifetime) }
         return recipient

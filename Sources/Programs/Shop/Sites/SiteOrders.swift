@@ -89,7 +89,7 @@ struct SiteOrders: SharedOrders {
         guard let other = try await destination(of: request, key: key) else {
             return try await waitingRoom.admit { [request] in try await take(request).placement }
         }
-        request.cart = try await call(SiteCarts.pack, user, of: carts) ?? []
+        request.cart = try await carts.callIfPresent(SiteCarts.pack, user) ?? []
         // The rest needs none of the partition's rows, and a slow site must not delay a resharding.
         PartitionPass.current?.end()
         let reply: Reply
@@ -127,7 +127,7 @@ struct SiteOrders: SharedOrders {
         // The audit and the mails need the account.
         _ = try await home(of: request.user)
         if !request.cart.isEmpty,
-            try await call(SiteCarts.merge, .init(userID: request.user, request: request.cart), of: carts) == nil
+            try await carts.callIfPresent(SiteCarts.merge, .init(userID: request.user, request: request.cart)) == nil
         {
             throw site.notCaughtUp
         }
@@ -139,7 +139,7 @@ struct SiteOrders: SharedOrders {
             where ["empty-cart", "cart-changed"].contains(problem.slug) && !site.reachable.isEmpty
         {
             // The cart may have been changed at another site a moment ago.
-            _ = try await call(ShopPart.cart.replicaID.catchUp, NoContent(), of: carts)
+            _ = try await carts.callIfPresent(ShopPart.cart.replicaID.catchUp, NoContent())
             placement = try await service.place(
                 user: request.user, card: card, to: request.address, key: key, if: request.condition)
         }
@@ -167,21 +167,10 @@ struct SiteOrders: SharedOrders {
         return (own != nil, alive ?? (own == nil ? found.last : nil))
     }
 
-    /// Returns nil if the response came from an instance that still runs without `--site`, as during a rolling restart.
-    private func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of peer: Peer) async throws
-        -> Output?
-    {
-        do {
-            return try await peer.call(method, input)
-        } catch let problem as Problem where problem.status == 501 {
-            return nil
-        }
-    }
-
     private func home(of user: String) async throws -> String {
         if let home = homes[user] { return home }
         // All accounts of a shop that is becoming the first site are its own.
-        guard let home = try await call(SiteUsers.homeMethod, user, of: users) else { return site.name }
+        guard let home = try await users.callIfPresent(SiteUsers.homeMethod, user) else { return site.name }
         guard !home.isEmpty else { throw site.unavailable("has no copy of this account yet") }
         homes.set(home, for: user)
         return home

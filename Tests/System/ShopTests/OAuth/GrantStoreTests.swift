@@ -44,9 +44,7 @@ struct GrantStoreTests {
                         creates: true))
             }
             let services = sites.map {
-                AuthService(database: $0.database, revocations: store, clock: clock.clock) { _ in
-                    CredentialVersion(userID: "ada")
-                }
+                AuthService(database: $0.database, revocations: store, users: PeerStub().peer, clock: clock.clock)
             }
             try await sites[0].database.migrate(Array(AuthStore.migrations.prefix { $0.name != "oauth" }))
             let earlier = try await services[0].sessions.begin(for: "ada")
