@@ -11,7 +11,7 @@ struct AuditReport: Sendable {
     private(set) var doneRefunds: Int = 0
     /// The number of open orders that were excluded from the audit, or nil if the shop is stopped.
     private(set) var ordersLeftOut: Int?
-    private var rowFindings: FindingList = FindingList()
+    private var rowFindings = FindingList()
     private var storedProducts: [AuditExcerpt.Product] = []
     private var held: AuditExcerpt.Quantities = [:]
     private var committed: AuditExcerpt.Quantities = [:]

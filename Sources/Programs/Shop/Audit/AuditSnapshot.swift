@@ -5,7 +5,7 @@ import Foundation
 struct AuditSnapshot: Sendable {
     let location: DataLocation
     private(set) var databases: [AuditDatabase] = []
-    private(set) var map: PartitionMap = PartitionMap()
+    private(set) var map = PartitionMap()
     private(set) var isRunning: Bool = false
 
     /// Calls `body` with a snapshot, and again with a new one if it fails because the partitions have changed.

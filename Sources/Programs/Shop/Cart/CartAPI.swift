@@ -46,6 +46,22 @@ enum CartAPI {
             case pricedAt = "priced_at"
             case cutOff = "cut_off"
         }
+
+        /// Whether the prices add up to the total without overflow. The order service checks them again with this.
+        var isSound: Bool {
+            lines.allSatisfy {
+                $0.unitPrice >= .zero && $0.quantity > 0 && (try? $0.unitPrice.multiplied(by: $0.quantity)) == $0.total
+            }
+                && (try? Money.sum(of: lines.lazy.map(\.total))) == total
+        }
+
+        var orderLines: [OrderLine] {
+            lines.map {
+                OrderLine(
+                    productID: $0.productID, name: $0.name, unitPrice: $0.unitPrice.minorUnits, quantity: $0.quantity,
+                    total: $0.total.minorUnits)
+            }
+        }
     }
 
     struct CheckoutRequest: Codable, Hashable, Sendable {

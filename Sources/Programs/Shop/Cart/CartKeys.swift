@@ -8,7 +8,7 @@ struct CartKeys {
         let time: Int64
     }
 
-    static let migration: SQLMigration = SQLMigration(
+    static let migration = SQLMigration(
         "keys", group: "cart-key",
         statements: [
             """

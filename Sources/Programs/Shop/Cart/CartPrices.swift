@@ -1,11 +1,18 @@
 import ApusApp
+import ApusCache
 import ApusChannels
 import ApusObservability
 import ApusSecurity
 
 /// Gets names and prices from the inventory. Concurrent requests for the same products share one call.
 final class CartPrices: Sendable {
-    private typealias Prices = Degradable<KnownProducts.Found>
+    struct Found: Sendable, Equatable {
+        let products: [Product]
+        /// The time when the oldest of the products was received, in milliseconds since 1970.
+        let asOf: Int64
+    }
+
+    private typealias Prices = Degradable<Found>
     private typealias Calls = SingleFlight<[String], Prices>
 
     /// Ends a call that hangs although an operator has removed the deadlines of its policies.
@@ -15,7 +22,8 @@ final class CartPrices: Sendable {
     let display: ResiliencePolicy
     private let clock: WallClock
     private let lookUp: @Sendable ([String]) async throws -> [Product]
-    private let known = KnownProducts()
+    /// The last known products, for when the inventory is unavailable.
+    private let known: LocalCache<String, (product: Product, asOf: Int64)> = LocalCache(maxWeight: 1_000)
     private let currentCalls = Calls()
     private let shownCalls = Calls()
 
@@ -42,7 +50,7 @@ final class CartPrices: Sendable {
     }
 
     /// Returns the products for display, possibly from a call in flight, or the last known ones during an outage.
-    func shown(_ ids: [String]) async throws -> Degradable<KnownProducts.Found> {
+    func shown(_ ids: [String]) async throws -> Degradable<Found> {
         try await share(ids, in: shownCalls) { try await self.fetchOrRecall(ids) }
     }
 
@@ -57,19 +65,20 @@ final class CartPrices: Sendable {
         }
     }
 
-    private func fetch(_ ids: [String]) async throws -> KnownProducts.Found {
-        let found = KnownProducts.Found(products: try await lookUp(ids), asOf: clock.milliseconds)
-        known.remember(found.products, at: found.asOf)
+    private func fetch(_ ids: [String]) async throws -> Found {
+        let found = Found(products: try await lookUp(ids), asOf: clock.milliseconds)
+        for product in found.products { known.set((product, found.asOf), for: product.id) }
         return found
     }
 
-    private func fetchOrRecall(_ ids: [String]) async throws -> Degradable<KnownProducts.Found> {
+    private func fetchOrRecall(_ ids: [String]) async throws -> Degradable<Found> {
         do {
             return try await display.run(
                 .safe, answers: Self.isUnavailable,
                 fallback: { error in
-                    guard let found = known.find(ids) else { throw error }
-                    return found
+                    let entries = ids.compactMap { known[$0] }
+                    guard entries.count == ids.count, let oldest = entries.map(\.asOf).min() else { throw error }
+                    return Found(products: entries.map(\.product), asOf: oldest)
                 }
             ) { _ in
                 try await fetch(ids)

@@ -190,7 +190,7 @@ final class CartService: Sendable {
         return try await shown(cart, by: prices.shown(cart.lines.map(\.productID)), asksTotals: asksTotals)
     }
 
-    private func shown(_ cart: Cart, by found: Degradable<KnownProducts.Found>, asksTotals: Bool = false) async throws
+    private func shown(_ cart: Cart, by found: Degradable<CartPrices.Found>, asksTotals: Bool = false) async throws
         -> CartAPI.CartResponse
     {
         var response = try priced(cart, by: found.value.products)
@@ -239,7 +239,7 @@ final class CartService: Sendable {
             version: cart.version)
     }
 
-    private static let foreignOrder: Problem = Problem(
+    private static let foreignOrder = Problem(
         "order-of-another-user", status: 409, title: "Order of Another User",
         detail: "The order with this identifier belongs to another user.")
 }

@@ -2,19 +2,21 @@ import ApusApp
 import ApusConsistency
 
 final class CartStore: Sendable {
+    typealias Writer<Input, Outcome> = @Sendable (Input) async throws -> Outcome
+
     /// Nil unless the carts are CRDTs.
     let replica: CartReplica?
-    let add: CartWriter<Addition, AddOutcome>
+    let add: Writer<Addition, AddOutcome>
     /// Returns false if the cart has no such line.
-    let remove: CartWriter<Removal, Bool>
+    let remove: Writer<Removal, Bool>
     /// Empties the cart of a user, and deletes its idempotency keys.
-    let forget: CartWriter<String, Void>
+    let forget: Writer<String, Void>
     /// Moves the lines of a cart to an order. It is idempotent for each order.
-    let checkOut: CartWriter<Checkout, CheckoutOutcome>
+    let checkOut: Writer<Checkout, CheckoutOutcome>
     /// Returns the lines of an order to the cart, and rejects a checkout of that order that arrives later.
     ///
     /// Lines that were added in the meantime stay. Anything beyond the limits of a cart is dropped.
-    let restore: CartWriter<Restoration, RestoreOutcome>
+    let restore: Writer<Restoration, RestoreOutcome>
     let workingRecords: WorkingRecords
     private let read: SQLBatch<String, Cart>
     private let partition: Partition?
@@ -22,11 +24,19 @@ final class CartStore: Sendable {
     init(database: any SQLDatabase, replica: CartReplica? = nil, partition: Partition? = nil) {
         self.partition = partition
         self.replica = replica
-        add = CartWriter(database, replica, user: { $0.userID }, body: Self.add)
-        remove = CartWriter(database, replica, user: { $0.userID }, body: Self.remove)
-        forget = CartWriter(database, replica, user: { $0 }, body: Self.forget)
-        checkOut = CartWriter(database, replica, user: { $0.userID }, body: Self.checkOut)
-        restore = CartWriter(database, replica, user: { $0.userID }, body: Self.restore)
+        // Changes of different users share a batch. A CRDT is changed for one cart at a time.
+        func writer<Input: Sendable, Outcome: Sendable>(
+            user: @escaping @Sendable (Input) -> String,
+            body: @escaping @Sendable ([Input], any SQLConnection) throws -> [Outcome]
+        ) -> Writer<Input, Outcome> {
+            guard let replica else { return { [batch = database.batched(key: user, body)] in try await batch($0) } }
+            return { input in try await replica.change(of: user(input)) { try body([input], $0)[0] } }
+        }
+        add = writer(user: { $0.userID }, body: Self.add)
+        remove = writer(user: { $0.userID }, body: Self.remove)
+        forget = writer(user: { $0 }, body: Self.forget)
+        checkOut = writer(user: { $0.userID }, body: Self.checkOut)
+        restore = writer(user: { $0.userID }, body: Self.restore)
         workingRecords = WorkingRecords(
             database: database, table: "checkouts", linesTable: "checkout_lines", userColumn: "user_id",
             isMoving: { partition?.isMoving == true })
@@ -124,7 +134,7 @@ final class CartStore: Sendable {
 
     @Sendable static func add(_ additions: [Addition], _ connection: any SQLConnection) throws -> [AddOutcome] {
         var repository = try CartRepository(of: additions.map(\.userID), connection)
-        var keys: CartKeys = try CartKeys(of: additions, connection)
+        var keys = try CartKeys(of: additions, connection)
         let outcomes = additions.enumerated().map { cart, addition -> AddOutcome in
             if let line = keys.known[addition.userID] {
                 let isSame: Bool = line == Cart.Line(productID: addition.productID, quantity: addition.quantity)
@@ -149,7 +159,7 @@ final class CartStore: Sendable {
     }
 
     @Sendable static func forget(_ users: [String], _ connection: any SQLConnection) throws -> [Void] {
-        var repository: CartRepository = try CartRepository(of: users, connection)
+        var repository = try CartRepository(of: users, connection)
         for cart in users.indices where !repository.entries[cart].rows.isEmpty {
             repository.clear(cart)
             repository.advance(cart)

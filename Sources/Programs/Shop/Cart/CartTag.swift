@@ -5,21 +5,10 @@ import ApusSecurity
 ///
 /// It is a digest of products, quantities and prices rather than the version, which differs between replicas and ignores prices.
 enum CartTag {
-    static func of(_ lines: [OrderLine]) -> String {
-        tag(of: lines.map { part($0.productID, $0.quantity, $0.unitPrice) })
-    }
-
-    static func of(_ cart: CartAPI.CartResponse) -> String {
-        tag(of: cart.lines.map { part($0.productID, $0.quantity, $0.unitPrice.minorUnits) })
-    }
-
-    private static func part(_ productID: String, _ quantity: Int64, _ unitPrice: Int64) -> String {
-        productID + " \(quantity) \(unitPrice)"
-    }
-
     /// The value must not change: during an upgrade, one release may check the tag that another has sent.
-    private static func tag(of parts: [String]) -> String {
-        "\"\(Secrets.digest(parts.count == 1 ? parts[0] : parts.sorted().joined(separator: ",")))\""
+    static func of(_ cart: CartAPI.CartResponse) -> String {
+        let parts: [String] = cart.lines.map { $0.productID + " \($0.quantity) \($0.unitPrice.minorUnits)" }
+        return "\"\(Secrets.digest(parts.count == 1 ? parts[0] : parts.sorted().joined(separator: ",")))\""
     }
 
     /// Returns the strong tags in the values of `If-Match` (section 13.1.1), or nil for `*` and for no values.

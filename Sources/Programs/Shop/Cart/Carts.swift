@@ -62,23 +62,21 @@ struct Carts: Component {
     private static func addRoutes(of service: CartService, verifier: TokenVerifier, to app: ComponentContext) {
         let (router, waitingRoom) = (app.router, WaitingRoom(in: app))
         router.get("/cart") { request, _ in
-            Self.tagged(
-                try await service.cart(
-                    of: try await verifier.caller(of: request, needing: ShopScope.cart.rawValue).user, asksTotals: true)
-            )
+            let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
+            return try await tagged(service.cart(of: caller.user, asksTotals: true))
         }
         router.post("/cart") { request, context in
             let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
             let body = try await request.decodeQuickly(as: CartAPI.AddRequest.self, context: context)
             let key: IdempotencyKey? = try request.idempotencyKey()
-            return Self.tagged(try await waitingRoom.admit { try await service.add(body, to: caller.user, key: key) })
+            return try await tagged(waitingRoom.admit { try await service.add(body, to: caller.user, key: key) })
         }
         router.put("/cart/:product_id") { request, context in
             let user: String = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue).user
             let body: CartAPI.SetRequest = try await request.decodeQuickly(
                 as: CartAPI.SetRequest.self, context: context)
             let id: String = try context.productID("product_id")
-            return Self.tagged(try await waitingRoom.admit { try await service.set(body.quantity, of: id, for: user) })
+            return try await tagged(waitingRoom.admit { try await service.set(body.quantity, of: id, for: user) })
         }
         router.delete("/cart/:product_id") { request, context in
             let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
@@ -104,8 +102,8 @@ struct Carts: Component {
         }
     }
 
-    private static func tagged(_ cart: CartAPI.CartResponse) -> Response {
-        var response = Response.json(encoded: cart.json)
+    private static func tagged(_ cart: CartAPI.CartResponse) throws -> Response {
+        var response = try Response.json(cart)
         response.headers[.eTag] = CartTag.of(cart)
         return response
     }

@@ -59,17 +59,12 @@ struct CheckoutRecords {
             VALUES (\($0.orderID), \($0.record.userID), \($0.record.state), \($0.now))
             """
         }
-        var lines: [SQLQuery] = []
-        for (orderID, record, _) in inserted {
-            for row in record.rows {
-                lines.append(
-                    """
-                    INSERT INTO checkout_lines (order_id, product_id, quantity, position)
-                    VALUES (\(orderID), \(row.productID), \(row.quantity), \(row.position))
-                    """)
-            }
+        try connection.execute(each: inserted.flatMap { new in new.record.rows.map { (new.orderID, $0) } }) { id, row in
+            """
+            INSERT INTO checkout_lines (order_id, product_id, quantity, position)
+            VALUES (\(id), \(row.productID), \(row.quantity), \(row.position))
+            """
         }
-        try connection.execute(each: lines)
         try connection.execute(each: restored) { "UPDATE checkouts SET state = 'restored' WHERE order_id = \($0)" }
     }
 }

@@ -11,7 +11,7 @@ import ApusPrimitives
 struct PartitionedCarts: Sendable {
     typealias Counters = CartReplica.Counters
 
-    static let migration: SQLMigration = SQLMigration(
+    static let migration = SQLMigration(
         "states", group: "cart-partition",
         statements: ["CREATE TABLE cart_states (user_id TEXT PRIMARY KEY, state BLOB NOT NULL)"])
 

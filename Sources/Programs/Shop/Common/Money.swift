@@ -3,11 +3,14 @@ import ApusSQL
 /// An amount in the minor unit of the shop's currency (cents). JSON and SQL carry it as a plain integer.
 ///
 /// Arithmetic throws on overflow instead of wrapping or trapping.
-struct Money: Hashable, Sendable {
+struct Money: RawRepresentable, Codable, Hashable, Sendable, SQLBindable, SQLDecodable {
     /// Negative in the ledger's refunds only.
     let minorUnits: Int64
 
+    var rawValue: Int64 { minorUnits }
+
     init(_ minorUnits: Int64) { self.minorUnits = minorUnits }
+    init(rawValue: Int64) { self.init(rawValue) }
 
     static let zero = Money(0)
 
@@ -45,21 +48,4 @@ struct MoneyOverflow: Error, Equatable {}
 
 extension Money: Comparable {
     static func < (left: Money, right: Money) -> Bool { left.minorUnits < right.minorUnits }
-}
-
-extension Money: Codable {
-    init(from decoder: any Decoder) throws { minorUnits = try decoder.singleValueContainer().decode(Int64.self) }
-
-    func encode(to encoder: any Encoder) throws {
-        var container = encoder.singleValueContainer()
-        try container.encode(minorUnits)
-    }
-}
-
-extension Money: SQLBindable, SQLDecodable {
-    func sqlValue() -> SQLValue { .integer(minorUnits) }
-
-    static func decode(_ value: SQLValue) -> Money? {
-        Int64.decode(value).map { Money($0) }
-    }
 }

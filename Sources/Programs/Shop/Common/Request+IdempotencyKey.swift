@@ -2,7 +2,7 @@ import ApusApp
 import HTTPTypes
 
 extension Request {
-    private static let idempotencyKeyField: HTTPField.Name = HTTPField.Name(IdempotencyKey.headerName)!
+    private static let idempotencyKeyField = HTTPField.Name(IdempotencyKey.headerName)!
 
     /// Returns nil without the header, and throws `Problem` 400 if it is repeated or invalid.
     func idempotencyKey() throws -> IdempotencyKey? {

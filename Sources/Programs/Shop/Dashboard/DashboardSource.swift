@@ -48,8 +48,7 @@ struct DashboardSource: Sendable {
                 let others: [RecentOrder] = recent.orders.filter { order in
                     !overdue.orders.contains { $0.id == order.id }
                 }
-                let orders: RecentOrders = RecentOrders(
-                    orders: overdue.orders + others, partial: overdue.partial ?? recent.partial)
+                let orders = RecentOrders(orders: overdue.orders + others, partial: overdue.partial ?? recent.partial)
                 lastOrders.withLock { $0 = orders }
                 return orders
             }

@@ -39,7 +39,7 @@ struct OrderOverview: Sendable {
         let (all, isPartial) = try await callEach(OrderRPC.sale, NoContent())
         func sum(_ count: (SaleStatus.Orders) -> Int) -> Int { all.map(count).reduce(0, +) }
         let times: [Int64] = all.compactMap(\.audit.checkedAt)
-        let audit: LiveAuditor.Status = LiveAuditor.Status(
+        let audit = LiveAuditor.Status(
             rounds: all.map(\.audit.rounds).min() ?? 0, orders: sum(\.audit.orders),
             checkedAt: isPartial || times.count < all.count ? nil : times.min(), breaches: all.flatMap(\.audit.breaches)
         )

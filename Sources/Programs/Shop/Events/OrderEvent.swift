@@ -47,8 +47,9 @@ struct OrderEvent: Codable, Sendable, Equatable {
 
     static func addToOutbox(_ events: [OrderEvent], in connection: any SQLConnection) throws {
         let headers = ["content-type": "application/json"]
-        let messages = events.map {
-            Message(id: $0.id, key: $0.orderID, body: $0.json, headers: headers).carrying($0.trace)
+        let messages = try events.map {
+            Message(id: $0.id, key: $0.orderID, body: try JSONCoding.encodeQuickly($0), headers: headers).carrying(
+                $0.trace)
         }
         try Outbox.add(each: messages, to: event.name, in: connection)
     }
@@ -63,8 +64,9 @@ extension OrderEvent {
     /// - Throws: `PoisonMessage`; `UnreadableMessage` for a kind that a later version may have added.
     init(_ message: Message) throws {
         do {
-            // The slow decoder reads any JSON, ignores fields that were added later, and names what is wrong.
-            self = try Self(plainJSON: message.body) ?? JSONDecoder().decode(Self.self, from: Data(message.body))
+            // Only the second decoder ignores fields that were added later.
+            let usual: Self? = try? JSONCoding.decodeQuickly(Self.self, from: message.body)
+            self = try usual ?? JSONDecoder().decode(Self.self, from: Data(message.body))
         } catch DecodingError.dataCorrupted(let context)
             where context.codingPath.last?.stringValue == CodingKeys.kind.rawValue
         {

@@ -4,7 +4,7 @@ import ApusApp
 ///
 /// In every database, a product's `sold` is the sum of these and of its committed reservations.
 enum RetiredStock {
-    static let migration: SQLMigration = SQLMigration(
+    static let migration = SQLMigration(
         "retired stock", group: "inventory-retention",
         statements: ["CREATE TABLE retired_stock (product_id TEXT PRIMARY KEY, sold BIGINT NOT NULL)"])
 
@@ -50,13 +50,13 @@ extension InventoryStore {
                     } else {
                         try RetiredStock.add(request.lines.map { ($0.productID, -$0.quantity) }, connection)
                     }
-                    var repository: ReservationRepository = try ReservationRepository(of: [], in: table, connection)
+                    var repository = try ReservationRepository(of: [], in: table, connection)
                     repository.put(
                         Reservation(orderID: id, state: .committed, lines: request.lines, expiresAt: nil),
                         token: token, isNew: true, now: now)
                     try repository.save()
                 }
-                let release: ReservationStep = ReservationStep(action: .release, orderID: id, token: token, now: now)
+                let release = ReservationStep(action: .release, orderID: id, token: token, now: now)
                 return try ReservationStep.run([release], in: table, connection)[0]
             }
         }

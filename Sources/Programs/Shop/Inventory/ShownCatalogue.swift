@@ -3,7 +3,7 @@ import ApusCache
 /// The products as visitors see them: from the cache, if the shop has one.
 struct ShownCatalogue: Sendable {
     /// The beginning of the list, which the cache holds.
-    static let cachedQuery: ProductQuery = ProductQuery(limit: 100)
+    static let cachedQuery = ProductQuery(limit: 100)
 
     let inventory: InventoryService
     let cache: Cache<[Product]>?

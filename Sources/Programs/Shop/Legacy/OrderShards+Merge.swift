@@ -4,7 +4,7 @@ extension OrderShards {
     /// Gives `orders` the columns that partitions have. A process that still uses the shards can then insert no order.
     ///
     /// It is in the group of the orders, so that earlier releases reject the data.
-    static let mergeMigration: SQLMigration = SQLMigration("merged shards", group: "order") { connection in
+    static let mergeMigration = SQLMigration("merged shards", group: "order") { connection in
         // This row names the columns on either engine, even if there are no orders. A restored shop has no `fence`.
         let row = try connection.queryOne("SELECT orders.* FROM (SELECT 1 AS one) AS single LEFT JOIN orders ON 1 = 0")
         // A new partition gets the optional migrations of the first, although it never had shards.

@@ -63,7 +63,7 @@ struct DirectMail: Sendable {
     }
 
     private func deliver(_ mail: ShopMail, as message: [UInt8], to recipient: MailAddress) async throws {
-        let receipt: Bytes = Bytes("shop/mail/sent/\(mail.id)")
+        let receipt = Bytes("shop/mail/sent/\(mail.id)")
         do {
             guard try await store.get(receipt) == nil else { return }
             if let error = await transport.send(message, recipient) {

@@ -26,7 +26,7 @@ struct MailErasures: Sendable {
     }
 
     func apply(to mails: MailService) async throws {
-        let prefix: Bytes = Bytes(Self.prefix(of: instance))
+        let prefix = Bytes(Self.prefix(of: instance))
         let entries: [KeyValue] = try await store.list(prefix: prefix).kvs
         guard !entries.isEmpty else { return }
         try await mails.forget(

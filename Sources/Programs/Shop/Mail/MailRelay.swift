@@ -13,7 +13,7 @@ struct MailRelay: Sendable {
     static let maxDelaySeconds: Double = 5 * 86_400
     private static let batchSize: Int = 512
     private static let pollInterval: Duration = .milliseconds(500)
-    private static let outageBackoff: Backoff = Backoff(from: .seconds(1), to: .seconds(30))
+    private static let outageBackoff = Backoff(from: .seconds(1), to: .seconds(30))
     private static let minDeferralSeconds: Double = 2
     private static let maxDeferralSeconds: Double = 1_800
     private static let shutdownGrace: Duration = .seconds(3)
@@ -64,7 +64,7 @@ struct MailRelay: Sendable {
     }
 
     private func sendBatch(now: @escaping @Sendable () -> Date) async throws {
-        let client: SMTPClient = SMTPClient(server)
+        let client = SMTPClient(server)
         let start: Date = now()
         let names: [String] = try await spools.target.oldestNames(
             limit: Self.batchSize, except: start...(start + Self.maxDeferralSeconds))

@@ -11,7 +11,7 @@ struct Mailer: Component {
     static let storage: ComponentStorage = .stateless
     static let subscriptions: [any AnyEvent] = [OrderEvent.event]
     static let callPolicy: ResiliencePolicy.Configuration = .calls
-    private static let untilDone: RetryPolicy = RetryPolicy(maxAttempts: .max, multiplier: 1)
+    private static let untilDone = RetryPolicy(maxAttempts: .max, multiplier: 1)
 
     static func build(_ app: ComponentContext) throws {
         let (users, orders) = (app.peer(Users.self), OrderLookup(orders: app.peer(Orders.self)))

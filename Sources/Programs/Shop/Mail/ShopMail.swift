@@ -22,7 +22,7 @@ struct ShopMail {
         from sender: MailAddress, to recipient: MailAddress, named name: String,
         signedBy shopName: String = defaultShopName
     ) -> SpoolFile {
-        var message: MailMessage = MailMessage(
+        var message = MailMessage(
             id: id, from: sender, to: [recipient], subject: subject,
             text: "Hello \(Self.oneLine(name)),\n\n\(text)\n\n-- \n\(shopName)\n", unixSeconds: unixSeconds)
         message.headers = [(Self.userHeader, userID)]

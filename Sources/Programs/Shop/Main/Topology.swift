@@ -32,7 +32,7 @@ protocol SharedOrders: Sendable {
         waitingRoom: WaitingRoom
     ) async throws -> OrderService.Placement
     func orders(of user: String, limit: Int, after cursor: String?) async throws -> OrderService.Page
-    func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView
+    func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderAPI.OrderResponse
     func publishRefund(of id: String, in orders: OrderStore, reason: String, restocks: Bool) async throws
     func forget(_ user: String) async throws
     /// Returns a 409 for an order that is known here but not stored here, and otherwise nil.

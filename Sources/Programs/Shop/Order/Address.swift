@@ -29,7 +29,7 @@ struct Address: Codable, Sendable, Equatable {
     ///
     /// - Throws: `Problem` 422 that names each invalid field.
     func validated() throws -> Address {
-        var errors: FieldErrors = FieldErrors()
+        var errors = FieldErrors()
         func field(_ key: CodingKeys, _ typed: String) -> String {
             let text: String = typed.plainLine(separator: ", ")
             errors.check(key == .postalCode || !text.isEmpty, "address.\(key.rawValue)", "must not be empty")
@@ -37,7 +37,7 @@ struct Address: Codable, Sendable, Equatable {
             return text
         }
         let code: String = field(.postalCode, postalCode ?? "")
-        let address: Address = Address(
+        let address = Address(
             name: field(.name, name), street: field(.street, street), postalCode: code.isEmpty ? nil : code,
             city: field(.city, city), country: field(.country, country))
         try errors.throwIfAny()

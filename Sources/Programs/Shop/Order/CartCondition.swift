@@ -14,12 +14,13 @@ struct CartCondition: Codable, Sendable {
     }
 
     /// Returns 409 `cart-changed` unless the condition holds.
-    func rejection(of cart: CartSnapshot) -> Problem? {
-        guard tags?.contains(CartTag.of(cart.lines)) == false || total ?? cart.total != cart.total else { return nil }
+    func rejection(of cart: CartAPI.CartResponse) -> Problem? {
+        let actual: Int64 = cart.total.minorUnits
+        guard tags?.contains(CartTag.of(cart)) == false || total ?? actual != actual else { return nil }
         return Problem(
             "cart-changed", status: 409, title: "Cart Changed",
-            detail: "Your cart or its prices have changed; the total is \(Money(cart.total).text(in: Money.currency)). "
+            detail: "Your cart or its prices have changed; the total is \(cart.total.text(in: Money.currency)). "
                 + "Nothing was ordered or charged.",
-            extensions: ["total": .integer(cart.total)])
+            extensions: ["total": .integer(actual)])
     }
 }

@@ -33,7 +33,7 @@ struct OrderLine: Codable, Sendable, Equatable {
     let quantity: Int64
     let total: Int64
 
-    /// The keys are in alphabetical order, which saves the encoder from sorting them.
+    /// The order of the keys must not change, because the RPC of 0.2.0 identifies fields by position.
     enum CodingKeys: String, CodingKey {
         case name
         case productID = "product_id"
@@ -42,22 +42,6 @@ struct OrderLine: Codable, Sendable, Equatable {
         case unitPrice = "unit_price"
     }
 
-    /// Writes the same JSON as its `Codable` conformance.
-    func write(to text: inout JSONText) {
-        text.object { text in
-            text.member("name", name)
-            text.member("product_id", productID)
-            text.member("quantity", quantity)
-            text.member("total", total)
-            text.member("unit_price", unitPrice)
-        }
-    }
-
-    /// Whether the total is the price times the quantity without overflow, with a valid price and quantity.
-    var isSound: Bool {
-        let (product, overflow) = unitPrice.multipliedReportingOverflow(by: quantity)
-        return unitPrice >= 0 && quantity > 0 && !overflow && product == total
-    }
 }
 
 extension [OrderLine] {

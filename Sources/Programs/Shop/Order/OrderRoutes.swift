@@ -1,7 +1,7 @@
 import ApusApp
 import HTTPTypes
 
-final class OrderRoutes: Sendable {
+struct OrderRoutes: Sendable {
     /// The maximum number of orders that `GET /internal/orders/recent` returns.
     static let maxRecent = 50
     /// The maximum `wait_ms`, which is below the deadline of a request.
@@ -12,13 +12,6 @@ final class OrderRoutes: Sendable {
     /// Nil for a standalone shop.
     let shared: (any SharedOrders)?
     let verifier: TokenVerifier
-
-    init(manager: OrderManager, waitingRoom: WaitingRoom, shared: (any SharedOrders)?, verifier: TokenVerifier) {
-        self.manager = manager
-        self.waitingRoom = waitingRoom
-        self.shared = shared
-        self.verifier = verifier
-    }
 
     func add(to app: ComponentContext) {
         let router: RouteCollection<ServiceContext> = app.router
@@ -54,7 +47,7 @@ final class OrderRoutes: Sendable {
                         user: user, card: card, to: address, key: key, if: condition)
                 }
             }
-        var response = Response.json(encoded: placement.json, status: placement.isNew ? .created : .ok)
+        var response = try Response.json(placement.response, status: placement.isNew ? .created : .ok)
         response.headers[.location] = "/orders/\(placement.order.id)"
         return response
     }
@@ -71,8 +64,8 @@ final class OrderRoutes: Sendable {
             } else {
                 try await service.orders(of: user, limit: limit, after: cursor)
             }
-        let views: [OrderView] = page.orders.map { OrderView(record: OrderRecord(order: $0)) }
-        return Response.json(encoded: OrderList(orders: views, nextCursor: page.next).json)
+        return try Response.json(
+            OrderAPI.ListResponse(orders: page.orders.map { .init(OrderRecord(order: $0)) }, nextCursor: page.next))
     }
 
     private func show(_ request: Request, _ context: ServiceContext) async throws -> Response {
@@ -85,6 +78,6 @@ final class OrderRoutes: Sendable {
             } else {
                 try await manager.service(of: user).order(id, of: user, waiting: .milliseconds(wait))
             }
-        return Response.json(encoded: view.json)
+        return try Response.json(view)
     }
 }

@@ -37,7 +37,8 @@ enum OrderSaga {
             ])
         saga.hasFixedState = true
         saga.checkpoints = .decisions
-        saga.encodeFixedState = { $0.json }
+        // Safe: the state has only strings and integers, which always encode.
+        saga.encodeFixedState = { try! JSONCoding.encodeQuickly($0) }
         return saga
     }
 

@@ -28,7 +28,7 @@ final class OrderSagaState: Codable, Sendable {
 
     private static let userMember: [UInt8] = Array(#""userID":""#.utf8)
 
-    /// Returns the user of a stored state. It is the last member of `json`, so only states of earlier releases are decoded.
+    /// Returns the user of a stored state. Members are sorted, so it is last, except in the states of earlier releases.
     static func userID(in stored: [UInt8]) -> String? {
         let text: ArraySlice<UInt8> = stored.dropLast(2)
         if let quote = text.lastIndex(of: UInt8(ascii: "\"")),
@@ -39,24 +39,4 @@ final class OrderSagaState: Codable, Sendable {
         return try? JSONDecoder().decode(OrderSagaState.self, from: Data(stored)).userID
     }
 
-    /// The same JSON as its `Codable` conformance gives, at a fraction of the cost.
-    var json: [UInt8] {
-        var text = JSONText()
-        text.object { text in
-            text.member("cardToken", cardToken)
-            text.member("cartVersion", cartVersion)
-            text.member("currency", currency)
-            text.key("lines")
-            text.array(lines) { text, line in
-                text.object { text in
-                    text.member("product_id", line.productID)
-                    text.member("quantity", line.quantity)
-                }
-            }
-            text.member("orderID", orderID)
-            text.member("total", total)
-            text.member("userID", userID)
-        }
-        return text.bytes
-    }
 }

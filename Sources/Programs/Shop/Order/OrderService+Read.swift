@@ -40,7 +40,7 @@ extension OrderService {
     /// - Parameter wait: how long to delay the response while the order is pending.
     /// - Throws: `Problem` 404, also for another user's order, so as not to reveal that it exists. `WrongPartition` if
     ///   the user has moved during the wait.
-    func order(_ id: String, of user: String, waiting wait: Duration = .zero) async throws -> OrderView {
+    func order(_ id: String, of user: String, waiting wait: Duration = .zero) async throws -> OrderAPI.OrderResponse {
         guard wait > .zero, let known = open.remembered(id), known.order.userID == user,
             (0..<Self.maxRememberedAge).contains(clock.milliseconds - known.order.createdAt)
         else { return try await storedOrder(id, of: user, waiting: wait) }
@@ -60,7 +60,7 @@ extension OrderService {
         guard let steps else { return try await storedOrder(id, of: user, waiting: max(.zero, limit - time.now())) }
         var order = known.order
         order.status = .confirmed
-        return OrderView(record: OrderRecord(order: order), steps: steps.map(OrderStep.init))
+        return .init(OrderRecord(order: order), steps: steps.map(OrderStep.init))
     }
 
     /// The age in milliseconds up to which an order that this instance accepted is taken to be still running here.
@@ -70,7 +70,7 @@ extension OrderService {
 
     /// Does what `order(_:of:waiting:)` does, but always reads the database.
     @inline(never)
-    func storedOrder(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView {
+    func storedOrder(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderAPI.OrderResponse {
         let time = TimeSource.continuous
         let limit = beginWait(of: wait)
         return try await open.watching(id) { end in
@@ -80,13 +80,12 @@ extension OrderService {
                 defer { pass?.end() }
                 guard var record = try await store.record(id, of: user) else { throw Self.unknownOrder }
                 guard record.order.status == .pending else {
-                    return OrderView(record: record, steps: try await steps(of: record.order))
+                    return .init(record, steps: try await steps(of: record.order))
                 }
                 guard time.now() < limit, open.allowsWaits else {
                     let steps = try await steps(of: record.order)
                     let isQueued = steps.first?.phase == SagaStepPhase.pending.rawValue
-                    return OrderView(
-                        record: record, steps: steps, queue: isQueued ? try await open.queue().place(of: id) : nil)
+                    return .init(record, steps: steps, queue: isQueued ? try await open.queue().place(of: id) : nil)
                 }
                 pass?.end()
                 let saga = try? await Deadline(expires: min(time.now() + backoff.next(), limit)).run {
@@ -103,7 +102,7 @@ extension OrderService {
                         defer { pass?.end() }
                         record = try await store.record(id, of: user) ?? record
                     }
-                    return OrderView(record: record, steps: steps)
+                    return .init(record, steps: steps)
                 }
             }
         }

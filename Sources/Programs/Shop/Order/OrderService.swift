@@ -47,6 +47,13 @@ final class OrderService: Sendable {
         let isNew: Bool
         /// Its queue position when it was accepted, or nil if it was not queued.
         let place: QueueEstimate.Place?
+
+        /// The response to `POST /orders`: the order as it was accepted. A repetition gets the same, byte for byte.
+        var response: OrderAPI.OrderResponse {
+            var accepted: Order = order
+            accepted.status = .pending
+            return OrderAPI.OrderResponse(OrderRecord(order: accepted), queue: place)
+        }
     }
 
     /// How long the steps of a finished order remain visible.
@@ -106,24 +113,24 @@ final class OrderService: Sendable {
         if !settings.isAccepting || !open.isKnownToBeShorter(than: settings.maxPending) {
             try await checkCapacity(settings)
         }
-        let cart: CartSnapshot
+        let cart: CartAPI.CartResponse
         do {
-            cart = CartSnapshot(try await sagaSteps.carts.call(CartRPC.get, user))
+            cart = try await sagaSteps.carts.call(CartRPC.get, user)
         } catch { throw Self.notTaken(after: error, of: "cart") }
         if condition != nil || cart.lines.isEmpty || !cart.isSound {
             try await check(cart, of: user, against: condition)
         }
         var token: String = ""
-        if cart.total > 0 {
+        if cart.total > .zero {
             guard let card else { throw Self.cardIsMissing }
             do {
                 token = try await sagaSteps.payments.call(PaymentRPC.tokenize, .init(cardNumber: card.digits)).cardToken
             } catch { throw Self.notTaken(after: error, of: "payment") }
         }
         let order = Order(
-            id: Identifiers.next(at: clock), userID: user, status: .pending, reason: nil, total: cart.total,
-            currency: Money.currency, lines: cart.lines, createdAt: clock.milliseconds)
-        let state: OrderSagaState = OrderSagaState(order, cartVersion: cart.version, cardToken: token)
+            id: Identifiers.next(at: clock), userID: user, status: .pending, total: cart.total.minorUnits,
+            currency: Money.currency, lines: cart.orderLines, createdAt: clock.milliseconds)
+        let state = OrderSagaState(order, cartVersion: cart.version, cardToken: token)
         let place = try await nextPlace()
         let new = OrderStore.NewOrder(
             order: order, attempt: attempt, limits: settings.limits, slot: try slot(of: user),
@@ -140,7 +147,7 @@ final class OrderService: Sendable {
     }
 
     @inline(never)
-    private func check(_ cart: CartSnapshot, of user: String, against condition: CartCondition?) async throws {
+    private func check(_ cart: CartAPI.CartResponse, of user: String, against condition: CartCondition?) async throws {
         let rejection = condition?.rejection(of: cart)
         guard rejection == nil, !cart.lines.isEmpty else {
             // A concurrent duplicate of this request may have taken the cart and still be a draft.

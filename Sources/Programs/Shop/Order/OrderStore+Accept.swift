@@ -69,13 +69,10 @@ extension OrderStore {
 
     static func insert(_ orders: [NewOrder], in connection: any SQLConnection) throws {
         try connection.execute(each: orders, insertion)
-        var lines: [(orderID: String, position: Int, line: OrderLine)] = []
-        lines.reserveCapacity(orders.count)
-        var places: [(orderID: String, place: QueueEstimate.Place)] = []
-        for new in orders {
-            for (position, line) in new.order.lines.enumerated() { lines.append((new.order.id, position, line)) }
-            if let place = new.place { places.append((new.order.id, place)) }
+        let lines = orders.flatMap { new in
+            new.order.lines.enumerated().map { (orderID: new.order.id, position: $0, line: $1) }
         }
+        let places = orders.compactMap { new in new.place.map { (orderID: new.order.id, place: $0) } }
         try connection.execute(each: lines) {
             """
             INSERT INTO order_lines (order_id, position, product_id, name, unit_price, quantity, total)

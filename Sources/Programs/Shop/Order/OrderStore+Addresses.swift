@@ -4,7 +4,7 @@ import ApusSQL
 /// Addresses are stored only in this table, so that deleting an account removes them with one statement.
 extension OrderStore {
     /// An address is written with its draft, before the order exists, so it is keyed by the buyer.
-    static let addressMigration: SQLMigration = SQLMigration(
+    static let addressMigration = SQLMigration(
         "addresses", group: "order-address",
         statements: [
             """

@@ -2,7 +2,7 @@ import ApusApp
 
 extension OrderStore {
     static var partitioning: DatabaseSchema.Partitioning {
-        var orders: PartitionedTables = PartitionedTables(
+        var orders = PartitionedTables(
             "orders", id: "id", key: .column("user_id"),
             children: [
                 "order_lines": "order_id", "order_places": "order_id", "refunds": "order_id", "apus_sagas": "id",

@@ -63,7 +63,7 @@ extension OrderStore {
         return try await database.read { connection in
             let rows: [SQLRow] = try connection.query(
                 "SELECT \(source) WHERE \(filter.condition) ORDER BY id DESC LIMIT \(filter.limit + 1)")
-            var batch: OrderBatch = OrderBatch()
+            var batch = OrderBatch()
             var lineCount: Int = 0
             for (order, row) in zip(try Self.orders(rows, in: connection).prefix(filter.limit), rows)
             where lineCount < Self.maxBatchLines {
@@ -83,7 +83,7 @@ extension OrderStore {
     }
 
     private static func record(of order: Order, _ row: SQLRow) throws -> OrderRecord {
-        var record: OrderRecord = OrderRecord(order: order)
+        var record = OrderRecord(order: order)
         record.address = try address(in: row)
         record.traceID = try row.decode("trace_id", as: String?.self)
         if let start = try row.decode("requested_at", as: Int64?.self) {

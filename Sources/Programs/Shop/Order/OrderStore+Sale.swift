@@ -16,26 +16,17 @@ extension OrderStore {
 
     /// Returns the IDs of the pending orders, oldest first.
     func openIDs(upTo limit: Int) async throws -> [String] {
-        if isMoving {
-            return try await database.read { connection in
-                try connection.query(
-                    "SELECT id, user_id FROM orders WHERE status = 'pending' ORDER BY id LIMIT \(limit)"
-                )
-                .filter { serves(try $0.decode(at: 1)) }.map { try $0.decode(at: 0) }
-            }
-        }
-        return try await database.read { connection in
-            try connection.query("SELECT id FROM orders WHERE status = 'pending' ORDER BY id LIMIT \(limit)").map {
-                try $0.decode(at: 0)
-            }
-        }
+        // Only a move needs the buyers. Without them, the index alone has the result.
+        let buyer: SQLQuery = isMoving ? "user_id" : "NULL"
+        let query: SQLQuery = "SELECT id, \(buyer) FROM orders WHERE status = 'pending' ORDER BY id LIMIT \(limit)"
+        return try await database.read { try $0.query(query) }
+            .filter { try $0.decode(at: 1, as: String?.self).map(serves) ?? true }.map { try $0.decode(at: 0) }
     }
 
     /// Returns the queue position that was reported when the order was accepted.
     func firstPlace(of id: String) async throws -> QueueEstimate.Place? {
-        try await database.query("SELECT position, wait_ms FROM order_places WHERE order_id = \(id)").first.map {
-            QueueEstimate.Place(position: try $0.decode(at: 0), waitMilliseconds: try $0.decode(at: 1))
-        }
+        let query: SQLQuery = "SELECT position, wait_ms AS estimated_wait_ms FROM order_places WHERE order_id = \(id)"
+        return try await database.query(query, as: QueueEstimate.Place.self).first
     }
 
     func noteUnpaid(_ id: String, of user: String, at now: Int64) async throws {

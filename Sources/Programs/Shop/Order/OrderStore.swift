@@ -67,7 +67,7 @@ struct OrderStore: Sendable {
 
     /// Confirms orders. It is idempotent.
     ///
-    /// - Throws: `OrderConflict` for an order that was cancelled.
+    /// - Throws: `AppError` for an order that was cancelled.
     @Sendable static func confirm(_ endings: [Ending], in connection: any SQLConnection) throws {
         // "status = 'pending'" would let PostgreSQL join by a scan of `orders_pending`, with all its dead entries.
         try end(endings, as: .confirmed, in: connection) {
@@ -128,15 +128,9 @@ struct OrderStore: Sendable {
 
     private static func expect(_ status: Order.Status, _ id: String, in connection: any SQLConnection) throws {
         let found = try connection.queryValue("SELECT status FROM orders WHERE id = \(id)", as: String.self)
-        guard found == status.rawValue else { throw OrderConflict(id: id, found: found, wanted: status) }
+        // This should be impossible, so it must not be ignored.
+        if found != status.rawValue {
+            throw AppError("order \(id) is \(found ?? "missing") and cannot become \(status.rawValue)")
+        }
     }
-}
-
-/// An order has already ended with a different status. This should be impossible, so it must not be ignored.
-struct OrderConflict: Error, CustomStringConvertible {
-    let id: String
-    let found: String?
-    let wanted: Order.Status
-
-    var description: String { "order \(id) is \(found ?? "missing") and cannot become \(wanted.rawValue)" }
 }

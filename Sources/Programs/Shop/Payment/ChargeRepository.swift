@@ -14,7 +14,8 @@ struct ChargeRepository {
     private var inserted: [(record: Record, now: Int64)] = []
     private var updated: [(record: Record, now: Int64)] = []
     private var entries: [SQLQuery] = []
-    private var usedCards: [String] = []
+    /// The token digests of the cards that `write` deletes.
+    var usedCards: [String] = []
 
     init(_ connection: any SQLConnection) { self.connection = connection }
 
@@ -70,10 +71,6 @@ struct ChargeRepository {
             VALUES (\(ledgerID), \(orderID), \(kind), \(amount), \(currency), \(now))
             ON CONFLICT (order_id, kind) DO NOTHING
             """)
-    }
-
-    mutating func forgetCard(_ tokenDigest: String) {
-        usedCards.append(tokenDigest)
     }
 
     func write() throws {

@@ -99,7 +99,7 @@ extension PaymentStore {
             }
             charge.state = input.verdict == .decline ? .declined : .approved
             repository.save(charge, token: request.fencingToken, isNew: false, now: input.now)
-            repository.forgetCard(request.cardTokenDigest)
+            repository.usedCards.append(request.cardTokenDigest)
             return .settled(charge)
         }
         try repository.write()

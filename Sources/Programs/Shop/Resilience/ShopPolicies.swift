@@ -2,7 +2,7 @@ import ApusApp
 
 extension ResiliencePolicy.Configuration {
     /// A short deadline for displayed data that has a fallback. The underlying calls have their own policies.
-    static let display: Self = Self(deadline: .seconds(2))
+    static let display = Self(deadline: .seconds(2))
     /// The policy for calls to a component that no order waits for.
     static let calls: Self = calls(atMost: 128)
     /// The policy for calls on the path of an order: from two waiting rooms, and from up to 1,000 running orders.

@@ -57,7 +57,7 @@ struct SiteExcerpt: Sendable {
 struct SiteFindings: Sendable {
     /// The site of each location, or nil for a standalone shop.
     private(set) var names: [String?] = []
-    private(set) var notes: FindingList = FindingList()
+    private(set) var notes = FindingList()
     /// The checks between sites, or nil for one location.
     private(set) var between: SitesAudit?
 

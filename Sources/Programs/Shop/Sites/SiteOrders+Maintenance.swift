@@ -156,8 +156,7 @@ extension SiteOrders {
     }
 
     private func refund(_ order: Order, reason: String?, restock: Bool? = nil) async throws {
-        let request: Refund.Request = Refund.Request(
-            order: order, reason: reason, requestedBy: "site \(site.name)", restock: restock)
+        let request = Refund.Request(order: order, reason: reason, requestedBy: "site \(site.name)", restock: restock)
         do {
             guard try await manager.refund(request) else { return }
             logger.notice("refunding an order to agree with the other sites", metadata: ["order": "\(order.id)"])

@@ -17,7 +17,7 @@ extension SiteOrders {
 
     /// As `OrderService.order`. A copy has no steps and no address.
     @inline(never)
-    func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView {
+    func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderAPI.OrderResponse {
         let (service, time) = (try manager.service(of: user), TimeSource.continuous)
         let limit = time.now() + wait
         if try await service.store.order(id, of: user) == nil, try await copy(id, of: user) == nil {
@@ -26,14 +26,15 @@ extension SiteOrders {
         while let copy = try await copy(id, of: user) {
             guard copy.stage == .pending, time.now() < limit else {
                 let refund: Refund? = copy.stage == .duplicate ? Refund(status: .done) : nil
-                return OrderView(record: OrderRecord(order: copy.order, refund: refund), steps: [], site: copy.home)
+                return .init(OrderRecord(order: copy.order, refund: refund), steps: [], site: copy.home)
             }
             // Only the copy is polled from here on, so the partition pass is no longer needed.
             PartitionPass.current?.end()
             try await time.sleep(for: RowSweep.interval)
         }
         // The order is read from the database, because a confirmed order may since have been refunded as a duplicate.
-        var view: OrderView = try await service.storedOrder(id, of: user, waiting: max(.zero, limit - time.now()))
+        var view: OrderAPI.OrderResponse = try await service.storedOrder(
+            id, of: user, waiting: max(.zero, limit - time.now()))
         view.site = site.name
         return view
     }

@@ -19,7 +19,7 @@ extension ShopPart {
     var replicaID: SiteReplica.ID { SiteReplica.ID(application: "shop", component: rawValue) }
 
     var siteStoreSettings: CRDTStoreSettings {
-        var settings: CRDTStoreSettings = CRDTStoreSettings()
+        var settings = CRDTStoreSettings()
         // Accounts, carts and stock are also fetched on demand, but an order that is not copied yet can be lost.
         settings.interval = .milliseconds(self == .order ? 200 : self == .inventory ? 2_000 : 500)
         // A call to a site that does not respond to probes fails without traffic, so a long backoff would save nothing.

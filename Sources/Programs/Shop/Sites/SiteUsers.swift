@@ -94,7 +94,7 @@ struct SiteUsers: Sendable {
             _ = try Self.isNew(id, home: home, change.connection)
             // Each site resolves conflicts itself, so it needs the address of the sign-up.
             let email: String = account.state.isDeleted ? account.email : records.first?.email ?? account.email
-            let record: Record = Record(
+            let record = Record(
                 home: home, name: account.name, email: email, passwordHash: account.encodedHash,
                 createdAt: account.createdAt, state: account.state)
             if records != [record] { value.set(Bytes(try JSONEncoder().encode(record)), at: change.replica) }

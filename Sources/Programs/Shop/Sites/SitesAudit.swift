@@ -6,8 +6,8 @@ struct SitesAudit: Sendable {
     typealias Excerpt = (records: AuditExcerpt, site: SiteExcerpt)
 
     /// A note for each order that would be lost with its site.
-    private(set) var notes: FindingList = FindingList()
-    private var orderFindings: FindingList = FindingList()
+    private(set) var notes = FindingList()
+    private var orderFindings = FindingList()
     /// The stock of each site.
     private let all: [Excerpt]
     private let hasAll: Bool

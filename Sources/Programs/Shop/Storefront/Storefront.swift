@@ -5,9 +5,9 @@ import ApusCluster
 enum Storefront {
     static func add(to app: ComponentContext, overview: OrderOverview) throws {
         let cluster: ClusterContext = try app.cluster
-        let routes: StoreRoutes = StoreRoutes(
+        let routes = StoreRoutes(
             router: app.router, client: app.client, auth: app.optionalPeer(Auth.self), publicURL: cluster.publicURL)
-        let traces: TraceLinks = TraceLinks(consolePort: cluster.consolePort)
+        let traces = TraceLinks(consolePort: cluster.consolePort)
         ProductPages.add(to: routes)
         CartPages.add(to: routes)
         CheckoutPages(clock: app.clock, traces: traces).add(to: routes)

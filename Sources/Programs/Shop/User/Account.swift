@@ -33,7 +33,7 @@ struct Account: Hashable, Sendable {
     var encodedHash: String
     /// Milliseconds since 1970.
     let createdAt: Int64
-    var state: State = State()
+    var state = State()
 
     var passwordHash: PasswordHash? { PasswordHash(encoded: encodedHash) }
 

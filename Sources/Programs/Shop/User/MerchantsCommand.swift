@@ -3,7 +3,7 @@ import ApusSecurity
 import ArgumentParser
 
 struct MerchantsCommand: ParsableCommand {
-    static let configuration: CommandConfiguration = CommandConfiguration(
+    static let configuration = CommandConfiguration(
         commandName: "merchants", abstract: "Choose who may manage products and orders, also while the shop runs.",
         discussion: """
             Sign up in the shop first, then run:
@@ -13,7 +13,7 @@ struct MerchantsCommand: ParsableCommand {
             """, subcommands: [Add.self, Remove.self, List.self])
 
     struct Add: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(abstract: "Make an account a merchant.")
+        static let configuration = CommandConfiguration(abstract: "Make an account a merchant.")
 
         @OptionGroup var account: AccountArguments
 
@@ -21,8 +21,7 @@ struct MerchantsCommand: ParsableCommand {
     }
 
     struct Remove: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Make a merchant an ordinary buyer again.")
+        static let configuration = CommandConfiguration(abstract: "Make a merchant an ordinary buyer again.")
 
         @OptionGroup var account: AccountArguments
 
@@ -30,7 +29,7 @@ struct MerchantsCommand: ParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(
+        static let configuration = CommandConfiguration(
             abstract: "Print each merchant's e-mail address, ID and name, separated by tabs.")
 
         @OptionGroup var data: DataOptions
@@ -64,7 +63,7 @@ struct MerchantsCommand: ParsableCommand {
 
     private static func withStore(at data: DataOptions, _ body: (UserStore) async throws -> Void) async throws {
         let location: DataLocation = try data.settings().location
-        let stored: StoredDatabase = try await StoredDatabase(ShopPart.user.schema, of: .shop, at: location)
+        let stored = try await StoredDatabase(ShopPart.user.schema, of: .shop, at: location)
             .followingMoves()
         defer { stored.close() }
         guard try await stored.database.read({ try stored.tables($0).contains("account_jobs") }) else {

@@ -5,7 +5,7 @@ import ApusText
 /// Each change returns the new version of the credentials. An `AccountJob` ends the sessions of earlier versions.
 extension UserService {
     static let accountGone: Problem = .notFound("This account no longer exists.")
-    private static let invalidResetToken: Problem = Problem(
+    private static let invalidResetToken = Problem(
         "invalid-reset-token", status: 422, title: "Invalid Reset Token",
         detail: "This link is invalid, has expired or was already used. Ask for a new one.",
         extensions: ["field": "token"])

@@ -84,7 +84,7 @@ struct UserService: Sendable {
         }
     }
 
-    private static let emailTaken: Problem = Problem(
+    private static let emailTaken = Problem(
         "email-taken", status: 409, title: "Email Taken", detail: "An account with this e-mail address already exists.",
         extensions: ["field": "email"])
 }

@@ -1,7 +1,7 @@
 import ApusSQL
 
 extension UserStore {
-    static let accountsMigration: SQLMigration = SQLMigration(
+    static let accountsMigration = SQLMigration(
         "accounts", group: "user-accounts",
         statements: [
             // It holds `Account.State` as JSON, or null until the first change.
@@ -74,7 +74,7 @@ extension UserStore {
     private static func passOn(_ email: String, on connection: any SQLConnection) throws {
         guard let at = email.lastIndex(of: "@") else { return }
         let prefix: String = "\(email[..<at])+"
-        let domain: String = String(email[at...])
+        let domain = String(email[at...])
         try connection.execute(
             """
             UPDATE users SET email = \(email)

@@ -30,10 +30,10 @@ struct OrderDraftTests {
         }
     }
 
-    private static func addMug(token: String, at bench: ServiceBench) async throws -> CartSnapshot {
+    private static func addMug(token: String, at bench: ServiceBench) async throws -> CartAPI.CartResponse {
         let added = try await bench.call(
             "POST", .cart, "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 1])
-        return CartSnapshot(try added.decode(as: CartAPI.CartResponse.self))
+        return try added.decode()
     }
 
     /// Signs a user up, and returns a draft for a cart with one mug.
@@ -46,8 +46,8 @@ struct OrderDraftTests {
             "POST", .payment, "/internal/cards", json: ["card_number": .string(TestCard.approves.rawValue)])
         let then = MovableClock(milliseconds: bench.clock.milliseconds - secondsAgo * 1000)
         let order = Order(
-            id: Identifiers.next(at: then.clock), userID: user, status: .pending, reason: nil, total: cart.total,
-            currency: Money.currency, lines: cart.lines, createdAt: then.milliseconds)
+            id: Identifiers.next(at: then.clock), userID: user, status: .pending, total: cart.total.minorUnits,
+            currency: Money.currency, lines: cart.orderLines, createdAt: then.milliseconds)
         let state = OrderSagaState(
             order, cartVersion: cart.version,
             cardToken: try card.decode(as: PaymentAPI.CardResponse.self).cardToken)

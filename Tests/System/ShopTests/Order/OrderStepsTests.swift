@@ -132,7 +132,7 @@ struct OrderStepsTests {
         let run = try await begin(seed: 1, faultsInTen: 0)
         try await run.store.confirm("A", at: 1)
         try await run.store.confirm("A", at: 2)
-        await #expect(throws: OrderConflict.self) { try await run.store.cancel("A", reason: "late", at: 3) }
+        await #expect(throws: AppError.self) { try await run.store.cancel("A", reason: "late", at: 3) }
         #expect(try await run.store.order("A", of: "ada")?.status == .confirmed)
     }
 }

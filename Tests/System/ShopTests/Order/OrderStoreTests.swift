@@ -120,7 +120,7 @@ struct OrderStoreTests {
 
     @Test func aCartIsCheckedAgain() {
         func cart(_ lines: [CartAPI.Line], _ total: Int64) -> Bool {
-            CartSnapshot(.init(lines: lines, total: Money(total), currency: "EUR", version: 1)).isSound
+            CartAPI.CartResponse(lines: lines, total: Money(total), currency: "EUR", version: 1).isSound
         }
         func line(_ price: Int64, _ quantity: Int64, _ total: Int64) -> CartAPI.Line {
             CartAPI.Line(

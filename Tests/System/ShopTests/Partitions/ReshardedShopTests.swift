@@ -84,14 +84,15 @@ extension LiveTests {
             #expect(error?.description.hasPrefix(flags[0]) == true)
         }
 
-        @Test func `the buyer is found in saga states of both formats`() {
+        @Test func `the buyer is found in saga states of both formats`() throws {
             let order = Order(
                 id: "A", userID: "ada", status: .pending, reason: nil, total: 0, currency: "EUR", lines: [],
                 createdAt: 0)
             let state: OrderSagaState = OrderSagaState(order, cartVersion: 1, cardToken: "t")
             let earlier: String =
                 #"{"userID":"ada","cardToken":"t","cartVersion":1,"currency":"EUR","lines":[],"total":0,"orderID":"A"}"#
-            #expect([state.json, Array(earlier.utf8), []].map(OrderSagaState.userID(in:)) == ["ada", "ada", nil])
+            let stored = try JSONCoding.encodeQuickly(state)
+            #expect([stored, Array(earlier.utf8), []].map(OrderSagaState.userID(in:)) == ["ada", "ada", nil])
         }
 
         /// Asks the instances of all partitions, of which all but one must forward the request.

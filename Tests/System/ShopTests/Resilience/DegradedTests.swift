@@ -40,6 +40,20 @@ import Testing
         #expect(try await service.cartToOrder(of: "u").total == Money(500))
     }
 
+    @Test func `the last known prices are as old as the oldest of them`() async throws {
+        let (isDown, clock) = (Locked(false), MovableClock())
+        let prices = CartPrices(display: ResiliencePolicy("prices", .display), clock: clock.clock) { ids in
+            if isDown.withLock({ $0 }) { throw Problem.unavailable("down") }
+            return ids.map { Product(id: $0, name: $0, description: "", price: .zero, currency: "EUR", available: 1) }
+        }
+        let first = try await prices.shown(["mug"]).value.asOf
+        clock.advance(seconds: 60)
+        _ = try await prices.shown(["pen"])
+        isDown.withLock { $0 = true }
+        #expect(try await prices.shown(["pen", "mug"]).value.asOf == first)
+        await #expect(throws: Problem.unavailable("down")) { try await prices.shown(["pen", "cap"]) }
+    }
+
     @Test func `a rejection by the inventory has no fallback`() async throws {
         let service = CartService(database: try await Fixtures.database(CartStore.migrations)) { _ in
             throw Problem.badRequest("no such thing")
@@ -48,21 +62,5 @@ import Testing
             try await service.add(.init(productID: "mug", quantity: 1), to: "u")
         }
         #expect(service.prices.display.snapshot().counts.degraded == 0)
-    }
-
-    @Test func `the cache of known products is bounded`() {
-        let known = KnownProducts()
-        func product(_ id: String, _ price: Int64) -> Product {
-            Product(id: id, name: id, description: "", price: Money(price), currency: "EUR", available: 1)
-        }
-        for number in (0...KnownProducts.maxKnown).reversed() {
-            known.remember([product("p\(number)", 1)], at: 2 - Int64(number))
-        }
-        let remaining = (0...KnownProducts.maxKnown).filter { known.find(["p\($0)"]) != nil }
-        #expect(remaining.count == KnownProducts.maxKnown / 2 + 1)
-        #expect(known.find(["p\(KnownProducts.maxKnown)"]) == nil)
-        known.remember([product("p0", 2)], at: 5)
-        #expect(known.find(["p0"])?.products.first?.price == Money(2))
-        #expect(known.find(["p0", "p1"])?.asOf == 1, "as old as the oldest")
     }
 }

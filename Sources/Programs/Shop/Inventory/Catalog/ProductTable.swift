@@ -5,7 +5,7 @@ enum ProductTable {
     private static let maxPageProducts: Int = 500
     private static let maxPageBytes: Int = 512 * 1024
 
-    static let migration: SQLMigration = SQLMigration("editing", group: "inventory-catalog") { connection in
+    static let migration = SQLMigration("editing", group: "inventory-catalog") { connection in
         let statements: [SQLQuery] = [
             "ALTER TABLE products ADD COLUMN withdrawn BIGINT NOT NULL DEFAULT 0",
             "ALTER TABLE products ADD COLUMN revision BIGINT NOT NULL DEFAULT 0",

@@ -31,7 +31,7 @@ extension ProductsCommand {
     }
 
     struct Add: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(abstract: "Add a product.")
+        static let configuration = CommandConfiguration(abstract: "Add a product.")
 
         @Option(help: "The name.") var name: String
         @Option(parsing: .unconditional, help: "The price in EUR, such as 12.50.", transform: ProductsCommand.cents)
@@ -48,7 +48,7 @@ extension ProductsCommand {
     }
 
     struct Change: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(abstract: "Change a product.")
+        static let configuration = CommandConfiguration(abstract: "Change a product.")
 
         @Option(help: "The new name.") var name: String?
         @Option(parsing: .unconditional, help: "The new price in EUR, such as 12.50.", transform: ProductsCommand.cents)
@@ -69,7 +69,7 @@ extension ProductsCommand {
     }
 
     struct Withdraw: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(
+        static let configuration = CommandConfiguration(
             abstract: "Stop selling a product.", discussion: "`shop products change ID --restore` reverses it.")
 
         @OptionGroup var target: Target
@@ -78,8 +78,7 @@ extension ProductsCommand {
     }
 
     struct Stock: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Set a product's stock, or add to it.")
+        static let configuration = CommandConfiguration(abstract: "Set a product's stock, or add to it.")
 
         @Option(parsing: .unconditional, help: ArgumentHelp("Set the available units.", valueName: "units"))
         var set: Int64?

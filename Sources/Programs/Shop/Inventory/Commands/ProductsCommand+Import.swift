@@ -8,7 +8,7 @@ extension AmountParser.DecimalMark: ExpressibleByArgument {}
 
 extension ProductsCommand {
     struct Import: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(
+        static let configuration = CommandConfiguration(
             abstract: "Add and update products from a CSV file.",
             discussion: """
                 Reads CSV as spreadsheets save it and as other shop systems export it. The columns are id, name, \

@@ -3,15 +3,14 @@ import ArgumentParser
 import Foundation
 
 struct ProductsCommand: AsyncParsableCommand {
-    static let configuration: CommandConfiguration = CommandConfiguration(
+    static let configuration = CommandConfiguration(
         commandName: "products", abstract: "List, change, import and export the products.",
         discussion: "These commands work on the shop's data, whether the shop is running or not.",
         subcommands: [List.self, Add.self, Change.self, Withdraw.self, Stock.self, Import.self, Export.self],
         defaultSubcommand: List.self)
 
     struct List: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "List the products, including withdrawn ones.")
+        static let configuration = CommandConfiguration(abstract: "List the products, including withdrawn ones.")
 
         @Option(help: ArgumentHelp("List only the products that match.", valueName: "text")) var search: String?
         @OptionGroup var source: DataOptions
@@ -33,7 +32,7 @@ struct ProductsCommand: AsyncParsableCommand {
     }
 
     struct Export: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(
+        static let configuration = CommandConfiguration(
             abstract: "Print all products as CSV, which `shop products import` reads.")
 
         @OptionGroup var source: DataOptions

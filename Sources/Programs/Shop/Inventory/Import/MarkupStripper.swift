@@ -44,7 +44,7 @@ struct MarkupStripper {
     }
 
     private var result: String {
-        let result: String = String(decoding: text, as: UTF8.self).trimmed
+        let result = String(decoding: text, as: UTF8.self).trimmed
         // OpenCart stores its HTML escaped. The result begins with "<", so this does not repeat.
         return html.starts(with: "&lt;".utf8) ? Self.text(ifMarkup: result) : result
     }

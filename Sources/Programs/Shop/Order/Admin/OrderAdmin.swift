@@ -46,7 +46,7 @@ struct OrderAdmin: Sendable {
     /// - Throws: `Problem` 422 for an invalid reason, or as `order` and `OrderStore.beginRefund`.
     func refund(_ id: String, reason typed: String?, restock: Bool, by merchant: String) async throws -> Bool {
         let reason: String = typed?.plainLine(separator: " ") ?? ""
-        var errors: FieldErrors = FieldErrors()
+        var errors = FieldErrors()
         errors.check(line: reason, "reason", maxLength: Refund.maxReasonLength)
         try errors.throwIfAny()
         return try await beginRefund(
@@ -65,7 +65,7 @@ struct OrderAdmin: Sendable {
         }
         let deadline: ContinuousClock.Instant = .now + Self.moveTimeout
         repeat {
-            let batch: OrderBatch = OrderBatch(merging: try await search(filter))
+            let batch = OrderBatch(merging: try await search(filter))
             if batch.isComplete(for: filter) { return try await addingBuyers(to: batch) }
             try await Task.sleep(for: .milliseconds(100))
         } while .now < deadline

@@ -12,8 +12,8 @@ struct OrderAdminRoutes: Sendable {
             var filter: OrderFilter = try Self.filter(of: request)
             filter.limit = try request.queryNumber("limit", in: OrderFilter.limits) ?? OrderSettings.defaultPage
             let page: OrderBatch = try await admin.page(filter)
-            return Response.json(
-                encoded: OrderList(orders: page.records.map { OrderView(record: $0) }, nextCursor: page.next).json)
+            return try Response.json(
+                OrderAPI.ListResponse(orders: page.records.map { .init($0) }, nextCursor: page.next))
         }
         router.get("/admin/orders.csv") { request, _ in
             _ = try await merchants.authorize(request)
@@ -34,7 +34,7 @@ struct OrderAdminRoutes: Sendable {
     }
 
     private func show(_ id: String, status: HTTPResponse.Status) async throws -> Response {
-        Response.json(encoded: OrderView(record: try await admin.order(id)).json, status: status)
+        try await Response.json(OrderAPI.OrderResponse(admin.order(id)), status: status)
     }
 
     private static func filter(of request: Request) throws -> OrderFilter {

@@ -59,7 +59,7 @@ struct OrderDatabases: Sendable {
         let before: PartitionMap = try await map.reloaded()
         var batches: [OrderBatch] = []
         for stored in orders {
-            let store: OrderStore = OrderStore(database: stored.database)
+            let store = OrderStore(database: stored.database)
             batches.append(try await store.search(filter, hasDetails: migrated.contains(stored.fileName)))
         }
         guard !map.partitions.isEmpty else { return batches }
@@ -76,7 +76,7 @@ struct OrderDatabases: Sendable {
             throw AppError("a resharding is running; wait until it has finished, or refund through the API")
         }
         for stored in orders where stored.schema.partition == map.partition(of: request.order.userID) {
-            let store: OrderStore = OrderStore(database: stored.database)
+            let store = OrderStore(database: stored.database)
             guard try await store.order(request.order.id) != nil else { continue }
             guard migrated.contains(stored.fileName), try await Self.canStore(request, in: stored.database) else {
                 throw AppError("this data is from an earlier release; start the shop with this release first")

@@ -5,7 +5,7 @@ import ArgumentParser
 import Foundation
 
 struct OrdersCommand: AsyncParsableCommand {
-    static let configuration: CommandConfiguration = CommandConfiguration(
+    static let configuration = CommandConfiguration(
         commandName: "orders", abstract: "Find, export and refund orders.",
         discussion: """
             These commands work on the databases, whether the shop runs or not. A site has only the orders that it took.
@@ -39,7 +39,7 @@ struct OrdersCommand: AsyncParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(abstract: "List orders, newest first.")
+        static let configuration = CommandConfiguration(abstract: "List orders, newest first.")
 
         @OptionGroup var flags: FilterFlags
         @Option(help: "The maximum number of orders, 1 to \(OrderFilter.limits.upperBound).")
@@ -68,8 +68,7 @@ struct OrdersCommand: AsyncParsableCommand {
     }
 
     struct Show: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Show an order with its buyer, address and lines.")
+        static let configuration = CommandConfiguration(abstract: "Show an order with its buyer, address and lines.")
 
         @Argument(help: OrdersCommand.idHelp) var id: String
         @OptionGroup var source: DataOptions
@@ -101,7 +100,7 @@ struct OrdersCommand: AsyncParsableCommand {
     }
 
     struct Export: AsyncParsableCommand {
-        static let configuration: CommandConfiguration = CommandConfiguration(
+        static let configuration = CommandConfiguration(
             abstract: "Write orders to standard output as CSV, with one row for each line of an order.")
 
         @OptionGroup var flags: FilterFlags
@@ -110,7 +109,7 @@ struct OrdersCommand: AsyncParsableCommand {
         func run() async throws {
             let filter: OrderFilter = try flags.filter()
             try await source.withOrders { data in
-                var file: OrderCSV = try await OrderCSV(filter, from: data.admin)
+                var file = try await OrderCSV(filter, from: data.admin)
                 while let text = try await file.next() {
                     do {
                         try FileHandle.standardOutput.write(contentsOf: Data(text.utf8))
@@ -126,7 +125,7 @@ struct OrdersCommand: AsyncParsableCommand {
     struct RefundOrder: AsyncParsableCommand {
         private static let timeoutSeconds: Int = 15
 
-        static let configuration: CommandConfiguration = CommandConfiguration(
+        static let configuration = CommandConfiguration(
             commandName: "refund", abstract: "Cancel a confirmed order, and return its money.",
             discussion: """
                 Stores the refund, and waits up to \(timeoutSeconds) seconds for the shop to complete it. A shop that is not \

@@ -1,7 +1,7 @@
 import ApusApp
 
 extension OrderStore {
-    static let refundMigration: SQLMigration = SQLMigration(
+    static let refundMigration = SQLMigration(
         "refunds", group: "order-refund",
         statements: [
             """
@@ -13,7 +13,7 @@ extension OrderStore {
         ])
 
     /// Version 0.2.0 names the columns that it inserts, so its refunds get the default.
-    static let restockMigration: SQLMigration = SQLMigration(
+    static let restockMigration = SQLMigration(
         "restock", group: "order-restock",
         statements: ["ALTER TABLE refunds ADD COLUMN restock BIGINT NOT NULL DEFAULT 1"])
 

@@ -34,7 +34,7 @@ enum RefundSaga {
             let reason: String = Refund.orderReason(try await store.refundReason(of: id))
             // Publish before the commit, because nothing would retry a failure after it.
             try await shared?.publishRefund(of: id, in: store, reason: reason, restocks: restocks)
-            let ending: OrderStore.Ending = OrderStore.Ending(id: id, time: clock.milliseconds)
+            let ending = OrderStore.Ending(id: id, time: clock.milliseconds)
             context.atCommit { try OrderStore.endRefund(ending, reason: reason, in: $0) }
         }
     }

@@ -11,7 +11,7 @@ protocol GatedOutcome {
 /// A call below the watermark that finds no record may also be the first one of an order that was stuck, or was placed after the
 /// clock was set back. Only the order service can tell them apart.
 struct RetentionGate: Sendable {
-    static let orderEnded: Problem = Problem(
+    static let orderEnded = Problem(
         "order-ended", status: 409, title: "Order Ended", detail: "The order has ended, and its records were removed.")
 
     /// See `OrderManager.status`.

@@ -5,7 +5,7 @@ import ApusApp
 /// The table has one row, and after a resharding also those of other partitions. Each removal increases `generation`.
 enum RetentionMarks {
     /// A partition that receives orders must know that their records may have been removed.
-    static let partitioning: PartitionedTables = PartitionedTables("retention_marks", id: "order_id", key: .everywhere)
+    static let partitioning = PartitionedTables("retention_marks", id: "order_id", key: .everywhere)
 
     static func migration(group: String) -> SQLMigration {
         SQLMigration(

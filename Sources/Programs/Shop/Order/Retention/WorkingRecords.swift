@@ -44,7 +44,7 @@ struct WorkingRecords: Sendable {
                 ORDER BY head.order_id LIMIT \(Self.maxLines)
                 """)
         }
-        var page: Page = Page(records: try Self.records(in: rows))
+        var page = Page(records: try Self.records(in: rows))
         if rows.count == Self.maxLines {
             // The last record may lack some of its lines.
             page.records.removeLast()

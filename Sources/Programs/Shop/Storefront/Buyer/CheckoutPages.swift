@@ -14,12 +14,12 @@ struct CheckoutPages: Sendable {
     func add(to routes: StoreRoutes) { routes.form(Self.path, for: .buyer, show: show, submit: place) }
 
     private func place(_ request: StoreRequest) async throws -> StoreRoutes.Outcome {
-        let address: Address = Address(
+        let address = Address(
             name: request["address.name"], street: request["address.street"],
             postalCode: request["address.postal_code"],
             city: request["address.city"], country: request["address.country"])
         let total: Int64 = try request.number("total")
-        let body: OrderRequest = OrderRequest(
+        let body = OrderRequest(
             cardNumber: total == 0 ? nil : request["card_number"], expectedTotal: total, address: address)
         let order: OrderAPI.OrderResponse = try await traces.recording(request) {
             try await request.api.send(
@@ -94,7 +94,7 @@ struct CheckoutPages: Sendable {
     }
 
     private static func cards(_ request: StoreRequest) -> HTML {
-        let chosen: TestCard = TestCard(rawValue: request["card_number"]) ?? .approves
+        let chosen = TestCard(rawValue: request["card_number"]) ?? .approves
         let choices: [HTML] = TestCard.allCases.map { card in
             """
             <label class='choice'><input type='radio' name='card_number' value='\(card.rawValue)'\(if: card == chosen, " checked")>

@@ -16,10 +16,10 @@ struct MerchantOrderList: Sendable {
 
     /// Reads the batches by RPC, as the API does, because `StoreClient` would hold the API's whole file in memory.
     private func export(_ request: StoreRequest) async throws -> Response {
-        let admin: OrderAdmin = OrderAdmin(
+        let admin = OrderAdmin(
             users: users, search: { try await overview.callEach(OrderRPC.search, $0).responses },
             beginRefund: { _ in throw Problem.forbidden("An export only reads.") })
-        let filter: OrderFilter = try OrderFilter(parsing: { request.fields?[$0] })
+        let filter = try OrderFilter(parsing: { request.fields?[$0] })
         return try await OrderCSV(filter, from: admin).download
     }
 
@@ -27,7 +27,7 @@ struct MerchantOrderList: Sendable {
     private static func search(_ request: StoreRequest) async throws -> StoreRoutes.Outcome {
         var request: StoreRequest = request
         let orderID: String? = Identifiers.orderID(in: request["buyer"])
-        var list: OrderAPI.ListResponse = OrderAPI.ListResponse(orders: [], nextCursor: nil)
+        var list = OrderAPI.ListResponse(orders: [], nextCursor: nil)
         do {
             list = try await request.api.get(
                 .order, QueryFields.url(filtered("/admin/orders", by: request), ["cursor": request["cursor"]]))

@@ -46,8 +46,7 @@ struct StoreClient: Sendable {
         _ method: String, _ part: ShopPart, _ path: String, _ body: (any Encodable)? = nil, key: String? = nil,
         headers: [(name: String, value: String)] = []
     ) async throws -> ServiceResponse {
-        var request: ServiceRequest = ServiceRequest(
-            method, path, headers: headers, idempotencyKey: key, timeout: Self.timeout)
+        var request = ServiceRequest(method, path, headers: headers, idempotencyKey: key, timeout: Self.timeout)
         if let body {
             request.body = try JSONCoding.encode(body)
             request.headers.append(("content-type", "application/json"))

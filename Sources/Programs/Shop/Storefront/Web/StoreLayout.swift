@@ -3,8 +3,7 @@ import ApusConsole
 import HTTPTypes
 
 enum StoreLayout {
-    private static let policy: PagePolicy = PagePolicy(
-        style: StoreAssets.style, script: StoreAssets.script, allowsForms: true)
+    private static let policy = PagePolicy(style: StoreAssets.style, script: StoreAssets.script, allowsForms: true)
     /// After this time, a page is shown without the size of the cart or the merchant's link.
     private static let navigationTimeout: Duration = .seconds(1)
 

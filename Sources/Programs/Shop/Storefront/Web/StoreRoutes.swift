@@ -21,10 +21,10 @@ struct StoreRoutes {
     typealias Handler = @Sendable (StoreRequest) async throws -> Outcome
     typealias Page = @Sendable (StoreRequest) async throws -> StorePage
 
-    private static let foreignForm: Problem = Problem(
+    private static let foreignForm = Problem(
         "form-expired", status: 403,
         detail: "Nothing was changed. Open the form again, and check that cookies are allowed for this shop.")
-    private static let formOfEarlierSession: Problem = Problem(
+    private static let formOfEarlierSession = Problem(
         "form-expired", status: 403,
         detail:
             "Nothing was changed, because you have logged in again since you opened this form. Check it, and send it again."
@@ -54,11 +54,11 @@ struct StoreRoutes {
     ) {
         router.on(RouterPath(path), method: method) { [client, auth, publicURL] http, context -> Response in
             let origin: String = try await publicURL.text
-            let cookies: StoreCookies = StoreCookies(publicURL: origin)
+            let cookies = StoreCookies(publicURL: origin)
             let session: StoreSession? = cookies.session.value(in: http).flatMap { StoreSession(cookie: $0) }
             let secret: String? = cookies.csrf.value(in: http)
             let firstSecret: String = secret ?? Secrets.newToken()
-            var request: StoreRequest = StoreRequest(
+            var request = StoreRequest(
                 http: http, context: context, api: StoreClient(client: client, auth: auth), publicURL: origin,
                 secret: firstSecret)
             request.api.session = session
@@ -81,7 +81,7 @@ struct StoreRoutes {
     private static func outcome(of request: inout StoreRequest, _ access: Access, show: Handler, submit: Handler?)
         async throws -> Outcome
     {
-        let deadline: Deadline = Deadline(after: StoreClient.timeout, from: TimeSource.continuous.now())
+        let deadline = Deadline(after: StoreClient.timeout, from: TimeSource.continuous.now())
         do {
             let body: ByteBuffer = try await request.http.body.collect(upTo: request.context.maxUploadSize)
             try await request.read(form: String(buffer: body))
@@ -139,7 +139,7 @@ struct StoreRoutes {
             if notice != nil { response.addCookie(notices.header(setting: nil)) }
             return response
         case .redirect(let target, let notice):
-            var response: Response = Response(status: .seeOther, headers: [.location: SameOrigin.path(target) ?? "/"])
+            var response = Response(status: .seeOther, headers: [.location: SameOrigin.path(target) ?? "/"])
             if let notice {
                 response.addCookie(
                     notices.header(setting: Base64URL.encode(notice.utf8.prefix(1_000)), maxAgeSeconds: 60))
