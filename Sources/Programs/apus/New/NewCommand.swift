@@ -13,7 +13,7 @@ struct NewCommand: ParsableCommand {
 
             Examples:
               apus new demo && cd demo && apus dev
-              apus new demo --url https://git.example.com/apus.git --version 0.2.0
+              apus new demo --url https://git.example.com/apus.git --version 0.3.0
             """)
 
     @Argument(help: "The directory to create. The last part of its path names the application.")
