@@ -19,6 +19,8 @@ struct OrderEvent: Codable, Sendable, Equatable {
     let currency: String
     /// Only present in a `placed` event.
     var lines: [OrderLine]?
+    /// Whether the order has a delivery address. Only present in a `placed` event, and not in those of 0.2.0.
+    var hasAddress: Bool?
     /// Only present in a `cancelled` event.
     var reason: String?
     /// True if a refund has cancelled the order, and absent otherwise.
@@ -29,6 +31,7 @@ struct OrderEvent: Codable, Sendable, Equatable {
     enum CodingKeys: String, CodingKey {
         case currency
         case kind = "event"
+        case hasAddress = "has_address"
         case lines
         case orderID = "order_id"
         case reason

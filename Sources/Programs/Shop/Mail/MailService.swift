@@ -28,6 +28,8 @@ struct MailService: Sendable {
     var findOrders: @Sendable ([OrderRPC.OrderKey]) async -> OrderLookup.Results = { _ in [:] }
     let users: Peer
     private let cache: LocalCache<String, Recipient> = LocalCache(maxWeight: maxCachedRecipients)
+    /// The contents of recently placed orders, for their second mail. The weight is the number of lines.
+    private let placed: LocalCache<OrderRPC.OrderKey, OrderContents> = LocalCache(maxWeight: 20_000)
     /// Recently deleted users, for whom a lookup or a request may still be in flight.
     private let forgotten: LocalCache<String, Bool> = LocalCache(maxWeight: maxCachedRecipients)
 
@@ -42,7 +44,7 @@ struct MailService: Sendable {
         for (index, message) in messages.enumerated() {
             do { events.append((index, try OrderEvent(message))) } catch { failures[index] = error }
         }
-        let orders: OrderLookup.Results = await findOrders(events.map(\.event.orderKey))
+        let orders: OrderLookup.Results = await contents(for: events.map(\.event))
         let origin: String = try await publicURL.text
         for (index, event) in events {
             do {
@@ -99,6 +101,25 @@ struct MailService: Sendable {
                     ?? false
             }
         }
+    }
+
+    /// Asks the order service only for what neither the events nor the order's first mail have supplied.
+    private func contents(for events: [OrderEvent]) async -> OrderLookup.Results {
+        var known: OrderLookup.Results = [:]
+        for event in events {
+            if let lines = event.lines, event.hasAddress == false {
+                known[event.orderKey] = .success(OrderContents(key: event.orderKey, lines: lines))
+            } else if let contents = placed[event.orderKey] {
+                known[event.orderKey] = .success(contents)
+            }
+        }
+        let missing: [OrderRPC.OrderKey] = events.map(\.orderKey).filter { known[$0] == nil }
+        if !missing.isEmpty { known.merge(await findOrders(missing)) { $1 } }
+        for event in events where event.kind == .placed {
+            guard case .success(let contents) = known[event.orderKey], !contents.lines.isEmpty else { continue }
+            placed.set(contents, for: event.orderKey, weight: contents.lines.count, ttl: Self.recipientLifetime)
+        }
+        return known
     }
 
     /// Returns false if a server has yet to respond.

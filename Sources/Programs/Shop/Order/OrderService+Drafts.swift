@@ -25,7 +25,7 @@ extension OrderService {
         }
         let new = OrderStore.NewOrder(
             order: draft.order, attempt: draft.attempt, slot: try slot(of: draft.order.userID),
-            place: try await nextPlace())
+            place: try await nextPlace(), hasStoredAddress: draft.hasAddress == true)
         let wasSettled = try await coordinator.start(saga, id: new.order.id, state: draft.state) {
             connection -> Bool? in
             guard try draft.delete(in: connection) else { return true }

@@ -13,11 +13,13 @@ extension OrderStore {
         /// The order's position in the queue, or nil if it starts immediately.
         let place: QueueEstimate.Place?
         let address: Address?
+        /// Also true if `address` is nil because the order's draft has already stored it.
+        let hasAddress: Bool
         let trace = TraceContext.active
 
         init(
             order: Order, attempt: Attempt? = nil, limits: BuyerLimits = BuyerLimits(), slot: Int? = nil,
-            place: QueueEstimate.Place? = nil, address: Address? = nil
+            place: QueueEstimate.Place? = nil, address: Address? = nil, hasStoredAddress: Bool = false
         ) {
             self.order = order
             self.attempt = attempt
@@ -25,6 +27,7 @@ extension OrderStore {
             self.slot = slot
             self.place = place
             self.address = address
+            hasAddress = address != nil || hasStoredAddress
         }
     }
 
@@ -90,7 +93,8 @@ extension OrderStore {
         let events = orders.map { new in
             OrderEvent(
                 kind: .placed, orderID: new.order.id, userID: new.order.userID, time: new.order.createdAt,
-                total: new.order.total, currency: new.order.currency, lines: new.order.lines, trace: new.trace)
+                total: new.order.total, currency: new.order.currency, lines: new.order.lines,
+                hasAddress: new.hasAddress, trace: new.trace)
         }
         try OrderEvent.addToOutbox(events, in: connection)
     }

@@ -129,6 +129,28 @@ struct MailServiceTests {
         #expect(try Mails.names(in: data.path) == ["B2.placed.eml"])
     }
 
+    @Test(arguments: [(#","has_address":false"#, 0), (#","has_address":true"#, 1), ("", 1)])
+    func `the two mails of an order need at most one lookup`(member: String, lookupCount: Int) async throws {
+        let line = OrderLine(productID: "mug", name: "Mug", unitPrice: 3, quantity: 1, total: 3)
+        let address = Address(name: "Ada", street: "1 Swift Lane", postalCode: nil, city: "Bath", country: "UK")
+        let asked = Locked(0)
+        var service = try service()
+        service.findOrders = { keys in
+            asked.withLock { $0 += keys.count }
+            return [keys[0]: .success(OrderContents(key: keys[0], lines: [line], address: address))]
+        }
+        let head = #"{"order_id":"A1","user_id":"ada","time_ms":0,"total":3,"currency":"EUR","event":"#
+        let lines = String(decoding: try JSONCoding.encode([line]), as: UTF8.self)
+        for tail in [#""placed","lines":\#(lines)\#(member)}"#, #""confirmed"}"#] {
+            #expect(try await service.send([Message(head + tail)]).isEmpty)
+        }
+        #expect(asked.withLock { $0 } == lookupCount)
+        for name in ["A1.placed.eml", "A1.confirmed.eml"] {
+            let text = try String(contentsOf: data.url.appending(path: "mail/" + name), encoding: .utf8)
+            #expect(text.contains("1 x Mug") && text.contains("1 Swift Lane") == (lookupCount == 1))
+        }
+    }
+
     @Test func `a user is looked up once for many mails, also of events with unknown fields`() async throws {
         let service = try service()
         for batch in [0..<10, 10..<20] {
