@@ -19,6 +19,8 @@ struct ShopProcess: AppExtension {
             "plan_cache_mode": "force_generic_plan",
             // A plan for a small table would keep scanning it. The raised cost of an unavoidable scan would trigger the JIT.
             "enable_seqscan": "off", "jit": "off",
+            // A bitmap scan costs more for a few rows, and never marks dead index entries, of which each cart leaves one.
+            "enable_bitmapscan": "off",
         ]
     }
 
