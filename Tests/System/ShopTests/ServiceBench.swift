@@ -134,13 +134,15 @@ struct ServiceBench: Sendable {
     }
 
     /// Orders mugs for Ada in Bern, waits for the end of the order, and returns its ID.
-    func orderMugs(_ quantity: Int64, token: String) async throws -> String {
+    func orderMugs(_ quantity: Int64, token: String, expectedTotal: Int64? = nil) async throws -> String {
         let line: JSONValue = ["quantity": .integer(quantity)]
         _ = try await call("PUT", .cart, "/cart/enamel-mug", token: token, json: line)
         let address: JSONValue = [
             "name": "Ada", "street": "Eaves 1", "postal_code": "3011", "city": "Bern", "country": "CH",
         ]
-        let body: JSONValue = ["card_number": .string(TestCard.approves.rawValue), "address": address]
+        var members: [String: JSONValue] = ["card_number": .string(TestCard.approves.rawValue), "address": address]
+        members["expected_total"] = expectedTotal.map(JSONValue.integer)
+        let body = JSONValue.object(members)
         let id = try await call("POST", .order, "/orders", token: token, json: body).decode(
             as: OrderAPI.OrderResponse.self
         ).id

@@ -13,7 +13,11 @@ struct OrderMailTests {
         #expect(names == ["nest.example", "nest.example", "Nest"])
     }
 
-    @Test func `every mail of an order has its products, address and link, and the name of the shop`() async throws {
+    /// An order with an expected total begins as a draft, which stores the address earlier.
+    @Test(arguments: [nil, 2_980] as [Int64?])
+    func `every mail of an order has its products, address and link, and the name of the shop`(total: Int64?)
+        async throws
+    {
         let parts: [ShopPart] = [.user, .auth, .inventory, .cart, .payment, .order, .mail]
         try await ServiceBench.run(parts, variables: ["SHOP_MAIL_FROM": #""Nest, Feder & Cö" <nest@example.com>"#]) {
             bench in
@@ -29,7 +33,7 @@ struct OrderMailTests {
             let token = try await bench.newMerchant()
             try await bench.database(.inventory).execute(
                 "UPDATE products SET name = \("Mug\r\nBcc: eve")")
-            let id = try await bench.orderMugs(2, token: token)
+            let id = try await bench.orderMugs(2, token: token, expectedTotal: total)
             _ = try await bench.call("POST", .order, "/admin/orders/\(id)/refund", token: token)
             for event in ["placed", "confirmed", "cancelled"] {
                 let mail = try await text("\(id).\(event)")
