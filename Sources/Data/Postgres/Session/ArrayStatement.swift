@@ -2,7 +2,7 @@ import ApusSQL
 
 /// The form of a prepared statement that takes an array for each parameter, and so runs once for many items.
 struct ArrayStatement {
-    /// The type of each array's elements.
+    /// The type of each array's elements. The last array has the items' positions, from 1.
     let elements: [PostgresType]
     let text: String
     private let keys: [Int]?
@@ -15,20 +15,21 @@ struct ArrayStatement {
         guard !types.isEmpty, types.count == inferred.count else { return nil }
         // Other values are sent as text and parsed by the type's input function, as they are for one item.
         let binary: [String: PostgresType] = ["bigint": .int8, "double precision": .float8, "bytea": .bytea]
-        elements = zip(types, inferred).map { binary[$1] == $0 ? $0 : .text }
+        elements = zip(types, inferred).map { binary[$1] == $0 ? $0 : .text } + [.int8]
         let numbers = 1...types.count
         let casts = zip(numbers, inferred).map { "CAST(apus_\($0) AS \($1)) AS apus_\($0)" }
+        let columns = numbers.map { "unnest($\($0)) AS apus_\($0)" } + ["unnest($\(elements.count)) AS apus_place"]
+        // In FROM, `unnest` would copy each array into a temporary table, which takes three times as long.
         // The LIMIT removes no rows. It makes the planner expect one item, and so look each one up by an index.
         let source = """
             (SELECT \(casts.joined(separator: ", ")), apus_place
-            FROM unnest(\(numbers.map { "$\($0)" }.joined(separator: ", ")))
-            WITH ORDINALITY AS apus_arrays (\(numbers.map { "apus_\($0)" }.joined(separator: ", ")), apus_place)
+            FROM (SELECT \(columns.joined(separator: ", "))) AS apus_arrays
             LIMIT cardinality($1)) AS \(ArrayRewrite.items)
             """
         guard let rewrite = ArrayRewrite(statement, source: source) else { return nil }
         text = rewrite.text
         // Values of other types can differ here and be equal for the server, such as a UUID in upper and in lower case.
-        let exact = elements.indices.filter { [elements] in
+        let exact = types.indices.filter { [elements] in
             inferred[$0] == "text" || elements[$0] == .int8 || elements[$0] == .bytea
         }
         keys = rewrite.keys?.filter(exact.contains)
@@ -49,7 +50,11 @@ struct ArrayStatement {
             bytes.reserveCapacity(20 + 40 * queries.count)
             // One dimension, may have NULLs, the type, the length and the lower bound.
             for word in [1, 1, element.rawValue, UInt32(queries.count), 1] { Self.append(word, to: &bytes) }
-            for query in queries { Self.append(query.bindings[parameter], as: element, to: &bytes) }
+            if parameter == elements.count - 1 {
+                for place in 1...Int64(queries.count) { Self.append(.integer(place), as: element, to: &bytes) }
+            } else {
+                for query in queries { Self.append(query.bindings[parameter], as: element, to: &bytes) }
+            }
             return .blob(bytes)
         }
     }
