@@ -87,6 +87,30 @@ struct SQLBatchTurnsTests {
         #expect(process.starts() == [])
     }
 
+    @Test func `a long queue takes the spare turn once few callers are under way`() {
+        var process = Process()
+        process.commit(40, on: 0)
+        process.add(14, to: 1)
+        #expect(process.starts() == [1])
+        process.add(12, to: 2)
+        #expect(process.starts() == [])
+        process.add(1, to: 2)
+        #expect(process.starts() == [2])
+        process.add(50, to: 3)
+        #expect(process.starts() == [])
+        process.finish(2, count: 13)
+        #expect(process.starts() == [3])
+    }
+
+    @Test(arguments: [(1, 11), (100, 28), (1, 127)])
+    func `there is no spare turn for a short queue, or with many callers`(running: Int, waiting: Int) {
+        var process = Process()
+        process.add(running, to: 0)
+        #expect(process.starts() == [0])
+        process.add(waiting, to: 1)
+        #expect(process.starts(after: 7) == [])
+    }
+
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
     func `no lane starves or runs twice, whatever the others do`(seed: UInt64) {
         var random = SeededRandom(seed: seed)

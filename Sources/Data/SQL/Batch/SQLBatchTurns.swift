@@ -5,6 +5,8 @@ import ApusPrimitives
 /// If every database committed as soon as it could, callers that pass through several batches would spread evenly over
 /// them, and each commit would serve only a few. So only a limited number of lanes run at a time (each has a "turn"),
 /// the longest queue first. After a large commit, a short queue also waits while its callers are still arriving.
+///
+/// With few callers, the cores that are left to them are often idle. The longest queue may then take a spare turn.
 struct SQLBatchTurns<Lane: Identifiable, Source> {
     struct Start {
         let lane: Lane
@@ -15,11 +17,18 @@ struct SQLBatchTurns<Lane: Identifiable, Source> {
         let lane: Lane
         var sources: [Source]
         var count: Int
+        /// The inputs of its current run.
+        var started: Int = 0
         /// When it began to wait or to run.
         var since: MonotonicTime
         var isRunning = false
         var hasTurn = false
     }
+
+    /// The fewest inputs for the spare turn. Smaller commits would cost more than the idle core gains.
+    private static var minSpareInputs: Int { 12 }
+    /// With this many callers the cores are busy, and the spare turn would only make commits smaller.
+    private static var manyCallers: Int { 128 }
 
     /// A lane that runs for longer loses its turn, so that a slow or blocked database holds up no other.
     private let maxTurn: Duration
@@ -28,6 +37,7 @@ struct SQLBatchTurns<Lane: Identifiable, Source> {
     /// A lane that has waited this long runs even if no turn is free.
     private let maxWait: Duration
     private var entries: [Entry] = []
+    /// It is -1 while the spare turn is taken.
     private var freeTurns: Int
     /// An estimate of the callers that have left a batch and are on their way to the next.
     private var expected = 0
@@ -44,7 +54,7 @@ struct SQLBatchTurns<Lane: Identifiable, Source> {
     ///
     /// - Parameter source: their batch, unless an earlier call has named it since the lane last started.
     mutating func add(_ count: Int, to lane: Lane, from source: Source?, at now: MonotonicTime) {
-        expect(now < expectedUntil || freeTurns == 0 ? expected - 1 : 0, at: now)
+        expect(now < expectedUntil || freeTurns <= 0 ? expected - 1 : 0, at: now)
         if let index = entries.firstIndex(where: { $0.lane.id == lane.id }) {
             entries[index].count += count
             if let source { entries[index].sources.append(source) }
@@ -97,8 +107,8 @@ struct SQLBatchTurns<Lane: Identifiable, Source> {
     /// The next lane to start. A lane that has half of the expected inputs does not wait for the rest, so that one
     /// group of callers commits while another computes.
     private var next: Int? {
-        guard freeTurns > 0 else { return nil }
-        var least = min(expected / 2, SQLBatchQueue.maxInputs)
+        guard freeTurns > 0 || freeTurns == 0 && callers < Self.manyCallers else { return nil }
+        var least = min(freeTurns > 0 ? expected / 2 : max(expected, Self.minSpareInputs), SQLBatchQueue.maxInputs)
         var longest: Int?
         for index in entries.indices where !entries[index].isRunning && entries[index].count >= least {
             longest = index
@@ -107,6 +117,8 @@ struct SQLBatchTurns<Lane: Identifiable, Source> {
         return longest
     }
 
+    private var callers: Int { entries.reduce(expected) { $0 + $1.count + $1.started } }
+
     private mutating func expect(_ count: Int, at now: MonotonicTime) {
         expected = max(0, count)
         expectedUntil = now + maxGap
@@ -114,7 +126,7 @@ struct SQLBatchTurns<Lane: Identifiable, Source> {
 
     private mutating func begin(_ index: Int, at now: MonotonicTime) -> Start {
         entries[index].isRunning = true
-        entries[index].count = 0
+        entries[index].started = exchange(&entries[index].count, with: 0)
         entries[index].since = now
         return Start(lane: entries[index].lane, sources: exchange(&entries[index].sources, with: []))
     }
