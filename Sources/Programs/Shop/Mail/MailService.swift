@@ -94,6 +94,8 @@ struct MailService: Sendable {
             forgotten.set(true, for: id)
             cache.remove(id)
         }
+        // Its entries have shipping addresses, and cannot be found by their user.
+        placed.removeAll()
         for spool in spools?.all ?? [] {
             try await spool.eraseFiles { file in
                 if let id = ShopMail.userID(in: file.text) { return ids.contains(id) }
@@ -115,7 +117,7 @@ struct MailService: Sendable {
         }
         let missing: [OrderRPC.OrderKey] = events.map(\.orderKey).filter { known[$0] == nil }
         if !missing.isEmpty { known.merge(await findOrders(missing)) { $1 } }
-        for event in events where event.kind == .placed {
+        for event in events where event.kind == .placed && mayCache(event.userID) {
             guard case .success(let contents) = known[event.orderKey], !contents.lines.isEmpty else { continue }
             placed.set(contents, for: event.orderKey, weight: contents.lines.count, ttl: Self.recipientLifetime)
         }
@@ -177,8 +179,10 @@ struct MailService: Sendable {
             throw PoisonMessage("the user \(user.id) has no valid e-mail address")
         }
         let recipient = Recipient(name: user.name, mailbox: mailbox)
-        // Without spools, instances are not notified of deleted accounts, so they must not cache addresses.
-        if spools != nil, forgotten[user.id] == nil { cache.set(recipient, for: user.id, ttl: Self.recipientLifetime) }
+        if mayCache(user.id) { cache.set(recipient, for: user.id, ttl: Self.recipientLifetime) }
         return recipient
     }
+
+    /// Without spools, instances are not notified of deleted accounts, so they must not cache addresses.
+    private func mayCache(_ userID: String) -> Bool { spools != nil && forgotten[userID] == nil }
 }

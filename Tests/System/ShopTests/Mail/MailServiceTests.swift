@@ -151,6 +151,20 @@ struct MailServiceTests {
         }
     }
 
+    @Test func `the shipping address of a deleted account does not stay in memory`() async throws {
+        let line = OrderLine(productID: "mug", name: "Mug", unitPrice: 3, quantity: 1, total: 3)
+        let asked = Locked(0)
+        var service = try service()
+        service.findOrders = { keys in
+            asked.withLock { $0 += keys.count }
+            return [keys[0]: .success(OrderContents(key: keys[0], lines: [line]))]
+        }
+        _ = try await service.send([Message(Self.event)])
+        try await service.forget([MailRPC.Account(userID: "ada")])
+        for _ in 0..<2 { _ = try await service.send([Message(Self.event)]) }
+        #expect(asked.withLock { $0 } == 3)
+    }
+
     @Test func `a user is looked up once for many mails, also of events with unknown fields`() async throws {
         let service = try service()
         for batch in [0..<10, 10..<20] {
