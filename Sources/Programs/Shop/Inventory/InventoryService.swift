@@ -130,6 +130,7 @@ final class InventoryService: Sendable {
     func commit(orderID: String, token: ClaimToken) async throws -> Reservation {
         try Self.check(orderID)
         let step = ReservationStep(action: .commit, orderID: orderID, token: token.value, now: clock.milliseconds)
+        // A commit never creates a reservation, so `RetentionGate` has nothing to admit.
         var outcome = try await store.step(step.taking(borrower == nil))
         if let borrower, outcome.lacksUnits,
             let expired = try await store.database.read({ try ReservationRepository.find([orderID], $0)[0] })

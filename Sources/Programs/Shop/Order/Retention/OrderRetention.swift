@@ -30,22 +30,25 @@ struct OrderRetention: Sendable {
 
     /// Returns the ID after which the next page begins, or nil after the last one.
     private func removePage(_ bounds: WorkingRecords.Bounds, cutoff: Int64) async throws -> String? {
-        async let cartPage: WorkingRecords.Page = carts.call(CartRPC.records, bounds)
-        let pages: [WorkingRecords.Page] = try await [inventory.call(InventoryRPC.records, bounds), cartPage]
+        async let cartCall: WorkingRecords.Page = carts.call(CartRPC.records, bounds)
+        let inventoryPage: WorkingRecords.Page = try await inventory.call(InventoryRPC.records, bounds)
+        let cartPage: WorkingRecords.Page = try await cartCall
         // Both pages are complete only up to this ID.
-        let next: String? = pages.compactMap(\.next).min()
+        let next: String? = [inventoryPage, cartPage].compactMap(\.next).min()
         // A damaged ID would make the payment service reject the whole page.
-        let records: [[WorkingRecords.Record]] = pages.map {
-            $0.records.filter { $0.orderID <= (next ?? $0.orderID) && Identifiers.isRecordID($0.orderID) }
+        func isUsable(_ record: WorkingRecords.Record) -> Bool {
+            record.orderID <= (next ?? record.orderID) && Identifiers.isRecordID(record.orderID)
         }
-        let ids: [String] = Set(records.joined().map(\.orderID)).sorted()
+        let reservations: [WorkingRecords.Record] = inventoryPage.records.filter(isUsable)
+        let checkouts: [WorkingRecords.Record] = cartPage.records.filter(isUsable)
+        let ids: [String] = Set((reservations + checkouts).map(\.orderID)).sorted()
         guard !ids.isEmpty else { return next }
         let ledger: [AuditExcerpt.LedgerEntry] = try await payments.call(PaymentRPC.ledger, ids)
         let removed: Set<String> = try await withThrowingTaskGroup(of: [String].self) { tasks in
             for store in stores {
                 tasks.addTask {
                     var excerpt = try await AuditExcerpt.endedOrders(of: ids, before: cutoff, in: store.database)
-                    (excerpt.reservations, excerpt.checkouts, excerpt.ledger) = (records[0], records[1], ledger)
+                    (excerpt.reservations, excerpt.checkouts, excerpt.ledger) = (reservations, checkouts, ledger)
                     let sound: [String] = Self.ordersWithoutFindings(in: excerpt)
                     guard !sound.isEmpty else { return [] }
                     return try await store.removeRecords(of: sound, refunded: Set(excerpt.refunds.keys)) ? sound : []
@@ -54,8 +57,8 @@ struct OrderRetention: Sendable {
             return try await tasks.reduce(into: Set<String>()) { $0.formUnion($1) }
         }
         guard !removed.isEmpty else { return next }
-        async let cartCount: Int = carts.call(CartRPC.removeRecords, records[1].filter { removed.contains($0.orderID) })
-        _ = try await inventory.call(InventoryRPC.removeRecords, records[0].filter { removed.contains($0.orderID) })
+        async let cartCount: Int = carts.call(CartRPC.removeRecords, checkouts.filter { removed.contains($0.orderID) })
+        _ = try await inventory.call(InventoryRPC.removeRecords, reservations.filter { removed.contains($0.orderID) })
         _ = try await cartCount
         return next
     }
