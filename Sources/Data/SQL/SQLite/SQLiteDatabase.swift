@@ -168,7 +168,20 @@ public final class SQLiteDatabase: SQLDatabase {
         }
     }
 
+    /// Turns off SQLite's memory statistics, for which each allocation takes a lock that all connections share.
+    ///
+    /// It has no effect if the process has already used SQLite.
+    private static let disableMemoryStatistics: Void = {
+        // Swift cannot import this variadic function. Linux passes its integers like those of any other function.
+        #if os(Linux)
+            let memoryStatus: Int32 = 9  // SQLITE_CONFIG_MEMSTATUS
+            guard let address = dlsym(nil, "sqlite3_config") else { return }
+            _ = unsafeBitCast(address, to: (@convention(c) (Int32, Int32) -> Int32).self)(memoryStatus, 0)
+        #endif
+    }()
+
     private static func configuration(_ settings: Settings, _ writerLock: SQLiteWriterLock) -> Configuration {
+        disableMemoryStatistics
         var configuration = Configuration()
         configuration.foreignKeysEnabled = true
         configuration.busyMode = .callback { _ in writerLock.mayWait() }
