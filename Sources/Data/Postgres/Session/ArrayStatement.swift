@@ -19,7 +19,7 @@ struct ArrayStatement {
         let numbers = 1...types.count
         let casts = zip(numbers, inferred).map { "CAST(apus_\($0) AS \($1)) AS apus_\($0)" }
         let columns = numbers.map { "unnest($\($0)) AS apus_\($0)" } + ["unnest($\(elements.count)) AS apus_place"]
-        // In FROM, `unnest` would copy each array into a temporary table, which takes three times as long.
+        // In FROM, `unnest` would copy each array into a tuplestore, which takes three times as long.
         // The LIMIT removes no rows. It makes the planner expect one item, and so look each one up by an index.
         let source = """
             (SELECT \(casts.joined(separator: ", ")), apus_place

@@ -94,7 +94,7 @@ struct MailService: Sendable {
             forgotten.set(true, for: id)
             cache.remove(id)
         }
-        // Its entries have shipping addresses, and cannot be found by their user.
+        // The cached orders have shipping addresses, and the cache cannot list the orders of one user.
         placed.removeAll()
         for spool in spools?.all ?? [] {
             try await spool.eraseFiles { file in
