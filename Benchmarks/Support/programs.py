@@ -24,9 +24,10 @@ def build_go(name):
 
 
 def build_swift(product, package=HERE, flags=()):
-    swift = ["swift", "build", "--configuration", "release", "--package-path", package, "--product", product, *flags]
-    subprocess.run(swift, check=True, stdout=sys.stderr)
-    return os.path.join(subprocess.check_output(swift + ["--show-bin-path"], text=True).strip(), product)
+    options = ["--configuration", "release", "--product", product, *flags]
+    build = os.path.join(os.path.dirname(HERE), "scripts", "build")
+    subprocess.run([build, *options], env=dict(os.environ, APUS_PACKAGE=package), check=True, stdout=sys.stderr)
+    return os.path.join(subprocess.check_output(["swift", "build", *options, "--show-bin-path"], cwd=package, text=True).strip(), product)
 
 
 def free_port():
