@@ -37,12 +37,18 @@ extension AppRuntime {
         try? await Deadline.within(Self.partitionTimeout) { [directory] in
             for await _ in directory.changes() {
                 let isComplete = catalog.components.allSatisfy { component in
-                    Set(directory.instances(of: component).compactMap(\.partition?.number)).isSuperset(
-                        of: catalog.origin)
+                    Set(directory.instances(of: component).compactMap(servedPartition)).isSuperset(of: catalog.origin)
                 }
                 if isComplete { return }
             }
         }
+    }
+
+    /// Returns nil for a registration that remains from before a crash of this process, because its port is closed.
+    private func servedPartition(of instance: ServiceInstance) -> Int? {
+        guard let number = instance.partition?.number else { return nil }
+        let hasOwnID: Bool = settings.instances.contains { $0.inPartition(number).id == instance.id }
+        return hasOwnID && !instance.isInLocalPartition ? nil : number
     }
 }
 

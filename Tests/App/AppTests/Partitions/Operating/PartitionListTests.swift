@@ -1,8 +1,12 @@
+import ApusKV
 import ApusPrimitives
+import Foundation
+import ServiceLifecycle
 import TestSupport
 import Testing
 
 @testable import ApusApp
+@testable import ApusCoordination
 
 struct PartitionListTests {
     @Test func `the list and the metric show why a partition serves nobody`() async throws {
@@ -26,6 +30,34 @@ struct PartitionListTests {
 
         await process.stop()
         try await bank.expectListing(of: 1, "unserved: no owner")
+    }
+
+    @Test func `a registration from before a crash does not make the process ready`() async throws {
+        let bank = try await PartitionedBank(onServer: false)
+        let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        let settings = RuntimeSettings(
+            instances: bank.layout.schemas.map { ComponentInstance($0.name) }, data: bank.settings)
+        let runtime = try await AppRuntime(bank.layout, subscriptions: [], settings: settings, logger: logger)
+        let names = settings.instances.map(\.component)
+        let ports: @Sendable () -> [Int] = { names.flatMap { runtime.directory.instances(of: $0).map(\.port) } }
+        var metadata = PartitionLabel(number: 1, epoch: 0, slots: []).metadata
+        metadata["partition.process"] = "crashed"
+        for name in names {
+            let old = ServiceInstance(service: name, id: "\(name)-1-p1", host: "127.0.0.1", port: 1, metadata: metadata)
+            _ = try await runtime.store.put(old.key, Bytes(Array(JSONEncoder().encode(old))))
+        }
+        let owner = try #require(
+            runtime.partitionOwner { runtime, instances in
+                for instance in instances { try await runtime.add(instance) { _ in } }
+            })
+        let late = owner.starting { try await eventually { ports() == [1, 1] } }
+        let running = Task { try await ServiceGroup(services: runtime.sharedServices + [late], logger: logger).run() }
+
+        try await runtime.waitUntilReady()
+        #expect(ports().count == 2 && !ports().contains(1))
+        running.cancel()
+        _ = await running.result
+        await runtime.close()
     }
 
     @Test func `a silent owner is named, and so is one of 0.2.0`() {
