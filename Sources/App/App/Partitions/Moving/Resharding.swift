@@ -86,9 +86,13 @@ struct Resharding: Sendable {
 
     /// A target that has finished sends no request, and may have been unreachable at this owner's takeover.
     private func compare(with number: Int) async throws {
-        try await retrying("read the slots of partition \(number)") {
-            try await partition.checkSlots(in: catalog, others: [number: partition.set.snapshot(of: number)])
-        }
+        // It may also finish later, on a response from before a failover, and so leave slots unconfirmed.
+        repeat {
+            try await retrying("read the slots of partition \(number)") {
+                try await partition.checkSlots(in: catalog, others: [number: partition.set.snapshot(of: number)])
+            }
+            try await Task.sleep(for: Self.slowRetryInterval)
+        } while partition.slots.values.contains(SlotState(phase: .left, peer: number))
     }
 
     private func pull(from number: Int) async throws {

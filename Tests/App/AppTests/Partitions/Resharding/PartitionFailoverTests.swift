@@ -135,6 +135,30 @@ struct PartitionFailoverTests {
         }
     }
 
+    @Test func `a source that goes back notices a target that finishes without it`() async throws {
+        let bank = try await PartitionedBank(onServer: false)
+        try await bank.run { runtime in
+            func store(_ state: SlotState, at number: Int) async throws {
+                try await bank.partition(number).control.transaction { try SlotState.write(state, of: [128], $0) }
+            }
+            try await bank.deposit()
+            try await bank.copy(to: bank.directory.file("second"), in: runtime)
+            try await bank.switchAllButOne(in: runtime)
+            // The target's owner has the slot as `owned` in memory, so its requests no longer name it.
+            try await store(SlotState(phase: .arrived, peer: 1), at: 2)
+            try await store(SlotState(phase: .left, peer: 2), at: 1)
+            try await bank.restart(1)
+            // By its third report, the new owner has read the target once.
+            let control = try await bank.partition(1).control
+            for _ in 1...3 {
+                try await control.execute("DELETE FROM apus_partition_progress")
+                try await eventually { try await control.read { try MoveReport.read($0) } != nil }
+            }
+            try await store(.owned, at: 2)
+            try await eventually { try await bank.partition(1).slots[128]?.phase == .gone }
+        }
+    }
+
     @Test(.tags(.prove)) func `a new run of the source's server stops its owner, and the copy begins again`()
         async throws
     {

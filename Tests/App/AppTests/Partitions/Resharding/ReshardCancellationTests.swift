@@ -53,6 +53,10 @@ struct ReshardCancellationTests {
         try FileManager.default.removeItem(atPath: lost)
         async let cancelled: Void = bank.reshard("--cancel")
         try await eventually { bank.output.contains("Partition 2 was given up") }
+        // A failover of the first partition must not resume the moves.
+        let set = try await PartitionSet(existing: bank.layout, settings: bank.settings)
+        #expect(try await set.snapshot(of: 3).catalog?.isHalted == true)
+        set.control.close()
         try await bank.layout.backup(bank.settings, to: bank.directory.file("backup")) { _ in }
         try await bank.run { _ in
             try await eventually { bank.output.contains("The resharding is cancelled. The partitions are: 1.") }

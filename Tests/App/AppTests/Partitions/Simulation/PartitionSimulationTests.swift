@@ -25,12 +25,13 @@ struct PartitionSimulationTests {
     func `the search finds a planted bug`(bug: SimulatedWorld.Bug) throws {
         // The search for a rare bug begins at a seed that is known to expose it.
         let starts: [SimulatedWorld.Bug: UInt64] = [
-            .slotsReadBeforeFence: 135, .noFreeze: 6, .noBarrier: 22, .cancelDoesNotWait: 20, .releaseWhileHalted: 11,
+            .slotsReadBeforeFence: 483, .noFreeze: 6, .noBarrier: 22, .cancelDoesNotWait: 29, .releaseWhileHalted: 11,
             .copiesKept: 9, .catalogNotRecovered: 37, .ownerNotBoundToServer: 184, .copyTrusted: 58,
-            .giftCountedTwice: 2, .removedWithStock: 6,
-            .receiptsNotReported: 48, .returnsNotAcknowledged: 12, .noVerification: 33, .markNotChecked: 18,
+            .giftCountedTwice: 2, .removedWithStock: 6, .haltNotStored: 85_879_558, .comparedOnce: 85_880_380,
+            .receiptsNotReported: 108, .returnsNotAcknowledged: 12, .noVerification: 33, .markNotChecked: 18,
         ]
-        let seeds: ClosedRange<UInt64> = starts[bug, default: 1]...2_000
+        let start: UInt64 = starts[bug, default: 1]
+        let seeds: Range<UInt64> = start..<start + 2_000
         let seed: UInt64 = try #require(seeds.first { PartitionSimulation(seed: $0, bug: bug).run() != nil })
         #expect(PartitionSimulation(seed: seed).run() == nil, "seed \(seed) also fails without the bug")
     }

@@ -39,7 +39,10 @@ struct SimulatedMover {
             for target in catalog.targets(of: owner.number) {
                 world.repeating(every: 1_000, in: task) { retry in
                     if world.fault(oneIn: 2) { return retry() }
-                    owner.checkSlots(in: catalog, others: [target: cluster.storages[target - 1].snapshot]) {}
+                    owner.checkSlots(in: catalog, others: [target: cluster.storages[target - 1].snapshot]) {
+                        let isUnconfirmed: Bool = owner.slots.values.contains(SlotState(phase: .left, peer: target))
+                        if isUnconfirmed, world.bug != .comparedOnce { retry() }
+                    }
                 }
             }
             world.repeating(every: 200, in: task) { poll in

@@ -100,6 +100,7 @@ final class SimulatedOperator {
         }
         world.count(.ownerFencedByCancel)
         storage.control.epoch += 1
+        if storage.snapshot.version <= halted.version, world.bug != .haltNotStored { storage.records.catalog = halted }
         then(storage.snapshot)
     }
 

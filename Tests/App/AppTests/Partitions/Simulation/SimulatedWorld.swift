@@ -8,8 +8,9 @@ final class SimulatedWorld {
     enum Bug: CaseIterable {
         case noEpochCheck, epochReused, onlyControlFenced, slotsReadBeforeFence, noRebalancing
         case noFreeze, noBarrier, noFinalCatchUp, switchNotStored, cursorsKept, rowsDeletedEarly
-        case cancelDoesNotWait, releaseWhileHalted, copiesKept
+        case cancelDoesNotWait, releaseWhileHalted, copiesKept, haltNotStored
         case noRepair, generationNotRaised, catalogNotRecovered, ownerNotBoundToServer, copyTrusted, losersRowsDeleted
+        case comparedOnce
         case giftCountedTwice, reportNotStored, earlySoldOut, removedWithStock
         case receiptsNotReported, returnsNotAcknowledged, noVerification, markNotChecked
     }

@@ -101,8 +101,13 @@ struct ReshardCanceller {
             if let report = found.report, report.format != nil, report.version >= halted.version { return found }
             try await Task.sleep(for: Self.pollInterval)
         } while ContinuousClock.now < deadline
-        // The next owner reads the catalog after its takeover, and so finds it halted.
-        try await Partition.fenceOutOwner(of: databases[0])
+        // With this copy, the next owner finds the catalog halted even if the first partition loses its last commits.
+        try await Partition.fenceOutOwner(of: databases[0]) { connection in
+            guard try PartitionSnapshot.migration.isApplied(in: connection),
+                try PartitionSnapshot.read(connection).version <= halted.version
+            else { return }
+            try halted.replace(in: PartitionSnapshot.catalogTable, connection)
+        }
         return try await snapshot()
     }
 
