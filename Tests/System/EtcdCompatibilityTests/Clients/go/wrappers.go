@@ -41,8 +41,14 @@ func namespaceCase(w *world) {
 }
 
 func mirrorCase(w *world) {
-	for i := 0; i < 1500; i++ {
-		put(w, fmt.Sprintf("mirror/%04d", i), "x")
+	// The syncer reads pages of 1,000 keys. As many single commits can outlast the case's time on a busy machine.
+	for first := 0; first < 1500; first += 100 {
+		var puts []clientv3.Op
+		for i := first; i < first+100; i++ {
+			puts = append(puts, clientv3.OpPut(fmt.Sprintf("mirror/%04d", i), "x"))
+		}
+		_, err := w.c.Txn(w.ctx).Then(puts...).Commit()
+		must(err)
 	}
 	ctx, cancel := context.WithCancel(w.ctx)
 	defer cancel()
