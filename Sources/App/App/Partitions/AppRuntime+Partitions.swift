@@ -17,8 +17,7 @@ extension AppRuntime {
     public func partitionOwner(
         build: @escaping @Sendable (inout AppRuntime, [ComponentInstance]) async throws -> Void
     ) -> (any Service)? {
-        var seen: Set<String> = []
-        let instances = settings.instances.filter { isPartitioned($0.component) && seen.insert($0.component).inserted }
+        let instances: [ComponentInstance] = partitionedInstances
         guard let set = data.partitions, let first = instances.first else { return nil }
         let process = "\(layout.application)-\(first.suffix)"
         let databases: [ComponentDatabase] = instances.flatMap { data.databases(of: $0.component) }
@@ -29,6 +28,12 @@ extension AppRuntime {
             try await build(&runtime, instances.map { $0.inPartition(partition.number) })
             return runtime.hosts
         }
+    }
+
+    /// The first instance of each partitioned component, after which its instances in the partitions are named.
+    private var partitionedInstances: [ComponentInstance] {
+        var seen: Set<String> = []
+        return settings.instances.filter { isPartitioned($0.component) && seen.insert($0.component).inserted }
     }
 
     /// Returns when every partition can be called, in any process.
@@ -44,10 +49,10 @@ extension AppRuntime {
         }
     }
 
-    /// Returns nil for a registration that remains from before a crash of this process, because its port is closed.
+    /// Returns nil for a registration that a crashed process of the same name has left, because its port is closed.
     private func servedPartition(of instance: ServiceInstance) -> Int? {
         guard let number = instance.partition?.number else { return nil }
-        let hasOwnID: Bool = settings.instances.contains { $0.inPartition(number).id == instance.id }
+        let hasOwnID: Bool = partitionedInstances.contains { $0.inPartition(number).id == instance.id }
         return hasOwnID && !instance.isInLocalPartition ? nil : number
     }
 }

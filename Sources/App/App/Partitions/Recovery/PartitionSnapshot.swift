@@ -20,7 +20,7 @@ struct PartitionSnapshot: Sendable {
     var states: [Int: SlotState]
     /// For each slot, the version of the catalog under which it last arrived here.
     var generations: [Int: Int] = [:]
-    /// The latest catalog that an owner has acted on.
+    /// The latest catalog that an owner has acted on, or that a cancellation has stored here.
     var catalog: PartitionCatalog?
     var report: MoveReport?
 
