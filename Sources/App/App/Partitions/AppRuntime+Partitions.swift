@@ -49,7 +49,7 @@ extension AppRuntime {
         }
     }
 
-    /// Returns nil for a registration that a crashed process of the same name has left, because its port is closed.
+    /// Returns nil for the stale registration of a crashed process with the same name, whose port is closed.
     private func servedPartition(of instance: ServiceInstance) -> Int? {
         guard let number = instance.partition?.number else { return nil }
         let hasOwnID: Bool = partitionedInstances.contains { $0.inPartition(number).id == instance.id }

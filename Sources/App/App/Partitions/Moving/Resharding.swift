@@ -86,7 +86,7 @@ struct Resharding: Sendable {
 
     /// A target that has finished sends no request, and may have been unreachable at this owner's takeover.
     private func compare(with number: Int) async throws {
-        // It may also finish later, on a response from before a failover, and so leave slots unconfirmed.
+        // A target can also finish later, on a response from before a failover. It then never confirms `left` slots.
         repeat {
             try await retrying("read the slots of partition \(number)") {
                 try await partition.checkSlots(in: catalog, others: [number: partition.set.snapshot(of: number)])
