@@ -109,6 +109,8 @@ extension StockPool {
         if report != reports[partition] { report.version += 1 }
         reports[partition] = report
         record(report.returned, from: partition, to: Self.home)
+        // Units without a loan count as received. Otherwise the loan that the home records for them would add them again.
+        record(available + reserved + sold + report.returned, from: Self.home, to: partition)
         report.received = lent(to: partition)
         return report
     }

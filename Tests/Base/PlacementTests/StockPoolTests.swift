@@ -114,6 +114,19 @@ struct StockPoolTests {
         #expect(pools.map(\.available) == [600, 0, 0])
     }
 
+    @Test(arguments: [0, 1, 600], [1, 100, 900])
+    func `units that a borrower has without a loan are removed, and lending comes to rest`(stock: Int64, extra: Int64) {
+        var pools = pools(stock: stock)
+        exchange(1, &pools)
+        pools[1].available += extra
+        for _ in 0..<3 { exchange(1, &pools) }
+        let settled = pools
+        exchange(1, &pools)
+        #expect(pools == settled)
+        #expect(pools.map(\.available).reduce(0, +) == stock)
+        #expect(pools[0].supply == stock && pools[0].deficit == 0)
+    }
+
     @Test func `a borrower that has left never borrows again`() {
         var pools = pools(stock: 600)
         for isLeaving in [false, true, false] { exchange(1, &pools, isLeaving: isLeaving) }

@@ -42,6 +42,9 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
         }
     }
 
+    /// The partition of the buyer whose card is declined. Extra units can be sold only at the home, because lending removes others.
+    var declinedPartition: Int { self == .releasesTwice ? 1 : 2 }
+
     func plant(in shop: SimulatedShop) async throws {
         guard let (part, event, action) = trigger else { return Self.sendMails(of: shop) }
         for database in try shop.app.databases(of: part.rawValue) {

@@ -32,7 +32,7 @@ import Testing
 
     private func failure(of mistake: PlantedMistake, _ options: ExplorationOptions) async throws -> ExplorationFailure {
         try await #require(throws: ExplorationFailure.self) {
-            try await SimulatedSale.explore(options, planting: mistake.plant)
+            try await SimulatedSale.explore(options, planting: mistake)
         }
     }
 }

@@ -42,19 +42,17 @@ final class SimulatedSale: Sendable {
     private let promises: Locked<[String: Promise]> = Locked([:])
     private let isAborted: Locked<Bool> = Locked(false)
 
-    /// - Parameter plant: changes the shop before the runs.
     @discardableResult
-    static func explore(
-        _ options: ExplorationOptions,
-        planting plant: @escaping @Sendable (SimulatedShop) async throws -> Void = { _ in }
-    ) async throws -> ExplorationReport {
+    static func explore(_ options: ExplorationOptions, planting mistake: PlantedMistake? = nil) async throws
+        -> ExplorationReport
+    {
         let sale: SimulatedSale = SimulatedSale()
         var options: ExplorationOptions = options
         options.partitions = 2
         options.setUp = { app in
             let shop: SimulatedShop = SimulatedShop(in: app)
-            try await sale.prepare(shop)
-            try await plant(shop)
+            try await sale.prepare(shop, declinedPartition: mistake?.declinedPartition ?? 2)
+            try await mistake?.plant(in: shop)
         }
         return try await Shop.explore(options) { _ in
             try await sale.run()
@@ -63,7 +61,7 @@ final class SimulatedSale: Sendable {
         }
     }
 
-    private func prepare(_ shop: SimulatedShop) async throws {
+    private func prepare(_ shop: SimulatedShop, declinedPartition: Int) async throws {
         try await shop.send("PUT", "/internal/settings/user/scrypt_log2_n", #"{"value": 10}"#)
         try await shop.send("PUT", "/internal/settings/user/scrypt_p", #"{"value": 1}"#)
         try await shop.send("PUT", "/internal/stock/\(Self.scarce)", #"{"available": 1}"#)
@@ -75,7 +73,7 @@ final class SimulatedSale: Sendable {
         let map: PartitionMap = try await shop.withSnapshot { $0.map }
         var accounts: [SimulatedShop.Account] = []
         // The second partition has to borrow the print from the first.
-        let partitions: [Int] = [2, 1, 2]
+        let partitions: [Int] = [declinedPartition, 1, 2]
         for number in 1...Self.maxSignUps where accounts.count < partitions.count {
             let account: SimulatedShop.Account = try await shop.signUp("buyer\(number)")
             guard map.partition(of: account.id) == partitions[accounts.count] else { continue }
