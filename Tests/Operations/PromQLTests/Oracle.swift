@@ -73,6 +73,8 @@ struct Oracle {
             let shown = [samples, theirs].map {
                 $0.map { $0.map { "\($0.labels) \($0.value)" }.joined(separator: "; ") }
             }
+            // Prometheus runs an inner subquery at times that the outer one does not read, and may fail or panic there.
+            if theirs == nil, text.matches(of: #/\[\w+:\w*\]/#).count > 1 { continue }
             if !agrees {
                 Issue.record("\(text) at \(time)\nours: \(shown[0] ?? "\(ours)")\npromtool: \(shown[1] ?? "fails")")
             }
