@@ -45,8 +45,9 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // Fields that the stored state lacks are ignored below. That is safe only if another version started the saga,
-        // as different step names prove. Otherwise those fields were nil, and the states really differ.
+        // The comparison below ignores fields that the new state has and the stored one lacks, because the version that
+        // started the saga may not have had them. Only different step names prove that it was another version. The
+        // same version omits a field only if it is nil, so there a missing field is a real difference.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)

@@ -40,7 +40,8 @@ enum RESTValue {
         return fits ? json : JSONFragment(string: text)
     }
 
-    /// Converts JSON to a path or query value. A `JSONValue` string keeps its quotes, or "1" would return as a number.
+    /// Converts JSON to a path or query value. Strings lose their quotes, except where the schema allows any JSON:
+    /// there the receiver needs the quotes to distinguish the string "1" from the number 1.
     static func text(_ json: JSONFragment, as schema: TypeSchema?) -> String {
         schema == .json ? json.source : json.string ?? json.source
     }

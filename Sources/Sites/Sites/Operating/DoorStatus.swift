@@ -27,7 +27,7 @@ public struct DoorStatus: Sendable, Codable {
 /// An endpoint's copy of one site's service registry.
 public struct SiteInstances: Sendable, Codable {
     public var site: String
-    /// The age of the copy: 0 for the endpoint's own site, and nil if it has not reached the site since it started.
+    /// The age of the copy; 0 for the endpoint's own site. Nil until the endpoint first reaches the site after starting.
     public var ageMilliseconds: Int64?
     public var instances: [ServiceInstance]
 }

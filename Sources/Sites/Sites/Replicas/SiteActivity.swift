@@ -61,7 +61,7 @@ public final class SiteActivity: Sendable {
         wake()
     }
 
-    /// Returns a gate for one loop.
+    /// Returns a gate that suspends a background loop while the sites are idle. Each loop needs its own gate.
     public func makeGate() -> Gate { Gate(activity: self) }
 
     /// Suspends until the next change or `resyncInterval`, but only if the sites have been idle since `start`.
