@@ -11,7 +11,7 @@ extension ControlPlaneServer {
     func services(of member: LocalMember, _ watches: WatchHub, _ leases: LeaseManager) -> [any Service] {
         let monitor = LeaderMonitor(node: member.node, interval: settings.electionTimeout)
         let reconciler = MembershipReconciler(member: member)
-        // One budget for the buffered requests and responses of all ports.
+        // All ports share one memory budget for the requests and responses that they buffer.
         let memory = GRPCMemoryBudget(limitBytes: settings.maxHeldBytes)
         // As in etcd, a member that has joined reports SERVING as long as it runs, with or without a leader.
         let health = GRPCHealth()
@@ -96,7 +96,8 @@ private struct Listening: Service {
         if (try? await cancelWhenGracefulShutdown({ try await joined.value })) != nil {
             for server in servers { server.releaseConnections() }
         } else if !Task.isCancelled {
-            // Fail the JSON gateway requests that wait for `joined`, or they would delay the servers' shutdown.
+            // The server is shutting down before it has joined. Fail the JSON gateway requests that wait for `joined`,
+            // because they would delay the shutdown.
             joined.fail(NodeError(.stopped, "the server has stopped"))
         }
         try await gracefulShutdown()

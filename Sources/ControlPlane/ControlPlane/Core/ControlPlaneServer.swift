@@ -23,7 +23,7 @@ public final class ControlPlaneServer: Service {
     let listening = Signal<SocketAddress>()
     let joined = Signal<Void>()
 
-    /// - Throws: `ControlPlaneError` `.badSettings`.
+    /// - Throws: `ControlPlaneError` `.badSettings` if a setting is invalid.
     public init(
         _ settings: ControlPlaneSettings, logger: Logger = Logger(label: "apus.control-plane")
     ) throws(ControlPlaneError) {

@@ -17,7 +17,7 @@ public struct ControlPlaneSettings: Sendable {
 
     public enum AutoCompaction: Hashable, Sendable {
         case off
-        /// Keeps the history of this period.
+        /// Keeps the history that is newer than this duration, and discards older revisions.
         case periodic(Duration)
         /// Keeps this many revisions.
         case revision(Int64)
@@ -27,12 +27,13 @@ public struct ControlPlaneSettings: Sendable {
     public var name = "default"
     /// The data directory, which is created if it is missing. Only one process can use it at a time.
     public var dataFolder: String
-    /// The `--wal-dir` of the etcd server being replaced. A new member does not start while etcd's log files are there.
+    /// The `--wal-dir` of the etcd server that this server replaces. A new member fails to start if that directory
+    /// still contains etcd's `.wal` files.
     public var formerLogFolder: String?
     /// A string that is hashed into the member and cluster IDs, to distinguish clusters with the same peer URLs.
     public var clusterToken = "etcd-cluster"
-    /// The members of a new cluster, including this node; ignored if the data directory already has a member. If it is
-    /// empty, this node is the only member, at `initialAdvertisePeerURLs`.
+    /// The members of a new cluster, including this node. It is ignored if the data directory already has a member. An
+    /// empty list makes this node the only member, with `initialAdvertisePeerURLs` as its peer URLs.
     public var initialCluster: [InitialMember] = []
     /// Whether to create a cluster. If false, the node joins one, and `initialCluster` must list all of its members.
     public var isNew = true
@@ -56,10 +57,10 @@ public struct ControlPlaneSettings: Sendable {
     /// A client that does not respond to a ping within this time is disconnected.
     public var keepaliveTimeout = Duration.seconds(20)
 
-    /// The origins whose pages may call the HTTP endpoints; "*" allows all. Other cross-site requests get 403.
+    /// The origins whose web pages may call the HTTP endpoints; "*" allows all. Other cross-site requests get 403.
     public var corsOrigins: [String] = []
-    /// The Host headers allowed in HTTP requests without TLS; "*" allows all. If the list is empty, a request to a
-    /// loopback address gets 403 if its Host is an unknown domain name, which prevents DNS rebinding.
+    /// The Host headers allowed in HTTP requests without TLS; "*" allows all. An empty list still prevents DNS
+    /// rebinding: a request to a loopback address gets 403 if its Host is an unknown domain name.
     public var allowedHosts: [String] = []
 
     /// The time between the Raft leader's heartbeats. It must be at least 1 ms, and the same on all members.
@@ -67,14 +68,14 @@ public struct ControlPlaneSettings: Sendable {
     /// How long a follower waits for the leader before it starts an election: from five heartbeat intervals to 50 s.
     public var electionTimeout = Duration.milliseconds(1_000)
 
-    /// The data size above which writes fail with the NOSPACE alarm. Zero means 2 GiB; a negative value, no quota.
+    /// The data size above which writes fail with the NOSPACE alarm. Zero means 2 GiB; negative means no quota.
     public var quotaBytes: Int64 = 2 << 30
     /// Maximum number of operations in a transaction, at least 1.
     public var maxTxnOperations = 128
     /// Maximum size of a request, in bytes: 1.5 MiB by default.
     public var maxRequestBytes = 1_536 * 1_024
-    /// The number of bytes by which the Raft log must grow before the next snapshot is taken. For a large store the
-    /// threshold is higher: up to a quarter of the last snapshot's size.
+    /// The number of bytes by which the Raft log must grow before the next snapshot is taken. If a quarter of the last
+    /// snapshot's size (capped at 256 MiB) is larger, that amount is used instead.
     public var snapshotBytes = 64 << 20
     public var autoCompaction = AutoCompaction.off
     /// Maximum number of concurrent streams (watches, keep-alives) and calls on a connection.
@@ -92,7 +93,8 @@ public struct ControlPlaneSettings: Sendable {
     public var peerTLS: TLSConfiguration?
     /// Decides whether to accept a client certificate that `clientTLS` trusts. Nil accepts all of them.
     public var acceptsClient: (@Sendable (NIOSSLCertificate) -> Bool)?
-    /// Like `acceptsClient`, for the certificates of peers on incoming and outgoing connections.
+    /// Decides whether to accept a peer certificate that `peerTLS` trusts, on both incoming and outgoing connections.
+    /// Nil accepts every trusted certificate.
     public var acceptsPeer: (@Sendable (NIOSSLCertificate) -> Bool)?
     /// The idle time after which a stored token expires. Signed tokens use `SignedTokens.ttl` instead.
     public var authTokenTTL = Duration.seconds(300)
@@ -100,9 +102,9 @@ public struct ControlPlaneSettings: Sendable {
     public var signedTokens: SignedTokens?
     /// The bcrypt cost for hashing passwords, from 4 to 31. Each increment doubles the time that a hash takes.
     public var bcryptCost = 10
-    /// Authenticate clients by certificate: its common name is the user.
+    /// Whether to authenticate clients by their TLS certificate, whose common name is taken as the user name.
     public var clientCertAuth = false
-    /// Reject membership changes that could lose the quorum.
+    /// Whether to reject membership changes that could cause the cluster to lose its quorum.
     public var strictReconfigurationCheck = true
     /// The time between checks that all members' data have the same hash; `.zero` disables the checks.
     public var corruptCheckTime = Duration.zero
@@ -113,7 +115,6 @@ public struct ControlPlaneSettings: Sendable {
 }
 
 extension ControlPlaneSettings {
-    /// Timeout of a request: five seconds and two election timeouts.
     var requestTimeout: Duration { .seconds(5) + electionTimeout * 2 }
 
     /// The shortest lease TTL: 1.5 election timeouts, rounded up to seconds, so that a lease survives an election.
@@ -136,7 +137,7 @@ extension ControlPlaneSettings {
 
     var electionTicks: Int { max(2, Int((electionTimeout / heartbeatInterval).rounded(.down))) }
 
-    /// - Throws: `ControlPlaneError` `.badSettings`.
+    /// Validates the settings, and throws `.badSettings` for the first invalid one.
     func check() throws(ControlPlaneError) {
         guard !name.isEmpty else { throw .badSettings("the member's name is empty") }
         guard !dataFolder.isEmpty else { throw .badSettings("the data directory is not set") }

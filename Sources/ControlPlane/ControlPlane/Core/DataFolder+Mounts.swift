@@ -27,7 +27,7 @@ extension DataFolder {
         }
     }
 
-    /// The path as given, and with its links resolved.
+    /// The absolute path of the directory, both before and after symbolic links are resolved.
     private var candidatePaths: [String] {
         let own = URL(filePath: path).standardizedFileURL.path(percentEncoded: false)
         var (above, rest) = (own, "")

@@ -2,8 +2,8 @@ package import ApusStorage
 import ApusText
 import Foundation
 
-/// Checks a data directory before a member starts in it. If there are signs that earlier data exist but are out of
-/// reach, the member must not start with an empty store, because clients would conclude that their keys are gone.
+/// Checks a data directory before a member starts in it. If earlier data seem to exist but cannot be read (on an
+/// unmounted disk, say), the member must not start empty, because clients would conclude that their keys are gone.
 package struct DataFolder {
     let path: String
     /// The subdirectory of the member's log, named as in etcd.
@@ -21,8 +21,8 @@ package struct DataFolder {
         self.path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
     }
 
-    /// Returns the manifest that lists the files this directory must have. `wayOut` selects the recovery advice that
-    /// the error gives if a file is missing.
+    /// Returns the manifest that lists the files this directory must have. `wayOut` determines whether the error for a
+    /// missing file advises the operator to continue without that file or to start with a new directory.
     package func installation(wayOut: Installation.WayOut = .newDirectory) -> Installation {
         let advice =
             wayOut == .withoutPart
@@ -71,7 +71,7 @@ package struct DataFolder {
     /// - Throws: `ControlPlaneError` `.badData`.
     func checkIsWhole() throws(ControlPlaneError) {
         guard try (Self.names(in: logPath) ?? []).isEmpty else {
-            // Earlier releases did not write the file that stops etcd from starting here, so add it now.
+            // The log exists. If it lacks the placeholder file that stops etcd from starting here, add that file.
             try? found()
             return
         }
@@ -122,7 +122,8 @@ package struct DataFolder {
         }
     }
 
-    /// For a new member, checks that no etcd data were moved aside for a migration and never restored.
+    /// Checks, before a new member is created, for an unfinished migration: etcd's data were moved to `<path>.etcd` (or
+    /// `.etcd2` and so on), but were never restored into this directory.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsCarriedOver(for settings: ControlPlaneSettings) throws(ControlPlaneError) {
@@ -133,7 +134,7 @@ package struct DataFolder {
     /// The existing directories `<path>.etcd`, `<path>.etcd2` and so on, to which migrations have moved etcd's data.
     fileprivate var setAsides: [String] { (1...).lazy.map(setAside).prefix { !Self.isMissing($0) } }
 
-    /// The directory to move etcd's data to for the next migration. It must not exist, or `mv` would nest the data.
+    /// The first unused path for etcd's data in a migration. If it existed, `mv` would move the data inside it.
     fileprivate var nextSetAside: String { setAside(setAsides.count + 1) }
 
     private func setAside(_ number: Int) -> String { "\(path).etcd\(number == 1 ? "" : "\(number)")" }
@@ -150,7 +151,7 @@ package struct DataFolder {
         return stat(path, &own) == 0 && stat("\(path)/..", &above) == 0 && own.st_dev != above.st_dev
     }
 
-    /// Returns nil for a missing directory. A dangling link is an error, because its disk may not be mounted.
+    /// Lists a directory, or returns nil if it is missing. A dangling link throws, because its disk may be unmounted.
     private static func names(in folder: String) throws(ControlPlaneError) -> [String]? {
         if isMissing(folder) { return nil }
         do {
@@ -172,7 +173,7 @@ package struct DataFolder {
 }
 
 extension ControlPlaneError {
-    /// The error for a directory with etcd's data. It includes a shell command that migrates them.
+    /// Returns the error for a directory with etcd's data. Its message includes a shell command that migrates the data.
     fileprivate static func etcdDataFound(
         _ folder: DataFolder, _ settings: ControlPlaneSettings, found: String
     ) -> ControlPlaneError {

@@ -3,7 +3,7 @@ import ApusGRPC
 import ApusNode
 
 extension EtcdError {
-    /// Maps a node's error to the one that etcd would return.
+    /// Converts an error of the Raft node to the error that etcd would return.
     init(node error: any Error) {
         guard let error = error as? NodeError else {
             self =

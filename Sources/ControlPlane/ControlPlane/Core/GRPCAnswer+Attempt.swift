@@ -3,7 +3,7 @@ import ApusGRPC
 import ApusKV
 
 extension GRPCAnswer {
-    /// Runs `body`, and fails the call if it throws.
+    /// Runs `body`. If `body` throws, fails the gRPC call with the corresponding status.
     func attempt(_ body: () throws -> Void) {
         do {
             try body()

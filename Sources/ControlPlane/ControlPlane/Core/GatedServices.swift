@@ -3,7 +3,7 @@ import ApusEtcdAPI
 import ApusGRPC
 
 extension [GRPCService] {
-    /// Wraps the services for the JSON gateway, so that each call waits for `joined` and is then checked by `gate`.
+    /// Wraps the services for the JSON gateway: each call waits until the member has joined, and must then pass `gate`.
     func behind(_ gate: MemberGate, once joined: Signal<Void>) -> [GRPCService] {
         let methods: GRPCLocalServices = gate.methods
         let passed: @Sendable (GRPCServerCall) async throws -> GRPCRequestHead = { call in

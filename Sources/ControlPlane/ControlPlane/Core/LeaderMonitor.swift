@@ -6,7 +6,7 @@ import ApusPrimitives
 import ApusRaft
 import ServiceLifecycle
 
-/// Like etcd, ends streams that require a leader (`hasleader: true`) after three election timeouts without one.
+/// Like etcd, ends streams that require a leader (`hasleader: true`) after three election timeouts without a leader.
 final class LeaderMonitor: Service {
     private static let maxIntervalsWithoutLeader = 3
 
@@ -22,7 +22,7 @@ final class LeaderMonitor: Service {
 
     var hasLeader: Bool { node.standing.leader != nil }
 
-    /// Whether the last three checks found no leader.
+    /// Whether the last three checks, which run one election timeout apart, all found no leader.
     var isLeaderLost: Bool { intervalsWithoutLeader.withLock { $0 >= Self.maxIntervalsWithoutLeader } }
 
     private func waitForLoss() async throws {

@@ -5,7 +5,7 @@ import SwiftProtobuf
 // Authentication of calls. A client may log in on one member and immediately use the token on another. If this member
 // has not applied that login from the log yet, the call waits for it instead of failing.
 extension LocalMember {
-    /// Runs `body` with the authenticated caller, and fails the call if it throws.
+    /// Authenticates the call and passes its caller (nil if anonymous) to `body`. If either throws, the call fails.
     func asCaller(
         _ head: GRPCRequestHead, _ answer: GRPCAnswer, _ body: @escaping @Sendable (Caller?) throws -> Void
     ) {
@@ -21,7 +21,10 @@ extension LocalMember {
         }
     }
 
-    /// - Throws: `.invalidAuthToken`, or the error of the linearizable read that waits for a new token's login.
+    /// Returns the user that a call's token or client certificate identifies, or nil. If this member has not applied
+    /// the token's login yet, it first catches up with a linearizable read.
+    ///
+    /// - Throws: `.invalidAuthToken`, or the error of that read.
     func knownCaller(_ head: GRPCRequestHead) async throws(EtcdError) -> Caller? {
         let token = Self.token(head)
         if let token, tokens.isAhead(token) { try await read(linearizable: true) { _ in } }
@@ -37,7 +40,7 @@ extension LocalMember {
     }
 
     private func caller(token: String?, _ head: GRPCRequestHead) throws(EtcdError) -> Caller? {
-        // The fast path for the common case: without a token or certificate authentication, the call is anonymous.
+        // This is the common case: with no token, and with certificate authentication off, the call is anonymous.
         if token == nil, !settings.clientCertAuth { return nil }
         // Tokens are ignored while authentication is disabled, as in etcd since 3.5.10.
         guard tokens.isEnabled else { return nil }

@@ -102,7 +102,6 @@ final class LocalMember: Sendable {
         return try result.get()
     }
 
-    /// Returns the status of the Raft node. Errors are converted to `EtcdError`.
     func status() async throws(EtcdError) -> NodeStatus {
         do {
             return try await node.status

@@ -19,7 +19,7 @@ final class MeasuredStorage: NodeStorage {
         Timer(label: "etcd_disk_wal_write_duration_seconds", factory: ApusObservability.lateBoundMetrics),
         Timer(label: "etcd_disk_backend_commit_duration_seconds", factory: ApusObservability.lateBoundMetrics),
     ]
-    /// The writes that are not durable yet, in order of `sequence`. The node bounds their number.
+    /// The writes that are not durable yet, in order of `sequence`. The Raft node limits how many can be pending.
     private let pending = Locked<[Pending]>([])
     private let isWritable = Locked(true)
 

@@ -12,7 +12,7 @@ final class MeasuredTransport: NodeTransport {
         let received: Counter
         let failures: Counter
         let roundTrip: Timer
-        /// The outstanding heartbeat that is being timed.
+        /// The unacknowledged heartbeat whose round-trip time is being measured.
         var heartbeat: (round: UInt64, sent: NIODeadline)?
 
         init(_ id: NodeID) {
@@ -61,8 +61,8 @@ final class MeasuredTransport: NodeTransport {
             for message in messages {
                 peers[message.to]?.sent.increment(by: message.size)
                 guard case .heartbeat(_, let round) = message.body else { continue }
-                // Keep timing an unacknowledged heartbeat, because restarting the timer would make a slow peer look
-                // fast. Replace it only if the round number has gone down, which can happen in a new term.
+                // If an earlier heartbeat is still being timed, keep its start time: a reset would make a slow peer
+                // look fast. The exception is a round number that has gone down, which can happen in a new term.
                 if let waiting = peers[message.to]?.heartbeat, waiting.round <= round { continue }
                 peers[message.to]?.heartbeat = (round, .now())
             }

@@ -6,7 +6,7 @@ import Foundation
 enum MemberFile {
     static let name = "identity"
 
-    /// Returns nil if the directory has no member.
+    /// Reads the member file in `folder`. Returns nil if the file does not exist.
     ///
     /// - Throws: `ControlPlaneError` `.badData` if the file is damaged.
     static func read(in folder: String) throws(ControlPlaneError) -> ClusterPlan? {
@@ -37,7 +37,7 @@ enum MemberFile {
             try DataFolder(path: folder).found()
             try DiskFolder(path: folder).replace(name, with: writer.bytes)
         } catch {
-            // Typically, the parent directory belongs to another user.
+            // The usual cause is that the parent directory belongs to another user.
             throw ControlPlaneError(
                 .badData, "--data-dir: cannot create or write the data directory \(folder)", cause: error)
         }

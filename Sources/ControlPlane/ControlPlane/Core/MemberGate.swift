@@ -7,7 +7,7 @@ struct MemberGate: GRPCServerMiddleware {
     let monitor: LeaderMonitor
     let methods: GRPCLocalServices
 
-    /// The methods that a Raft learner serves. `Range` is for serializable reads only, which its handler enforces.
+    /// The methods that a Raft learner serves. The `Range` handler also rejects reads that are not serializable.
     private static let forLearners: Set<String> = [
         "\(EtcdService.kv)/Range", "\(EtcdService.maintenance)/Status", "\(EtcdService.maintenance)/Snapshot",
     ]
@@ -17,8 +17,9 @@ struct MemberGate: GRPCServerMiddleware {
             throw EtcdError.notSupportedForLearner.status
         }
         guard !monitor.hasLeader, head.wantsLeader else { return }
-        // Reject a stream only after three election timeouts without a leader. etcd's client never retries a watch that
-        // fails with `noLeader`, and clients often reconnect during the brief gap of a leadership transfer.
+        // Reject a unary call immediately, but a stream only after three election timeouts without a leader. Clients
+        // often reconnect while leadership is being transferred, and etcd's client never retries a watch that fails
+        // with `noLeader`.
         if monitor.isLeaderLost || methods.isStream(head.path) != true { throw EtcdError.noLeader.status }
     }
 }

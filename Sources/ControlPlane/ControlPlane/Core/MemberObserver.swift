@@ -13,7 +13,7 @@ struct MemberView: Sendable {
     var hasNoSpace = false
 }
 
-/// Drives the watches and lease timers from the node's event loop.
+/// Forwards applied commands and role changes to the watches and lease timers, on the Raft node's event loop.
 final class MemberObserver: NodeObserver {
     let watches: WatchHub
     let leases: LeaseManager

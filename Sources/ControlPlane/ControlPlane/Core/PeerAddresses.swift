@@ -8,13 +8,13 @@ import NIOPosix
 /// Compares lists of peer URLs as etcd does (`urlsEqual` in `pkg/netutil`). It ignores order, case and differences in
 /// IPv6 notation, and treats a host name as equal to the IP addresses that it resolves to.
 struct PeerAddresses: Sendable {
-    /// The resolver's error message.
+    /// A failure to resolve a host name, with the resolver's error message.
     struct Unknown: Error, CustomStringConvertible {
         let description: String
     }
 
     private let resolve: @Sendable (String) async throws -> Set<String>
-    /// The deadline for retrying name resolution, which is needed because a machine may start before its name server.
+    /// The time until which failed DNS lookups are retried. A machine may start before its name server does.
     private let end: ContinuousClock.Instant
     private let logger: Logger
 
@@ -27,7 +27,8 @@ struct PeerAddresses: Sendable {
         self.logger = logger
     }
 
-    /// Returns the index of the list in `lists` that is equivalent to `urls`. It uses DNS only if none matches as text.
+    /// Returns the index of the list in `lists` that is equivalent to `urls`, or nil if there is none. Host names are
+    /// resolved only if no list matches as text.
     ///
     /// - Throws: `ControlPlaneError` `.badSettings` if a name is still unresolved at the deadline; `CancellationError`.
     func position(of urls: [String], in lists: [[String]]) async throws -> Int? {

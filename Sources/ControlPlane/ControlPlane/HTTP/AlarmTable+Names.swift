@@ -1,5 +1,5 @@
 extension AlarmTable {
-    /// The alarms that are raised, by etcd's names.
+    /// The names that etcd uses for the active alarms, such as "NOSPACE".
     var names: [String] { AlarmKind.allCases.filter(isRaised).map(\.name) }
 }
 

@@ -43,7 +43,7 @@ final class HTTPConnection: ChannelDuplexHandler {
     private var task: Task<Void, Never>?
     private var timer: Scheduled<Void>?
     private var isSecure = false
-    /// Whether the server is shutting down, so that this is the last request.
+    /// Whether the server is shutting down. If so, the connection closes after the current request.
     private var isQuiescing = false
 
     /// `handler` must end the response before it returns. If it throws, the connection is closed.
@@ -72,7 +72,7 @@ final class HTTPConnection: ChannelDuplexHandler {
         decode(context)
     }
 
-    /// Stops reading during a response, so that pipelined requests wait in the socket.
+    /// Stops reading if a pipelined request is buffered during a response, so that further input waits in the socket.
     func read(context: ChannelHandlerContext) {
         isReadHeld = if case .responding = state { reader.bufferedBytes > 0 } else { false }
         if !isReadHeld { context.read() }
@@ -156,7 +156,8 @@ final class HTTPConnection: ChannelDuplexHandler {
             return context.write(data, promise: sent)
         }
         wait(limits.idle, context)
-        // Start the next request only once this response is sent, or a client that never reads could exhaust memory.
+        // Handle the next request only after this response has been written to the socket. Otherwise, responses would
+        // pile up in memory for a client that sends requests but never reads.
         let sent = promise ?? context.eventLoop.makePromise()
         sent.futureResult.assumeIsolated().whenSuccess { [self] in
             state = .idle
@@ -169,12 +170,12 @@ final class HTTPConnection: ChannelDuplexHandler {
     private func didRespond(_ number: Int, _ succeeded: Bool, _ context: ChannelHandlerContext) {
         guard number == self.number else { return }
         task = nil
-        // The handler returned without ending its response. Only closing the connection shows that to the client.
+        // If the handler returned without ending its response, close the connection so that the client stops waiting.
         if case .responding = state, context.channel.isActive { return context.close(promise: nil) }
         if !succeeded || isQuiescing { context.close(promise: nil) }
     }
 
-    /// Restarts the timer that closes the connection.
+    /// Schedules the connection to close after `limit`, replacing any earlier timeout.
     private func wait(_ limit: TimeAmount, _ context: ChannelHandlerContext) {
         timer?.cancel()
         let bound = NIOLoopBound(context, eventLoop: context.eventLoop)

@@ -45,7 +45,7 @@ extension HTTPFrontend {
         text.gauge(
             "etcd_cluster_version", "Compatible etcd version of the cluster.", 1,
             [("cluster_version", String(EtcdVersion.cluster.dropLast(2)))])
-        // Without a quota, omit the gauge instead of reporting 0, which would trigger alerts on the used fraction.
+        // Without a quota, omit the gauge. A value of 0 would trigger alerts that divide the data size by the quota.
         if let quota = member.settings.effectiveQuotaBytes {
             text.gauge("etcd_server_quota_backend_bytes", "Storage quota in bytes.", quota)
         }

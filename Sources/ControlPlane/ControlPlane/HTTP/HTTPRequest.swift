@@ -11,7 +11,7 @@ struct HTTPRequest: Sendable {
     let isSecure: Bool
     let remote: SocketAddress?
     let local: SocketAddress?
-    /// The percent-decoded path, without the query. "%2F" becomes "/" too, which is safe as no route has parameters.
+    /// The percent-decoded path, without the query. Decoding "%2F" to "/" is safe because no route has path parameters.
     let path: String
     /// The host without its port, from an absolute URL or else from the Host header.
     let host: String

@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 
 extension HTTPResponse {
-    /// Returns a 400 response, worded as by Go's HTTP server, if the path or Host header is malformed; otherwise nil.
+    /// Creates the 400 response of Go's HTTP server for a malformed path or Host header. Returns nil if both are valid.
     init?(refusing head: HTTPRequestHead) {
         if head.uri.prefix(while: { $0 != "?" }).removingPercentEncoding == nil {
             self = .badRequest
@@ -15,7 +15,7 @@ extension HTTPResponse {
         }
     }
 
-    /// Returns the error response for `fault`, worded as by Go's HTTP server, or nil if it has no specific response.
+    /// Creates the response of Go's HTTP server for `fault`. Returns nil if only a generic 400 applies to the fault.
     init?(refusing fault: RequestFault) {
         switch fault {
         case .repeatedHost: self.init(badRequest: "too many Host headers")
@@ -26,7 +26,6 @@ extension HTTPResponse {
         }
     }
 
-    /// The response to an unparsable request.
     static let badRequest = HTTPResponse(
         .badRequest, type: "text/plain; charset=utf-8", ByteBuffer(string: "400 Bad Request"))
 

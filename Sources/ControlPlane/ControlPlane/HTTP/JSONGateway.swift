@@ -73,7 +73,7 @@ struct JSONGateway: Sendable {
         var scanner = JSONValueScanner(Array(body.readableBytesView))
         var messages: [ByteBuffer] = []
         while let value = try scanner.next() { messages.append(try route.decode(value)) }
-        // A method with a single request accepts an empty body as the default message.
+        // Unless the method is client-streaming, an empty body counts as one request with default values.
         if messages.isEmpty, !route.takesStream { messages.append(try route.decode(nil)) }
         return messages
     }

@@ -1,9 +1,9 @@
 import NIOCore
 import SwiftProtobuf
 
-/// One path of the gateway: the method that it calls, and how its messages become JSON.
+/// A route of the JSON gateway: the gRPC method to call, and the conversion of its messages to and from JSON.
 struct JSONGatewayRoute: Sendable {
-    /// Valid JSON that does not match the message type.
+    /// The error for a request that is valid JSON but does not match the message type.
     struct BadValue: Error, CustomStringConvertible {
         let description: String
     }

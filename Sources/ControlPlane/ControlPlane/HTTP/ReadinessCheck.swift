@@ -27,7 +27,7 @@ enum ReadinessCheck: String, CaseIterable, Sendable {
         return [check]
     }
 
-    /// Throws the reason if the check fails.
+    /// Runs the check on `member`. If the check fails, throws an error that gives the reason.
     func run(_ member: LocalMember) async throws {
         switch self {
         case .dataCorruption:

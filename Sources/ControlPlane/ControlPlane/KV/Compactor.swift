@@ -3,7 +3,8 @@ import ApusKV
 
 /// Compacts the history in several commands, so that other requests, heartbeats and watches can run in between.
 struct Compactor: Sendable {
-    /// The most old key versions that one compaction command discards. This many block the event loop for about 5 ms.
+    /// The maximum number of old key versions that one compaction command discards. Discarding this many blocks the
+    /// event loop for about 5 ms.
     private static let step = 2_000
 
     let member: LocalMember

@@ -6,8 +6,8 @@ import NIOCore
 import SwiftProtobuf
 
 extension BinaryDecodingOptions {
-    /// Decoding options with a higher nesting limit than swift-protobuf's 100. Each nested transaction adds two levels,
-    /// and counts as one operation, so this limit fits the deepest transaction that the store accepts.
+    /// Decoding options that raise swift-protobuf's nesting limit of 100 to fit the deepest transaction that the store
+    /// accepts. Each nested transaction counts as one operation, and adds two levels of protobuf messages.
     static let transaction: BinaryDecodingOptions = {
         var options = BinaryDecodingOptions()
         options.messageDepthLimit = 2 * KVStore.maximumOperationsPerTransaction + 4
@@ -17,7 +17,7 @@ extension BinaryDecodingOptions {
 
 /// Decodes and validates KV requests. The checks run in the same order as etcd's, so clients get the same errors.
 enum KVRequests {
-    /// - Throws: `GRPCError`, `EtcdError`.
+    /// Decodes a transaction without validating it. Throws `EtcdError` if it is too deep, `GRPCError` if malformed.
     static func txn(_ bytes: ByteBuffer) throws -> EtcdTxnRequest {
         do {
             return try EtcdTxnRequest(serializedBytes: Array(bytes.readableBytesView), options: .transaction)
@@ -28,7 +28,7 @@ enum KVRequests {
         }
     }
 
-    /// - Throws: `GRPCError`, `EtcdError`.
+    /// Decodes and validates a put request. Throws `GRPCError` if it is malformed, and `EtcdError` if it is invalid.
     static func put(_ bytes: ByteBuffer) throws -> PutRequest {
         let read = bytes.readFields(into: PutRequest(key: .empty, value: .empty)) {
             fields, reader, field, wireType throws(ProtoReader.Unclear) in
@@ -53,7 +53,7 @@ enum KVRequests {
         return read
     }
 
-    /// - Throws: `GRPCError`, `EtcdError`.
+    /// Decodes and validates a range request. Throws `GRPCError` if it is malformed, and `EtcdError` if it is invalid.
     static func range(_ bytes: ByteBuffer) throws -> (RangeRequest, isSerializable: Bool) {
         struct Fields {
             var key = Bytes.empty

@@ -11,7 +11,7 @@ final class KVService: Sendable {
     private let quota: WriteQuota
     private let memory: GRPCMemoryBudget
 
-    /// A range response that exceeds the remaining `memory` is rejected before it is encoded.
+    /// While the `memory` budget is used up, read responses of 1 MiB or more are rejected before they are encoded.
     init(member: LocalMember, quota: WriteQuota, memory: GRPCMemoryBudget) {
         self.member = member
         self.quota = quota
@@ -138,8 +138,8 @@ final class KVService: Sendable {
         }
     }
 
-    /// Rejects a request above `maxRequestBytes`. etcd applies that limit to its log entry, which adds a header with a
-    /// request ID and the caller, so this computes the size that etcd's entry would have.
+    /// Rejects a request above `maxRequestBytes`. etcd applies that limit to the log entry, which also has a header
+    /// with a request ID and the caller. To match etcd, this method computes the size that etcd's entry would have.
     private func checkSize(_ bytes: Int, _ caller: Caller?) throws(EtcdError) {
         let maximum = member.settings.maxRequestBytes
         guard bytes + 64 > maximum else { return }
@@ -169,7 +169,7 @@ extension TxnResponse {
 }
 
 extension EtcdTxnRequest {
-    /// Whether the transaction may skip the linearizable read: as in etcd, every operation is a serializable range.
+    /// Whether every operation is a serializable range. As in etcd, only then is the linearizable read skipped.
     fileprivate var isSerializable: Bool {
         func agrees(_ operations: [EtcdRequestOp]) -> Bool {
             operations.allSatisfy { operation in

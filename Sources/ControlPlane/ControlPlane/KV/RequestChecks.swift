@@ -23,7 +23,7 @@ extension EtcdDeleteRangeRequest {
 }
 
 extension EtcdTxnRequest {
-    /// Validates a transaction. A nested transaction may use only the part of `maxOperations` that its parent leaves.
+    /// Validates a transaction. The limit for a nested transaction is `maxOperations` minus its parent's operations.
     func check(maxOperations: Int) throws(EtcdError) {
         let operations = max(compare.count, success.count, failure.count)
         guard operations <= maxOperations else { throw .tooManyOperations }

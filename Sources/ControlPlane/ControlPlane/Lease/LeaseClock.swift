@@ -4,7 +4,7 @@ import HeapModule
 
 /// Tracks when each lease expires, on the leader. It never reads a clock: callers pass in the current time.
 ///
-/// A renewal does not touch the heap of deadlines. When the outdated entry comes due, `expired` reinserts it.
+/// A renewal does not update the heap of deadlines. When the old deadline passes, `expired` queues the new one.
 struct LeaseClock: Sendable {
     private struct Moment: Comparable, Sendable {
         let time: MonotonicTime
@@ -25,7 +25,7 @@ struct LeaseClock: Sendable {
     private var queue = Heap<Moment>()
 
     var count: Int { entries.count }
-    /// The number of heap entries, including obsolete ones that ended or rescheduled leases left behind.
+    /// The number of heap entries, including the obsolete entries of leases that have ended or been rescheduled.
     var queued: Int { queue.count }
 
     mutating func start(_ lease: LeaseID, ttlSeconds: Int64, at now: MonotonicTime) {
@@ -36,7 +36,7 @@ struct LeaseClock: Sendable {
         }
         entries[lease] = Entry(ends: ends, queued: ends)
         queue.insert(Moment(time: ends, lease: lease))
-        // Ended leases leave obsolete entries in the heap. Rebuild it once they outnumber the live leases.
+        // Ended leases leave obsolete entries in the heap. Rebuild the heap once those far outnumber the live leases.
         if queue.count > 2 * entries.count + 1_024 {
             entries = entries.mapValues { Entry(ends: $0.ends, queued: $0.ends) }
             queue = Heap(entries.map { Moment(time: $0.value.ends, lease: $0.key) })
@@ -72,7 +72,7 @@ struct LeaseClock: Sendable {
         return expired
     }
 
-    /// Makes `expired` return the lease again from `time` on, after its revocation failed.
+    /// Reschedules a lease whose revocation failed, so that `expired` returns it again at or after `time`.
     mutating func retry(_ lease: LeaseID, at time: MonotonicTime) {
         guard entries[lease] != nil else { return }
         entries[lease]?.queued = time

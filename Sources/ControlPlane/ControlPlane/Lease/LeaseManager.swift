@@ -9,8 +9,9 @@ import NIOCore
 /// Runs the lease timers while this member is the leader, and proposes a command to revoke each lease that expires.
 ///
 /// Every member stores the leases, but only the leader runs timers, so keep-alives are not replicated. A new leader
-/// does not know how much time has elapsed, and a lease must never expire early. It therefore restarts every lease with
-/// its full TTL, once it has applied all entries of earlier terms. Late expirations from a former leader are ignored.
+/// does not know how much time has elapsed, and a lease must never expire early. Once it has applied all entries of
+/// earlier terms, it therefore restarts every lease with its full TTL. A former leader's late `expire` commands are
+/// ignored.
 // Safe: everything happens on the node's event loop.
 final class LeaseManager: @unchecked Sendable {
     /// Maximum number of leases revoked in a second.
@@ -90,20 +91,20 @@ final class LeaseManager: @unchecked Sendable {
         guard isCounting else { throw .notLeader }
         let now = now()
         guard let lease = store.lease(id), !ending.contains(id) else { return 0 }
-        // A lease that was granted in the current batch has no timer yet, and is renewed too.
+        // A lease granted in the batch being applied has no timer yet. It passes this check and is renewed.
         if let ends = clock.ends(id), ends <= now { return 0 }
         clock.start(id, ttlSeconds: lease.grantedTTLSeconds, at: now)
         return lease.grantedTTLSeconds
     }
 
-    /// Remaining whole seconds; nil if there is no such lease.
+    /// Returns the time until a lease expires, in whole seconds, or nil if there is no such lease.
     ///
     /// - Throws: `.notLeader`.
     func remainingSeconds(_ id: LeaseID, _ store: KVStore) throws(EtcdError) -> Int64? {
         guard isCounting else { throw .notLeader }
         guard let lease = store.lease(id) else { return nil }
         guard let ends = clock.ends(id) else { return lease.grantedTTLSeconds }
-        // As in etcd, the result is truncated towards zero, and is negative until an expired lease is revoked.
+        // As in etcd, the result is truncated towards zero. It can be negative for an expired lease not yet revoked.
         return (ends - now()).nanoseconds / 1_000_000_000
     }
 

@@ -8,14 +8,14 @@ import NIOCore
 import SwiftProtobuf
 
 struct LeaseService: Sendable {
-    /// The maximum concurrent keep-alives of one stream. Further ones wait in the stream.
+    /// The maximum number of keep-alives in flight for one stream. Further requests wait until one completes.
     private static let keepAlivesAtOnce = 512
 
     let member: LocalMember
     let manager: LeaseManager
     let quota: WriteQuota
     let monitor: LeaderMonitor
-    /// Signalled on shutdown, which ends the keep-alive streams so that they do not delay it.
+    /// Signalled on shutdown, to end the keep-alive streams, which would otherwise keep the server from stopping.
     let stopping: Signal<Void>
 
     var service: GRPCService {
@@ -63,7 +63,7 @@ struct LeaseService: Sendable {
         }
     }
 
-    /// Serves `LeaseTimeToLive`. The leader supplies the remaining time, and a linearizable read the other fields.
+    /// Serves `LeaseTimeToLive`. The remaining time comes from the leader, and the rest from a linearizable read.
     private func timeToLive(
         _ request: EtcdLeaseTimeToLiveRequest, _ head: GRPCRequestHead, _ answer: GRPCAnswer
     ) {
@@ -181,7 +181,7 @@ struct LeaseService: Sendable {
             switch try? LeaderReply(decoding: bytes) {
             case .seconds(let seconds): then(.success(seconds))
             case .some(.none): then(.success(nil))
-            // Report `notLeader` as `leaderChanged`, because etcd's clients retry only the latter.
+            // Report `notLeader` as `leaderChanged`, because etcd's clients retry `leaderChanged` but not `notLeader`.
             case .failed(let error): then(.failure(error == .notLeader ? .leaderChanged : error))
             case nil: then(.failure(.timeout))
             }

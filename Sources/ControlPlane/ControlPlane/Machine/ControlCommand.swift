@@ -17,7 +17,7 @@ enum ControlCommand: Sendable {
 /// when the command is applied: they may have changed since it was proposed.
 struct Caller: Hashable, Sendable {
     var user: String
-    /// The `AuthState.revision` when the user was authenticated. Key access is rejected if that has increased since.
+    /// The `AuthState.revision` at authentication. If auth settings have changed since then, key access is rejected.
     var authRevision: UInt64
 }
 

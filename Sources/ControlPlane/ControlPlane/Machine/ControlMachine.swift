@@ -7,7 +7,8 @@ import ApusRaft
 
 /// The replicated state: keys, leases, users, roles, members and alarms.
 ///
-/// It has no clock, and ignores the lease expiry times in `store`: the leader proposes a command when a lease expires.
+/// The machine never reads a clock, and ignores the lease expiry times in `store`. Instead, the leader proposes an
+/// `expire` command when a lease runs out.
 struct ControlMachine: StateMachine {
     var store: KVStore
     var auth: AuthState
@@ -78,7 +79,7 @@ struct ControlMachine: StateMachine {
         }
     }
 
-    /// Applies a key-value command. The limit on a transaction's operations was checked before it was proposed.
+    /// Applies a key-value command. A transaction's operation count was checked before proposal, so no limit applies.
     private mutating func apply(_ command: Command) throws(KVError) -> CommandResponse {
         if case .txn(let request) = command { return .txn(try store.txn(request, maximumOperations: .max)) }
         return try store.apply(command, at: .zero)

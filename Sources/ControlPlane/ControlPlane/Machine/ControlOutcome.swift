@@ -25,6 +25,6 @@ enum ControlResponse: Sendable {
 }
 
 extension EtcdError {
-    /// The response does not match the kind of command.
+    /// The error for a response whose kind does not match the command that was proposed.
     static let unexpectedResponse = EtcdError(.internalError, "etcdserver: unexpected response")
 }

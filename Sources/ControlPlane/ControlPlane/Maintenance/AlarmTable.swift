@@ -2,7 +2,7 @@ import ApusEtcdAPI
 import ApusKV
 import ApusPrimitives
 
-/// The active alarms and the members that raised them. They are replicated, so that all members reject the same writes.
+/// The active alarms and the members that raised them. The table is replicated, so all members reject the same writes.
 struct AlarmTable: Hashable, Sendable {
     struct Alarm: Hashable, Comparable, Sendable {
         var kind: AlarmKind

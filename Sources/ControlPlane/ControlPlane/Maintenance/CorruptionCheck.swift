@@ -27,7 +27,7 @@ struct CorruptionCheck: Service {
         try? await gracefulShutdown()
     }
 
-    /// Asks every member for the hash of its data as they are now.
+    /// Starts a check by asking every member for the hash of its store at the current revision.
     private func start() async throws(EtcdError) {
         let revision = try await member.read(linearizable: true) { machine in machine.store.revision }
         _ = try await member.propose(.alarm(.compareHashes(at: revision)))

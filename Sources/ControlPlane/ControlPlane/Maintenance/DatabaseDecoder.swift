@@ -16,7 +16,7 @@ struct DatabaseDecoder {
 
     private static let minimumLeaseTTLSeconds: Int64 = 2
 
-    /// - Throws: `SnapshotError`, `BoltError`, or another error for invalid content.
+    /// Decodes `database`. Throws `SnapshotError`, `BoltError` or another error if its content is invalid.
     static func machine(from database: BoltReader, cluster: ClusterMembership) throws -> ControlMachine {
         var decoder = DatabaseDecoder()
         try database.forEachBucket { name, root in
@@ -70,8 +70,8 @@ struct DatabaseDecoder {
             // Drop the tombstones that remain from before the compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // Finish a compaction that etcd had only scheduled. It may already have removed the newest record, so the
-        // store's revision may have to advance to the compaction's.
+        // Finish a compaction that etcd had scheduled but not completed. etcd may already have removed the newest
+        // record, which leaves the store's revision too low, so advance it to the compaction's revision if necessary.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

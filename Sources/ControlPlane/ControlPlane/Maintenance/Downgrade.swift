@@ -1,7 +1,7 @@
 import ApusEtcdAPI
 import ApusGRPC
 
-/// Validates requests to downgrade the cluster version. As in etcd 3.5, the target is only recorded.
+/// Validates requests to downgrade the cluster version. As in etcd 3.5, a downgrade only records the target version.
 enum Downgrade {
     private static let allowedTarget = "3.4.0"
 

@@ -29,7 +29,7 @@ struct MachineDatabase {
         try body("meta", meta)
     }
 
-    /// Writes a database that etcd opens. Returns its size in bytes.
+    /// Writes a bbolt database that etcd can open, and returns its size in bytes.
     func write(to file: FileHandle) throws -> Int {
         var writer = try BoltWriter(file)
         try forEachBucket { name, entries in try writer.write(bucket: name, entries) }
@@ -72,7 +72,7 @@ struct MachineDatabase {
                 $0.name = Data(user.name.utf8)
                 $0.password = user.passwordHash.data
                 $0.roles = user.roles
-                // etcd crashes on a user without options.
+                // Always set `options`, because etcd crashes on a user record that lacks it.
                 $0.options = .with { $0.noPassword = user.hasNoPassword }
             }
             return (Array(user.name.utf8), Self.bytes(message))

@@ -9,7 +9,7 @@ import NIOPosix
 import SwiftProtobuf
 
 extension MaintenanceService {
-    /// The size of a chunk, as in etcd.
+    /// The size of each chunk of a streamed snapshot, the same as in etcd.
     private static let chunkBytes = 32 << 10
 
     /// Sends the state as an etcd database, followed by its SHA-256. A copy of the state is written to a temporary file

@@ -80,7 +80,6 @@ struct MaintenanceService: Sendable {
         }
     }
 
-    /// Returns this member's store and its hash at `revision`, which is computed on a background thread.
     private func hash(at revision: Revision) async throws -> (KVStore, UInt32) {
         try await EtcdError.asStatus {
             let store = try await member.read(linearizable: false) { machine in machine.store }
@@ -94,7 +93,7 @@ struct MaintenanceService: Sendable {
     ) async throws(EtcdError) -> ([AlarmTable.Alarm], Revision) {
         let kind = AlarmKind(request.alarm)
         let (table, revision) = try await member.read(linearizable: true) { machine throws(EtcdError) in
-            // Clearing an alarm enables writes for all users, so it needs root. etcd 3.5 allowed it to anyone.
+            // Raising or clearing an alarm affects all users' writes, so it needs root. etcd 3.5 lets anyone do it.
             if request.action != .get { try machine.auth.checkRoot(caller) }
             return (machine.alarms, machine.store.revision)
         }
