@@ -6,7 +6,7 @@ public struct Status: Hashable, Sendable {
     public let appliedIndex: LogIndex
     public let firstIndex: LogIndex
     public let lastIndex: LogIndex
-    /// The log is on this node's disk through this index.
+    /// The index of the last log entry that is stored on this node's disk.
     public let durableIndex: LogIndex
     public let configuration: Configuration
     /// The log index of `configuration`, or 0 if the log has had no configuration entry yet.

@@ -1,7 +1,7 @@
 import ApusText
 
 extension GRPCMetadata {
-    /// The size that a field adds besides its name and value (RFC 9113, section 6.5.2).
+    /// The bytes that each field counts towards the header size limit besides its name and value (RFC 9113, 6.5.2).
     static let entryOverhead = 32
 
     static func isReserved(_ name: String) -> Bool {
@@ -45,7 +45,8 @@ extension GRPCMetadata {
         }
     }
 
-    /// Adds a received field, and returns false for invalid Base64. Binary values may be joined by commas.
+    /// Adds a received header field. Returns false if a binary value is not valid Base64. One `-bin` field may hold
+    /// several values, separated by commas.
     ///
     /// Fields that are valid in HTTP but not in gRPC are dropped, so a handler can echo the metadata it receives.
     mutating func receive(name: String, value: String) -> Bool {

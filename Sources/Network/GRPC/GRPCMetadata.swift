@@ -1,8 +1,8 @@
 /// The metadata of a call: an ordered list of names and values, in which a name may repeat.
 ///
-/// A name consists of lower-case letters, digits and `_-.`. If it ends in `-bin`, its value is binary, and otherwise
-/// printable ASCII. Names that begin with `grpc-` or `:`, and those of the transport, are reserved: sending them fails,
-/// and they are hidden when received.
+/// A name consists of lower-case letters, digits and `_-.`. A name that ends in `-bin` has a binary value; other values
+/// are printable ASCII. Names that begin with `grpc-` or `:` are reserved, as are HTTP headers such as `content-type`.
+/// Sending a reserved name fails, and received fields with such a name are left out of the metadata.
 public struct GRPCMetadata: Sendable, Hashable {
     public enum Content: Sendable, Hashable {
         case text(String)

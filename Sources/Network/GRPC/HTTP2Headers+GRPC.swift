@@ -7,7 +7,7 @@ extension HTTP2Headers {
     mutating func append(_ metadata: GRPCMetadata) {
         for entry in metadata.entries {
             switch entry.value {
-            // Trim the value, because a peer rejects a call if it starts or ends with a space (RFC 9113, 8.2.1).
+            // A peer rejects a header value that starts or ends with a space (RFC 9113, 8.2.1), so trim it.
             case .text(let text): append(name: entry.name, value: String(text[...].trimmingBlanks()))
             case .binary(let bytes):
                 append(name: entry.name, value: Base64.standard.encode(bytes))
@@ -34,7 +34,7 @@ extension HTTP2Headers {
         append(.grpcStatusDetails, Base64.standard.encode(bytes), indexing: .literal)
     }
 
-    /// Returns the error of a status other than OK, or nil for OK. A missing status yields `.unknown`.
+    /// Returns the error that these fields report, or nil if `grpc-status` is OK. A missing status yields `.unknown`.
     func status(reach: GRPCError.Reach) -> GRPCError? {
         let code = withValue(of: .grpcStatus) { GRPCCode(header: $0) } ?? .unknown
         if code == .ok { return nil }

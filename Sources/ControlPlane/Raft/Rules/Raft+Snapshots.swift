@@ -8,9 +8,9 @@ extension Raft {
         return SnapshotMetadata(index: index, term: term, configuration: log.configuration(at: index))
     }
 
-    /// Reports that a local snapshot is on disk, and drops the entries that it covers. For slow followers, the last
-    /// `trailingEntries` of them are kept, as are the entries that follow any snapshot still being sent. If the log
-    /// exceeds half of `maximumLogBytes`, all covered entries are dropped.
+    /// Reports that a local snapshot is on disk, and drops the log entries that it covers. Slow followers may still
+    /// need some of those entries, so the last `trailingEntries` are kept, and so are all entries after an older
+    /// snapshot that is still being sent. If the log exceeds half of `maximumLogBytes`, no covered entry is kept.
     public mutating func snapshotTaken(_ taken: SnapshotMetadata) {
         guard taken.index > snapshot?.index ?? .zero, taken.index <= appliedIndex,
             taken.index < log.compactedIndex || log.term(at: taken.index) == taken.term
@@ -64,7 +64,7 @@ extension Raft {
                 maximumBytes: options.snapshotChunkBytes))
     }
 
-    /// Supplies the chunk that `request` asked for. `isLast` is true at the end of the file.
+    /// Sends the follower the snapshot chunk that was read for `request`. `isLast` is true at the end of the file.
     public mutating func chunkRead(_ request: Ready.ChunkRequest, bytes: Bytes, isLast: Bool) {
         guard let position = peerPosition(asking: request), var transfer = peers[position].transfer,
             isLast || !bytes.isEmpty
@@ -85,7 +85,7 @@ extension Raft {
         peers[position].isProbeSent = true
     }
 
-    /// Returns the position in `peers` of the follower that `request` is for, or nil if it no longer needs that chunk.
+    /// Returns the index in `peers` of the follower that `request` is for, or nil if that chunk is no longer needed.
     private func peerPosition(asking request: Ready.ChunkRequest) -> Int? {
         guard role == .leader, let position = peerPosition(of: request.to), let transfer = peers[position].transfer,
             case .reading = transfer.stage, transfer.snapshot == request.snapshot, transfer.offset == request.offset
@@ -93,7 +93,8 @@ extension Raft {
         return position
     }
 
-    /// Sends the next snapshot chunk from the offset that the follower asks for, which may jump after a restart.
+    /// Continues a snapshot transfer at `nextOffset`, which the follower reported. The offset can skip ahead or go
+    /// back, for example when the follower has restarted.
     mutating func snapshotProgressed(at follower: NodeID, index: LogIndex, nextOffset: UInt64) {
         guard role == .leader, let position = peerPosition(of: follower) else { return }
         peers[position].isRecentlyActive = true

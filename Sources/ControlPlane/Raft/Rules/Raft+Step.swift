@@ -15,7 +15,7 @@ extension Raft {
         }
         if message.term < term { return rejectStale(message) }
         if message.term > term {
-            // While its leader is alive, a node ignores a vote request and its higher term (dissertation, 4.2.3).
+            // A node with a live leader ignores vote requests and does not adopt their term (dissertation, 4.2.3).
             if case .voteRequest(_, _, isTransfer: false) = message.body, withholdsVote { return }
             becomeFollower(in: message.term, leader: nil)
         }

@@ -8,7 +8,7 @@ extension Raft {
         let message: Message
     }
 
-    /// The limit of `heldMessages`. Further messages are dropped, which is safe because any message may be lost.
+    /// The capacity of `heldMessages`. Further messages are dropped, which is safe because Raft tolerates message loss.
     static let maximumHeldMessages = 1_024
 
     var isVoteDurable: Bool { !isVoteUnwritten && writes.persistedSequence >= voteSequence }
@@ -30,7 +30,8 @@ extension Raft {
         }
     }
 
-    /// Reports that all writes up to `sequence` are on disk. The next `Ready` then has the work that depended on them.
+    /// Reports that all writes through `sequence` are on disk, which releases the work that was waiting for them into
+    /// the next `Ready`.
     public mutating func persisted(through sequence: UInt64) {
         guard sequence > writes.persistedSequence, sequence < writes.nextSequence else { return }
         let wasVoteDurable = isVoteDurable
@@ -54,8 +55,9 @@ extension Raft {
 
     // MARK: Writing
 
-    /// The highest commit index that is safe to write to disk. It must not exceed the entries already on disk, or a
-    /// crash could leave old entries there, not yet overwritten by the leader's, marked as committed.
+    /// The highest commit index that is safe to write to disk. Beyond `writes.durableIndex`, the disk may still hold
+    /// stale entries that the leader's entries have yet to overwrite. If the stored commit index covered the stale
+    /// entries, this node would treat them as committed after a crash.
     private var durableCommit: LogIndex { min(commitIndex, writes.durableIndex) }
 
     var isWriteDue: Bool {
@@ -78,7 +80,7 @@ extension Raft {
     }
 
     /// Returns the term, vote and commit index to store in the write numbered `sequence`, or nil if none has changed.
-    /// The stored commit index only speeds up a restart, so by itself it causes at most one write in each tick.
+    /// Storing the commit index only speeds up a restart, so a change to it alone triggers at most one write per tick.
     private mutating func nextHardState(_ sequence: UInt64) -> HardState? {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }

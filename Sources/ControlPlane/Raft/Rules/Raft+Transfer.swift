@@ -1,8 +1,8 @@
 // Leadership transfer (dissertation, section 3.10).
 extension Raft {
-    /// Transfers leadership to `target`. Proposals are rejected until it takes over or `electionTicks` have passed.
+    /// Transfers leadership to `target`. Proposals are rejected until `target` takes over or `electionTicks` pass.
     ///
-    /// - Throws: `notLeader`; `invalid` if `target` is this node, or not a voter of the new configuration.
+    /// - Throws: `notLeader` on a non-leader; `invalid` if `target` is this node or is not in `configuration.voters`.
     public mutating func transferLeadership(to target: NodeID) throws(RaftError) {
         guard role == .leader else {
             throw RaftError(.notLeader, "only the leader can transfer leadership", leader: leader)
@@ -41,7 +41,7 @@ extension Raft {
     /// Starts transferring leadership to the most up-to-date active voter, if there is one.
     mutating func handOver() {
         guard role == .leader, transferTarget == nil, let successor else { return }
-        // The transfer throws only on a non-leader or for a target that is not another voter; the guard excludes both.
+        // This cannot throw, because the guard ensures that this node is the leader and `successor` is another voter.
         try? transferLeadership(to: successor)
     }
 }

@@ -1,4 +1,4 @@
-/// A snapshot that a follower is being sent.
+/// A follower's progress in receiving a snapshot.
 struct IncomingSnapshot: Sendable {
     let metadata: SnapshotMetadata
     let source: NodeID

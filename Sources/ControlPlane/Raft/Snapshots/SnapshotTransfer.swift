@@ -10,6 +10,6 @@ struct SnapshotTransfer: Sendable {
     let snapshot: SnapshotMetadata
     var offset: UInt64 = 0
     var stage = Stage.reading
-    /// The ticks since the last change of `stage`.
+    /// The number of ticks since the current chunk was last requested from disk or sent.
     var ticks = 0
 }

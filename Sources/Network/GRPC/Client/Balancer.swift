@@ -17,7 +17,7 @@ struct Balancer {
     }
 
     enum Pick: Hashable {
-        /// Use the endpoint at this index. Pass the lease, if any, to `ended`; until then the call counts as in flight.
+        /// Use the endpoint at this index. With a lease, the call counts as in flight until `ended` gets that lease.
         case endpoint(Int, EndpointTable.Lease?)
         /// No endpoint is ready yet; pick again after a state change.
         case wait
@@ -32,7 +32,6 @@ struct Balancer {
     /// The index of the endpoint that gets all calls under the pick-first policy, for as long as it stays ready.
     private var chosen = 0
 
-    /// - Parameter table: The load-balancing configuration; nil for pick-first.
     init(_ table: EndpointTable.Configuration?, seed: UInt64) {
         self.table = table.map { EndpointTable($0, seed: seed) }
     }

@@ -92,7 +92,7 @@ extension ClientConnection {
     func send(_ call: ClientStream, _ pipe: MessagePipe) {
         guard call.phase == .open, let stream = call.stream else { return }
         let outgoing: [MessagePipe.Outgoing] = pipe.takeOutgoing()
-        // Return before `pipe.sent(isFull:)` below, which would wrongly report room while the send queue is still full.
+        // With nothing to send, `isFull` would stay false and wrongly tell `pipe` that a full send queue has room.
         guard !outgoing.isEmpty else { return }
         var isFull = false
         for item in outgoing {
@@ -128,7 +128,7 @@ extension ClientConnection {
             return cancel(
                 call, GRPCError(GRPCCode(httpStatus: status), "not gRPC: HTTP status \(status), content type \(kind)"))
         }
-        // Trailers-only response: leave `call.headers` nil, because a call with headers is never retried (gRPC A6).
+        // This is a trailers-only response. Leave `call.headers` nil, so that the call can still be retried (gRPC A6).
         if endStream { return responseEnded(call, headers) }
         call.receivedHeaders(headers)
         if headers.contains(.grpcEncoding), !headers.has(.grpcEncoding, "identity") {

@@ -11,7 +11,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
     enum Change {
         /// The server's SETTINGS have arrived, so calls can be sent.
         case ready
-        /// The server is closing the connection because of too many pings. This may precede `goingAway`.
+        /// The server is closing the connection because this client sent too many pings. `goingAway` may follow.
         case tooManyPings
         /// The connection accepts no new calls.
         case goingAway
@@ -148,7 +148,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
         case .consumed(let call, let bytes):
             if let stream = call.stream { http2.consumed(bytes, on: stream) }
         case .drain:
-            // Before the handshake completes, there are no calls to drain and no peer for a GOAWAY.
+            // Before the handshake completes, no calls are running, so close the channel without sending GOAWAY.
             guard isReady else { return channel.close(promise: nil) }
             goingAway()
             http2.shutDown()

@@ -8,7 +8,8 @@ import NIOSSL
 final class ClientCore: Sendable {
     let settings: GRPCClientSettings
     let sslContext: NIOSSLContext?
-    /// Runs tasks on `loop`, which saves their calls a thread hop. With pick-first, all connections use that loop.
+    /// Runs tasks on the event loop `loop`, so that their calls reach a connection on that loop without a thread hop.
+    /// With the pick-first policy, all connections are on that loop.
     let executor: LoopExecutor
     private let loop: any EventLoop
     private let group: any EventLoopGroup
@@ -31,7 +32,7 @@ final class ClientCore: Sendable {
         var isClosed = false
         var whenEmpty: CheckedContinuation<Void, Never>?
         var budget = RetryThrottle()
-        /// Replaces the configured keep-alive interval, with a longer one, after a server has reported too many pings.
+        /// A longer keep-alive interval that overrides the configured one after a server has reported too many pings.
         var keepaliveInterval: Duration?
     }
 
@@ -56,7 +57,7 @@ final class ClientCore: Sendable {
 
     // MARK: Endpoints
 
-    /// Replaces the backends. Connections to the remaining ones are kept, and the others are drained.
+    /// Replaces the backends, unless the new list is empty. Only the connections to removed backends are drained.
     func update(_ backends: [GRPCBackend]) {
         guard !backends.isEmpty else { return }
         let gone = state.withLock { state -> [ClientHandle] in
@@ -129,13 +130,13 @@ final class ClientCore: Sendable {
     /// The current time for the balancer. The pick-first policy never uses it, so it gets zero to save a clock read.
     private var now: MonotonicTime { connectsToAll ? TimeSource.continuous.now() : .zero }
 
-    /// Waits for a connection. Without wait-for-ready, it throws as soon as all endpoints have failed.
+    /// Waits for a ready connection. Unless `head.waitForReady` is set, throws as soon as all endpoints have failed.
     func waitForConnection(for head: GRPCCallHead) async throws -> ClientHandle {
         let id = state.withLock { state in
             state.nextWaiting += 1
             return state.nextWaiting
         }
-        // If the task is cancelled just after the wait has ended, `onCancel` leaves `id` in `cancelled`, so remove it.
+        // A cancellation just after the wait has ended adds `id` to `cancelled`. Remove it, so that it does not leak.
         defer { state.withLock { _ = $0.cancelled.remove(id) } }
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
@@ -158,7 +159,7 @@ final class ClientCore: Sendable {
         }
     }
 
-    /// Gives the waiting calls a connection or an error, and starts connecting for the rest.
+    /// Resumes each waiting call that can now get a connection or must fail. If calls still wait, starts connecting.
     private func serveWaiting() {
         let (outcomes, connects) = state.withLock {
             state -> ([(Waiting, Result<ClientHandle, any Error>)], [Subchannel]) in
@@ -236,7 +237,6 @@ final class ClientCore: Sendable {
 
     // MARK: Shutdown
 
-    /// Rejects new calls, and lets running ones finish.
     func drain() {
         stop(with: .drain)
     }

@@ -3,8 +3,8 @@ import ApusResilience
 import NIOCore
 
 /// The client's state for one attempt of a call. Each retry creates a new `ClientStream`.
-// Safe: the task that creates it only passes it on. After `start` is posted, only the connection's event loop touches
-// its state.
+// Safe: the task that creates this object only sets it up and posts it to the connection with `ClientPost.start`. From
+// then on, only the connection's event loop touches its state.
 final class ClientStream: @unchecked Sendable, MessagePort {
     enum Form {
         case unary(ByteBuffer, CheckedContinuation<Response, any Error>)
@@ -18,7 +18,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
     }
 
     enum Phase {
-        /// Waiting for an HTTP/2 stream. → `open` or `over`.
+        /// The attempt is waiting for an HTTP/2 stream. The next phase is `open` or `over`.
         case waiting
         /// The request headers were sent on an HTTP/2 stream. The next phase is `over`.
         case open
@@ -72,7 +72,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
         handle.mailbox.post(.consumed(self, bytes))
     }
 
-    /// Ends the attempt. Only the first outcome counts.
+    /// Ends the attempt and passes `outcome` to the caller. Does nothing if the attempt has already ended.
     func finish(_ outcome: Result<HTTP2Headers, GRPCError>) {
         guard phase != .over else { return }
         phase = .over
@@ -100,7 +100,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
     }
 }
 
-/// The connection chosen for an attempt.
+/// The connection that the load balancer chose for one attempt of a call.
 struct PickedConnection: Sendable {
     let handle: ClientHandle
     /// The balancer's record that this attempt is in flight, which `release` ends; nil if the balancer keeps none.

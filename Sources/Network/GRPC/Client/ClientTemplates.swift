@@ -10,7 +10,8 @@ struct ClientTemplates {
         self.authority = authority
     }
 
-    /// Returns a method's pre-encoded headers, or nil if the connection can store no more. Then send `fields(for:)`.
+    /// Returns the pre-encoded headers of the method at `path`, or nil if the connection has no room for another
+    /// template. In that case, the caller sends the result of `fields(for:)` instead.
     mutating func template(for path: String, in http2: inout HTTP2Connection) -> HTTP2Template? {
         if let last, last.path == path { return last.template }
         var template = known[path]

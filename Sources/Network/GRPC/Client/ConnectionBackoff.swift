@@ -8,7 +8,7 @@ public struct ConnectionBackoff: Hashable, Sendable {
     /// The fraction by which each wait is randomly lengthened or shortened: 0 to 1.
     public var jitter: Double
     public var maximum: Duration
-    /// An attempt has at least this long before it counts as failed.
+    /// The minimum time that a connection attempt is given before it counts as failed.
     public var minimumConnectTimeout: Duration
 
     public init(

@@ -5,7 +5,7 @@ public struct GRPCBackend: Hashable, Sendable {
     public var endpoint: GRPCEndpoint
     /// The server's share of the calls relative to the others, usually 100; 0 means no calls. Pick-first ignores it.
     public var weight: Int
-    /// Where the server runs, for `GRPCClientSettings.zone`.
+    /// The zone in which the server runs. A client prefers the servers in its own zone, `GRPCClientSettings.zone`.
     public var zone: String?
 
     public init(_ endpoint: GRPCEndpoint, weight: Int = 100, zone: String? = nil) {
@@ -22,7 +22,7 @@ extension EndpointTable.Endpoint {
 }
 
 extension EndpointTable.Outcome {
-    /// A call that exceeds its deadline after less than this time does not count as a failure of the server.
+    /// A missed deadline counts as a failure of the server only if the call ran for at least this long.
     static let blameAfter = Duration.milliseconds(500)
 
     init(_ error: GRPCError, after duration: Duration) {

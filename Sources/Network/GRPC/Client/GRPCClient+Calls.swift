@@ -99,7 +99,7 @@ extension GRPCClient {
             try await withCheckedThrowingContinuation { continuation in
                 stream.form = .unary(message, continuation)
                 stream.handle.start(stream)
-                // Post the cancellation again, because the connection ignores one that precedes the call's `.start`.
+                // The connection ignores a `.cancel` that `onCancel` posted before `start`, so post another one.
                 if Task.isCancelled { stream.handle.mailbox.post(.cancel(stream)) }
             }
         } onCancel: {
@@ -107,7 +107,6 @@ extension GRPCClient {
         }
     }
 
-    /// Returns a ready connection, and waits for one if necessary.
     func pickConnection(for head: GRPCCallHead) async throws -> PickedConnection {
         if let connection = try core.pick(for: head) { return connection }
         guard let deadline = head.deadline else { return PickedConnection(try await core.waitForConnection(for: head)) }
@@ -116,7 +115,7 @@ extension GRPCClient {
 }
 
 extension GRPCError {
-    /// Converts the error of a call to the one that its caller sees.
+    /// Converts any error that ended a call to a `GRPCError`. An error from the caller's closure becomes `.cancelled`.
     init(failed error: any Error) {
         if let body = error as? StreamBodyFailure {
             self.init(.cancelled, "the caller cancelled the call", reach: .unknown, cause: body.error)

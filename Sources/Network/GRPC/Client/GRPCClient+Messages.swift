@@ -1,6 +1,6 @@
 public import SwiftProtobuf
 
-/// Calls with messages of swift-protobuf. `path` is "package.Service/Method" throughout.
+/// Calls whose requests and replies are swift-protobuf messages. `path` always has the form "package.Service/Method".
 extension GRPCClient {
     /// Makes a unary call.
     ///

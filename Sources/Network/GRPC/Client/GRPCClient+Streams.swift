@@ -2,9 +2,9 @@ public import NIOCore
 
 /// A streaming call as its client sees it. It is valid only inside the closure to which it is passed.
 public struct GRPCClientCall<Request: Sendable, Reply: Sendable>: Sendable {
-    /// Sends messages, and waits while the server does not read.
+    /// The writer for request messages. Sending suspends while the server is not reading.
     public let requests: GRPCMessageWriter<Request>
-    /// The server's messages. The sequence ends on the status OK, and throws any other status.
+    /// The server's messages. The sequence ends normally on the status OK, and throws a `GRPCError` on any other.
     public let replies: GRPCMessages<Reply>
     let attempts: StreamAttempts
 
@@ -25,7 +25,7 @@ public struct GRPCClientCall<Request: Sendable, Reply: Sendable>: Sendable {
         get async throws { try await attempts.trailingMetadata }
     }
 
-    /// Cancels the call, also on the server.
+    /// Cancels the call on both the client and the server.
     public func cancel() {
         attempts.cancel()
     }
@@ -40,8 +40,8 @@ public struct GRPCClientCall<Request: Sendable, Reply: Sendable>: Sendable {
 }
 
 extension GRPCClient {
-    /// Makes a streaming call to `path` ("package.Service/Method"), which is cancelled if it is still open when `body`
-    /// returns. Retries follow `GRPCRetryPolicy` and resend the messages without involving `body`.
+    /// Makes a streaming call to `path` ("package.Service/Method"). The call is cancelled if it is still open when
+    /// `body` returns. Retries follow `GRPCRetryPolicy` and resend the buffered messages; `body` runs only once.
     ///
     /// - Throws: `GRPCError`, or the error of `body`. A `CancellationError` from `body` becomes the code `.cancelled`.
     public func stream<Value: Sendable>(

@@ -12,7 +12,7 @@ public import ServiceLifecycle
 ///         let reply: HelloReply = try await client.unary("hello.Greeter/SayHello", request)
 ///     }
 ///
-/// Calls can be made before `run`, but wait for it if their endpoints must come from the resolver.
+/// Calls can be made before `run`. If the endpoints come from a resolver, such calls wait until `run` starts.
 public final class GRPCClient: Service {
     let core: ClientCore
     let interceptors: [any GRPCClientInterceptor]
@@ -67,7 +67,7 @@ public final class GRPCClient: Service {
         }
     }
 
-    /// Runs tasks on the event loop of the client's connection, so that a call costs no hop between threads:
+    /// An executor that runs tasks on the event loop of the client's connection, which saves each call a thread hop:
     ///
     ///     try await withTaskExecutorPreference(client.taskExecutor) { try await client.unary(…) }
     ///
@@ -75,8 +75,8 @@ public final class GRPCClient: Service {
     /// robin, only some of the connections are on this loop.
     public var taskExecutor: any TaskExecutor { core.executor }
 
-    /// Applies the resolver's server lists until graceful shutdown or cancellation. A graceful shutdown gives running
-    /// calls up to `drainTimeout`; a cancellation ends them immediately.
+    /// Keeps the server list up to date from the resolver until graceful shutdown or cancellation. A graceful shutdown
+    /// gives running calls up to `drainTimeout`; a cancellation ends them immediately.
     public func run() async throws {
         let isFirst = hasRun.withLock { hasRun in
             defer { hasRun = true }

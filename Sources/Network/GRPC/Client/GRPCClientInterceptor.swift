@@ -1,7 +1,7 @@
 import ApusObservability
 public import ApusResilience
 
-/// Observes the start and the end of each call of a client, once for all of its attempts.
+/// Observes the start and the end of each call of a client. A call that is retried is still observed only once.
 public protocol GRPCClientInterceptor: Sendable {
     /// Called before the call is sent. It may change `head`, for example to add metadata or shorten the deadline.
     ///
@@ -13,12 +13,12 @@ public protocol GRPCClientInterceptor: Sendable {
 
 /// The method, metadata and options of an outgoing call.
 public struct GRPCCallHead: Sendable {
-    /// "package.Service/Method".
+    /// The full name of the method, in the form "package.Service/Method".
     public let path: String
     public var metadata: GRPCMetadata
     public var deadline: Deadline?
     public var waitForReady: Bool
-    /// See `GRPCCallOptions.routingKey`.
+    /// The key by which `Balancing.consistentHash` chooses a server; see `GRPCCallOptions.routingKey`.
     public var routingKey: String?
     var compresses: Bool
     var trace: TraceContext?

@@ -21,17 +21,17 @@ public struct GRPCClientSettings: Sendable {
     /// The event loops for connections; nil uses the process's shared group.
     public var eventLoopGroup: (any EventLoopGroup)?
 
-    /// The maximum size of a message, before or after decompression. A larger one fails with RESOURCE_EXHAUSTED.
+    /// The maximum size of a received message, compressed or decompressed. A larger one fails with RESOURCE_EXHAUSTED.
     public var maxReceiveBytes = 4 * 1024 * 1024
     public var maxSendBytes = Int(Int32.max)
     /// The maximum number of calls on one connection that wait for a free HTTP/2 stream. Further calls fail.
     public var maxWaitingCalls = 10_000
     /// The retry policy for calls whose options have none.
     public var retry = GRPCRetryPolicy.none
-    /// How many bytes of a streaming call's messages are kept to resend on a retry. Beyond that, it is not retried.
+    /// How many bytes of its messages a streaming call keeps to resend. A call that sends more is not retried.
     public var retryBufferBytes = 256 * 1024
     public var backoff = ConnectionBackoff()
-    /// A connection without calls is closed after this long, and opened again by the next call; nil: never.
+    /// How long a connection may have no calls before it is closed; nil means no limit. The next call reopens it.
     public var maxIdle: Duration? = .seconds(1800)
     /// How long a server may be silent before it is pinged; nil disables pings. If a server reports too many pings,
     /// which usually means more than one in five minutes, new connections double this interval (gRPC proposal A8).
@@ -66,7 +66,7 @@ public struct GRPCCallOptions: Sendable {
     public var compression: MessageEncoding
     /// The retry policy of this call; nil uses `GRPCClientSettings.retry`.
     public var retry: GRPCRetryPolicy?
-    /// With `Balancing.consistentHash`, calls with the same key go to the same server. It is not sent.
+    /// With `Balancing.consistentHash`, calls with the same key go to the same server. The key itself is never sent.
     public var routingKey: String?
 
     public init(

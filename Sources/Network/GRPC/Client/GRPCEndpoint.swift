@@ -28,10 +28,10 @@ public enum GRPCEndpoint: Hashable, Sendable, CustomStringConvertible {
 
 /// Supplies a client with the current list of its servers.
 public struct GRPCResolver: Sendable {
-    /// Runs as long as the client, and passes the whole list to `update` on each change. An empty list is ignored. If
-    /// it throws, the client keeps its list and restarts the watch after the connection backoff.
+    /// Watches the servers for as long as the client runs, and passes the whole list to `update` on each change. The
+    /// client ignores an empty list. If `watch` throws, the client keeps its list and calls it again after a backoff.
     public let watch: @Sendable (_ update: @Sendable ([GRPCEndpoint]) -> Void) async throws -> Void
-    /// Like `watch`, with weights and zones.
+    /// The form of `watch` that also reports the weight and zone of each server.
     let watchBackends: @Sendable (_ update: @Sendable ([GRPCBackend]) -> Void) async throws -> Void
 
     public init(watch: @escaping @Sendable (_ update: @Sendable ([GRPCEndpoint]) -> Void) async throws -> Void) {
@@ -44,20 +44,20 @@ public struct GRPCResolver: Sendable {
         watchBackends = backends
     }
 
-    /// Like `init(watch:)`, for servers with weights and zones.
+    /// Returns a resolver whose `watch` closure reports servers with their weights and zones; see `init(watch:)`.
     public static func backends(
         _ watch: @escaping @Sendable (_ update: @Sendable ([GRPCBackend]) -> Void) async throws -> Void
     ) -> GRPCResolver {
         GRPCResolver(backends: watch)
     }
 
-    /// A list that never changes.
+    /// Returns a resolver whose list of servers never changes.
     public static func fixed(_ endpoints: [GRPCEndpoint]) -> GRPCResolver {
         GRPCResolver { update in update(endpoints) }
     }
 }
 
-/// Which of several servers a call goes to.
+/// The policy that chooses which of several servers receives a call.
 public enum GRPCBalancing: Hashable, Sendable {
     /// Sends all calls to the first reachable server in the list, until its connection is lost.
     case pickFirst

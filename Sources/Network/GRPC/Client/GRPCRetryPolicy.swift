@@ -1,7 +1,7 @@
-/// When a client retries a call, as defined and named in gRPC proposal A6.
+/// The rules for retrying a failed call, with the meanings and names of gRPC proposal A6.
 ///
-/// A call is retried only until response headers arrive (a trailers-only response does not count), and only while its
-/// messages fit in `GRPCClientSettings.retryBufferBytes`.
+/// A call is not retried once response headers have arrived (a trailers-only response does not count as headers). A
+/// streaming call is also not retried once its sent messages exceed `GRPCClientSettings.retryBufferBytes`.
 public struct GRPCRetryPolicy: Hashable, Sendable {
     /// The maximum number of attempts, including the first: 1 to 5.
     public let maxAttempts: Int
@@ -9,7 +9,7 @@ public struct GRPCRetryPolicy: Hashable, Sendable {
     public let initialBackoff: Duration
     /// The longest wait between attempts, before jitter.
     public let maxBackoff: Duration
-    /// How much longer each wait is than the one before; at least 1.
+    /// The factor by which each wait is longer than the previous one; at least 1.
     public let backoffMultiplier: Double
     /// The status codes that allow a retry.
     public let retryableCodes: Set<GRPCCode>
@@ -17,7 +17,7 @@ public struct GRPCRetryPolicy: Hashable, Sendable {
     /// Retries only calls that the server has definitely not seen.
     public static let none = GRPCRetryPolicy(maxAttempts: 1)
 
-    /// Clamps values that are out of range.
+    /// Creates a policy, and clamps values that are out of range.
     public init(
         maxAttempts: Int = 4, initialBackoff: Duration = .milliseconds(100), maxBackoff: Duration = .seconds(5),
         backoffMultiplier: Double = 2, retryableCodes: Set<GRPCCode> = [.unavailable]
@@ -30,7 +30,7 @@ public struct GRPCRetryPolicy: Hashable, Sendable {
     }
 }
 
-/// Decides about the retries of one call (gRPC proposal A6), without I/O.
+/// Decides whether and when to retry one call (gRPC proposal A6). It does no I/O.
 struct RetryState {
     enum Decision: Hashable {
         /// A transparent retry does not count as an attempt, because the server never saw the previous one.
@@ -39,12 +39,12 @@ struct RetryState {
     }
 
     let policy: GRPCRetryPolicy
-    /// The attempts that the server may have seen, including the current one.
+    /// The number of attempts that the server may have seen, including the current one.
     private(set) var attempts = 1
     /// The exponent of the next backoff. It is reset when the server dictates a delay (`GRPCError.retryPushback`).
     private var waits = 0
     private var wasRefused = false
-    /// The attempts that failed before anything was sent.
+    /// The number of attempts that failed before anything was sent.
     private var unsent = 0
     static let maximumUnsent = 100
     /// Whether the server may have processed an earlier attempt.
@@ -62,8 +62,8 @@ struct RetryState {
     ) -> Decision {
         if !error.mayRepeat { mayHaveRun = true }
         guard !isCommitted else { return .giveUp }
-        // The server never processed an unsent call or a stream that it rejected, so both are retried immediately. A
-        // rejected stream gets only one such retry (gRPC proposal A6, "Transparent Retries").
+        // If the call was never sent, or the server rejected its stream (`.refused`), no handler has run, so retry
+        // immediately. A rejected stream gets only one such retry (gRPC proposal A6, "Transparent Retries").
         if error.reach == .notSent, error.code == .unavailable, unsent < Self.maximumUnsent {
             unsent += 1
             return .retry(after: .zero, isTransparent: true)
@@ -89,7 +89,7 @@ struct RetryState {
             after: min(wait, policy.maxBackoff) * Double.random(in: 0.8...1.2, using: &random), isTransparent: false)
     }
 
-    /// Returns the error for the caller, which must not claim that a retry is safe if an earlier attempt may have run.
+    /// Returns `error` for the caller. If an earlier attempt may have run, the result is never marked as safe to retry.
     func final(_ error: GRPCError) -> GRPCError {
         guard mayHaveRun, error.mayRepeat else { return error }
         var error = error
@@ -103,7 +103,6 @@ struct RetryState {
 struct RetryThrottle {
     /// The capacity of the token bucket, which must be positive.
     let maxTokens: Double
-    /// The tokens that a success returns.
     let tokenRatio: Double
     private(set) var tokens: Double
 

@@ -5,13 +5,13 @@ import NIOCore
 /// Retries a streaming call without involving the caller (gRPC proposal A6). Sent messages are buffered and resent on
 /// each new attempt, until the response begins or the buffer is full. After that, the call is no longer retried.
 ///
-/// The first task that notices a failure starts the next attempt, and the others wait for it.
+/// Several tasks may use the call concurrently. The first to notice a failure starts the next attempt; the others wait.
 final class StreamAttempts: Sendable {
     fileprivate struct State {
         var stream: ClientStream
         var pipe: MessagePipe
         var retry: RetryState
-        /// The number of the current attempt, so that an earlier attempt's failure does not start another retry.
+        /// Numbers the attempts, so that a failure reported late for an earlier attempt does not start another retry.
         var number = 0
         var kept: [(message: ByteBuffer, isCompressed: Bool)] = []
         var keptBytes = 0
@@ -67,7 +67,7 @@ final class StreamAttempts: Sendable {
         do {
             try await pipe.send(message, isCompressed: isCompressed)
         } catch let error as GRPCError where isKept {
-            // `message` is in the retry buffer, so the next attempt resends it and this method need not.
+            // The next attempt resends `message` from the retry buffer, so there is no need to send it again here.
             try await restart(number, error)
         }
     }
@@ -113,7 +113,6 @@ final class StreamAttempts: Sendable {
         }
     }
 
-    /// Cancels the call and prevents further attempts.
     func cancel() {
         let stream = state.withLock { state in
             state.isCancelled = true
@@ -133,7 +132,7 @@ final class StreamAttempts: Sendable {
         if isNew, policy.maxAttempts > 1 { client.core.attemptEnded(isFailure: false) }
     }
 
-    /// Returns once the attempt after attempt `number` has started, or throws `error` if the call is not retried.
+    /// Handles the failure of attempt `number`. Returns once a later attempt has started, or throws if there is none.
     private func restart(_ number: Int, _ error: GRPCError) async throws {
         switch state.withLock({ step($0.number != number, &$0, error) }) {
         case .again: return
@@ -236,7 +235,8 @@ extension ClientCore {
         return state.failed(error, isCommitted: isCommitted, mayRetry: mayRetry, using: &random)
     }
 
-    /// - Throws: `error` when `deadline` passes before the next attempt, `CancellationError`.
+    /// Sleeps for `wait` before a retry. Throws `error` immediately if `deadline` would pass during the sleep, and
+    /// `CancellationError` if the task is cancelled.
     func waitForAttempt(_ wait: Duration, _ deadline: Deadline?, _ error: GRPCError) async throws {
         guard wait > .zero else { return }
         if let deadline, deadline.remaining(at: TimeSource.continuous.now()) <= wait { throw error }

@@ -55,7 +55,7 @@ public struct GRPCMessageWriter<Element: Sendable>: Sendable {
     private let putAll: @Sendable ([Element]) async throws -> Void
     private let tryPut: @Sendable ([Element]) throws -> Bool
 
-    /// The closures implement `send(_:)`, `send(contentsOf:)` and `offer(contentsOf:)`.
+    /// The closures implement `send(_:)`, `send(contentsOf:)` and `offer(contentsOf:)`, in that order.
     init(
         _ put: @escaping @Sendable (Element) async throws -> Void,
         all putAll: @escaping @Sendable ([Element]) async throws -> Void,
@@ -79,14 +79,14 @@ public struct GRPCMessageWriter<Element: Sendable>: Sendable {
         try await put(message)
     }
 
-    /// Like `send(_:)`, for several messages that are enqueued together.
+    /// Sends several messages, which are enqueued together. It waits and throws as `send(_:)` does.
     public func send(contentsOf messages: [Element]) async throws {
         try await putAll(messages)
     }
 
     /// Sends all of the messages or none, without waiting.
     ///
-    /// - Returns: false if there is no room, and always for a client's writer. Use `send` then.
+    /// - Returns: false if the send queue has no room; use `send` then. On the client side, it is always false.
     /// - Throws: the `GRPCError` that ended the stream.
     public func offer(contentsOf messages: [Element]) throws -> Bool {
         try tryPut(messages)

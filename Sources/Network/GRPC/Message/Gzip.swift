@@ -14,13 +14,13 @@ package enum Gzip {
         return encoder.encode(message, isLast: true)
     }
 
-    /// - Parameter limit: the maximum decompressed size in bytes. Decompression stops just beyond it.
+    /// - Parameter limit: the maximum decompressed size in bytes. Decompression stops as soon as the output exceeds it.
     /// - Throws: `.resourceExhausted` for a larger message, or `.internalError` for invalid gzip.
     package static func decompress(_ compressed: ByteBuffer, limit: Int) throws(GRPCError) -> ByteBuffer {
         try decompress(compressed, limit: limit, windowBits: GzipEncoder.windowBits, format: "gzip")
     }
 
-    /// Decompresses the encoding `deflate`: zlib's format (RFC 1950), or the bare stream that some senders use instead.
+    /// Decompresses a `deflate` message: zlib's format (RFC 1950), or the raw DEFLATE data that some senders use.
     ///
     /// - Throws: `.resourceExhausted` if the result exceeds `limit` bytes, or `.internalError` for invalid data.
     package static func decompress(deflated: ByteBuffer, limit: Int) throws(GRPCError) -> ByteBuffer {

@@ -17,7 +17,7 @@ struct MessageDecoder {
         self.limit = limit
     }
 
-    /// Bytes of an incomplete message.
+    /// The number of buffered bytes that `next()` has not yet returned as a message.
     var pendingBytes: Int { pending.readableBytes }
 
     mutating func append(_ data: ByteBuffer) {
@@ -27,7 +27,7 @@ struct MessageDecoder {
         }
         var data = data
         if pending.readerIndex > 0 {
-            // `pending` still holds messages that were already read. Copy out the unread bytes, so those can be freed.
+            // `pending` starts with messages that were already read. Copy only the unread bytes, to free the rest.
             var rest = ByteBuffer()
             rest.reserveCapacity(pending.readableBytes + data.readableBytes)
             rest.writeBuffer(&pending)
@@ -62,9 +62,9 @@ struct MessageDecoder {
         }
     }
 
-    /// Takes the one message of a unary call, once it is complete.
+    /// Stores the single message of a unary call in `message`, once all of its bytes have arrived.
     ///
-    /// - Throws: as `next`, and `.internalError` when there is a second message.
+    /// - Throws: the errors of `next()`, or `.internalError` if there is a second message.
     mutating func takeOnly(into message: inout ByteBuffer?) throws(GRPCError) {
         while let next = try next() {
             guard message == nil else { throw GRPCError(.internalError, "a second message in a unary call") }

@@ -5,10 +5,10 @@ public enum MessageEncoding: String, Hashable, Sendable {
     case identity
     case gzip
 
-    /// The value of the `grpc-accept-encoding` header in requests. A server appends `deflate` to it in its responses.
+    /// The value of the `grpc-accept-encoding` header in requests. Responses carry this value plus `deflate`.
     static let accepted = "identity,gzip"
 
-    /// Checks a message that is to be sent, and compresses it.
+    /// Checks the size of an outgoing message, and compresses it with gzip if `compresses` is true.
     ///
     /// - Throws: `.resourceExhausted` above `limit` bytes.
     @inline(__always)

@@ -3,7 +3,7 @@ public import CoreMetrics
 
 /// Records `rpc.server.duration` or `rpc.client.duration` by method and status, with cached timers.
 ///
-/// A server counts all calls to methods that it does not have as "unknown", which bounds the cardinality.
+/// A server labels all calls to unregistered methods as "unknown", so that clients cannot create unlimited time series.
 public final class GRPCMetrics: GRPCServerMiddleware, GRPCClientInterceptor {
     private struct Key: Hashable {
         let path: String

@@ -1,7 +1,8 @@
 import ApusObservability
 
-/// Propagates W3C Trace Context, and records a span for each call. A server continues the caller's trace in
-/// `TraceContext.current` and `GRPCRequestHead.trace`. A client sends a child of `TraceContext.active`.
+/// Propagates W3C Trace Context, and records a span for each call. On a server, it continues the caller's trace, which
+/// handlers find in `TraceContext.current` and `GRPCRequestHead.trace`. On a client, it sends the context of a new
+/// child span of `TraceContext.active`.
 public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
     /// Propagates the trace without recording spans, for calls that `ServiceHost` or `ServiceClient` already records.
     package static let carrying = GRPCTracing(records: false) { _ in true }
@@ -17,7 +18,8 @@ public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
         (self.records, self.isWanted) = (records, isWanted)
     }
 
-    /// Traces calls only while `TelemetryRecorder` is on. Skips long-lived methods, whose path suffixes are `waiting`.
+    /// Returns a tracer that is active only while `TelemetryRecorder` is on. It skips the methods whose paths end in
+    /// one of the suffixes in `waiting`, which is meant for long-lived calls such as watches.
     package static func whileRecording(except waiting: [String]) -> GRPCTracing {
         GRPCTracing(records: true) { TelemetryRecorder.isOn && !waiting.contains(where: $0.hasSuffix) }
     }

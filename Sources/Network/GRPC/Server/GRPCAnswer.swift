@@ -4,8 +4,8 @@ import Synchronization
 
 /// Completes a unary call from any thread, without a task that waits for it.
 ///
-/// If it is released without a response, the call ends with INTERNAL. A second response, or one after the call was
-/// cancelled, is ignored.
+/// If this object is deallocated before it was given a response, the call ends with INTERNAL. A second response is
+/// ignored, and so is a response to a call that was cancelled.
 public final class GRPCAnswer: Sendable {
     private let give: @Sendable (Result<ByteBuffer, any Error>) -> Void
     private let isGiven = Atomic(false)

@@ -25,9 +25,10 @@ public struct GRPCLocalServices: Sendable {
         }
     }
 
-    /// Calls a unary method.
+    /// Calls a unary method. Methods that were added with `GRPCService.onLoop` cannot be called in process.
     ///
-    /// - Throws: the method's `GRPCError`, `.unimplemented` for an unknown or streaming method, or `CancellationError`.
+    /// - Throws: the method's `GRPCError`; `.unimplemented` for an unknown, streaming or `onLoop` method; or
+    ///   `CancellationError`.
     public func unary(_ path: String, _ message: ByteBuffer, _ head: GRPCRequestHead) async throws -> ByteBuffer {
         switch methods[path] {
         case .deferred(let handler):
@@ -40,11 +41,11 @@ public struct GRPCLocalServices: Sendable {
         }
     }
 
-    /// Calls a streaming method, and returns when it does.
+    /// Calls a streaming method, and returns when its handler returns.
     ///
     /// - Parameters:
     ///   - next: supplies the request messages, and nil after the last.
-    ///   - send: receives each response message; the method waits until it returns.
+    ///   - send: receives each response message. The method's handler is suspended until `send` returns.
     /// - Throws: `GRPCError`, `CancellationError`, or an error of `next` or `send`.
     public func stream(
         _ path: String, _ head: GRPCRequestHead, next: @escaping @Sendable () async throws -> ByteBuffer?,
@@ -78,7 +79,7 @@ extension GRPCRequestHead {
     }
 }
 
-/// Waits for a `GRPCAnswer`, which may arrive before the wait or after its cancellation.
+/// Lets a task await a `GRPCAnswer`'s result, which may arrive before the task waits or after the task was cancelled.
 private final class LocalResult: Sendable {
     private enum State {
         case waiting

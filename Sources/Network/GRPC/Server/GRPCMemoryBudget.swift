@@ -15,7 +15,7 @@ public final class GRPCMemoryBudget: Sendable {
 
     public var isFull: Bool { usedBytes > limitBytes }
 
-    /// - Parameter bytes: bytes that are now held; negative for bytes that were released.
+    /// Adds `bytes` to `usedBytes`. Pass a negative number when buffered bytes are released.
     public func add(_ bytes: Int) {
         if bytes != 0 { used.withLock { $0 += bytes } }
     }

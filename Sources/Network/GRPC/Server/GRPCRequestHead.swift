@@ -6,7 +6,7 @@ public import NIOSSL
 
 /// The method, metadata and peer of an incoming call.
 public struct GRPCRequestHead: Sendable {
-    /// "package.Service/Method", without the first slash.
+    /// The full name of the method, in the form "package.Service/Method", without a leading slash.
     public let path: String
     /// Whether the server has this method.
     public let isKnown: Bool
@@ -17,10 +17,10 @@ public struct GRPCRequestHead: Sendable {
     public var trace: TraceContext?
     public let peer: GRPCPeer
 
-    /// The caller's metadata, which is converted on each access.
+    /// The caller's metadata. It is built from the request headers on each access.
     public var metadata: GRPCMetadata { headers.metadata }
 
-    /// Returns the first text value for a lower-case name, without converting the rest of the metadata.
+    /// Returns the first text metadata value named `name`, which must be lower case. It is cheaper than `metadata`.
     public func text(_ name: StaticString) -> String? { headers.metadataText(name) }
 
     /// The value of `:authority`.

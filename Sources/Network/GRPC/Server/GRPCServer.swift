@@ -24,10 +24,11 @@ public final class GRPCServer: Service {
 
     /// - Parameters:
     ///   - middleware: runs for every call, in order.
-    ///   - otherwise: shares the port with other protocols. It runs on the event loop of each connection that is not
-    ///     HTTP/2, and adds the handlers for it; an error closes the connection. In plaintext, such a connection lacks
-    ///     the HTTP/2 preface. With TLS, it did not choose `h2` by ALPN, and the server prefers `http/1.1`, since gRPC
-    ///     clients offer only `h2`. These connections count towards `maxConnections`. On shutdown they get a
+    ///   - otherwise: lets other protocols share the port. For each connection that is not HTTP/2, this closure runs
+    ///     on the event loop and adds the channel handlers; if it throws, the connection is closed. A plaintext
+    ///     connection is HTTP/2 if it starts with the HTTP/2 preface, and a TLS connection if ALPN selects `h2`. The
+    ///     server prefers `http/1.1` in ALPN, which does not affect gRPC clients because they offer only `h2`.
+    ///     Connections of other protocols count towards `maxConnections`. On shutdown they get a
     ///     `ChannelShouldQuiesceEvent`, and are closed after `drainTimeout`.
     public init(
         services: [GRPCService], settings: GRPCServerSettings = GRPCServerSettings(),
@@ -142,7 +143,7 @@ public final class GRPCServer: Service {
                 .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
                 .bind(host: settings.host, port: settings.port).get()
         } catch let error as IOError {
-            // Keep the type `IOError`, because callers compare the error number.
+            // Add the address to the message, but still throw an `IOError`, because callers check its `errnoCode`.
             let location: String = settings.unixSocketPath ?? "\(HostPort(host: settings.host, port: settings.port))"
             throw IOError(errnoCode: error.errnoCode, reason: "cannot listen on \(location)")
         }

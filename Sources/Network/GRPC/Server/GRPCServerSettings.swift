@@ -27,23 +27,23 @@ public struct GRPCServerSettings: Sendable {
     /// Where `async` handlers run.
     public var handlers = Handlers.shared
 
-    /// The maximum size of a message, before or after decompression. A larger one fails with RESOURCE_EXHAUSTED.
+    /// The maximum size of a received message, compressed or decompressed. A larger one fails with RESOURCE_EXHAUSTED.
     public var maxReceiveBytes = 4 * 1024 * 1024
     /// The maximum size of a sent message.
     public var maxSendBytes = Int(Int32.max)
-    /// The bytes that one connection may buffer for unfinished unary requests and, separately, for responses that the
-    /// client has not read. Calls beyond it fail with RESOURCE_EXHAUSTED.
+    /// The maximum bytes that one connection may buffer. The limit applies separately to incomplete unary requests and
+    /// to responses that the client has not read. A call that exceeds it fails with RESOURCE_EXHAUSTED.
     public var maxHeldBytes = 128 * 1024 * 1024
-    /// The budget for buffered requests and responses over all connections. Beyond it, calls that need buffering fail
-    /// with RESOURCE_EXHAUSTED. A response below 1 MiB is still sent if the client has read all earlier ones.
+    /// The budget for buffered requests and responses over all connections. While it is used up, calls that need
+    /// buffering fail with RESOURCE_EXHAUSTED. A response below 1 MiB is still sent if the client has no unread ones.
     public var memory = GRPCMemoryBudget(limitBytes: 2 << 30)
     /// The compression of responses, for clients that accept it.
     public var compression = MessageEncoding.identity
     /// The maximum number of open connections. Further ones are closed immediately.
     public var maxConnections = 10_000
-    /// A connection without calls is shut down after this long; nil: never.
+    /// How long a connection may have no calls before it is shut down; nil means no limit.
     public var maxIdle: Duration?
-    /// A connection is shut down gracefully at this age, with 10 % of jitter; nil: never.
+    /// The age at which a connection is shut down gracefully, with 10 % of jitter; nil means no limit.
     public var maxAge: Duration?
     /// How long a connection's calls may continue after it reaches `maxAge`.
     public var maxAgeGrace: Duration = .seconds(60)
@@ -55,10 +55,10 @@ public struct GRPCServerSettings: Sendable {
     public var keepaliveInterval: Duration = .seconds(7200)
     /// The connection is closed if a ping gets no response within this time.
     public var keepaliveTimeout: Duration = .seconds(20)
-    /// The minimum interval between a client's pings while nothing is sent to it. A client that pings more often is
-    /// disconnected with "too_many_pings".
+    /// The minimum interval between a client's pings while the server sends it no headers or data. A client that keeps
+    /// pinging more often is disconnected with "too_many_pings".
     public var minimumPingInterval: Duration = .seconds(300)
-    /// Whether `minimumPingInterval` also applies while no call runs. If false, such pings must be two hours apart.
+    /// Whether `minimumPingInterval` also applies to a connection without calls. If false, its minimum is two hours.
     public var permitsPingsWithoutCalls = false
     /// The HTTP/2 settings: flow-control windows, limits on streams and headers, and flood protection.
     public var http2 = HTTP2Configuration()

@@ -23,7 +23,7 @@ public struct GRPCService: Sendable {
 
     /// The full name, such as "hello.Greeter".
     public let name: String
-    /// If two methods have the same name, the later one wins.
+    /// The methods in the order in which they were added. If two have the same name, the later one is used.
     private(set) var methods: [Method] = []
 
     public init(_ name: String, _ build: (inout GRPCService) -> Void) {

@@ -11,7 +11,7 @@ final class HeldConnection: ChannelDuplexHandler, RemovableChannelHandler {
     /// The user event that tells this handler to stop holding the connection and to start serving it.
     struct Release: Sendable {}
 
-    /// Reading stops once this many bytes are buffered. Until then it continues, to notice a client that disconnects.
+    /// The buffer size at which reading stops. Below it, the handler keeps reading so that it notices a disconnect.
     private static let maxBufferedBytes: Int = 4_096
 
     private let serve: (any Channel) throws -> Void

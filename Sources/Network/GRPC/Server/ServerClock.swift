@@ -9,7 +9,7 @@ struct ServerClock {
         case close(String)
     }
 
-    /// How many pings a client may send too soon after the previous one before it is disconnected (gRPC proposal A8).
+    /// The number of too-early pings that are tolerated. The next one disconnects the client (gRPC proposal A8).
     static let maximumStrikes = 2
     static let keepalivePing: UInt64 = 0x6170_7573_206B_6565
     private static let pingIntervalWithoutCalls = Duration.seconds(7200)

@@ -138,7 +138,8 @@ extension ServerConnection {
         ended(call, nil)
     }
 
-    /// Ends a call with an error status, trailers-only if nothing was sent yet. A cancellation resets the stream.
+    /// Ends a call with an error status, as a trailers-only response if no headers were sent yet. If the cause of
+    /// `error` is a `CancellationError`, it resets the stream instead.
     func fail(_ call: ServerStream, _ error: GRPCError) {
         guard call.phase == .open else { return }
         if let context = call.context { call.take(context.takeAdditions()) }
@@ -157,8 +158,8 @@ extension ServerConnection {
         call.pipe?.failed(error)
     }
 
-    /// Returns the header fields for an error status. If they exceed the header size limit, the error's details are
-    /// dropped, and then its metadata, because a client that rejects them loses the status or even the connection.
+    /// Returns the header fields for an error status. A client that rejects oversized fields loses the status or even
+    /// the connection, so above the header size limit, the error's details are dropped first, and then all metadata.
     private func statusFields(_ call: ServerStream, _ error: GRPCError) -> HTTP2Headers {
         let limit = min(core.settings.http2.limits.headerListBytes, http2.peer.maxHeaderListSize ?? .max)
         var metadata = call.trailers

@@ -5,7 +5,7 @@ import Logging
 import NIOCore
 import NIOSSL
 
-/// The server's side of a connection, which receives calls from the codec, runs their handlers and sends responses.
+/// The server's side of a connection, which receives calls over HTTP/2, runs their handlers and sends the responses.
 // Safe: it is created and used on its event loop, and other threads reach it through `sharedHandle`.
 final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     let core: ServerCore
@@ -45,7 +45,6 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         templates.register(&http2)
     }
 
-    /// Retains the connection until it has ended and its handlers have returned.
     func admitted() {
         retainedSelf = self
     }
@@ -140,7 +139,8 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         reportedBytes = bytes
     }
 
-    /// Returns the bytes charged to the memory budget for a response on its way from its handler to the event loop.
+    /// Returns the bytes to charge to the memory budget while a response travels from its handler to the event loop.
+    /// Responses smaller than `GRPCMemoryBudget.step` are not charged.
     static func counted(_ result: Result<ByteBuffer, any Error>) -> Int {
         guard case .success(let bytes) = result, bytes.readableBytes >= GRPCMemoryBudget.step else { return 0 }
         return bytes.readableBytes
